@@ -9,8 +9,9 @@ use clap::{ArgGroup, CommandFactory, Parser};
 use peerscope_report::report::escape::{clip, escape};
 use peerscope_report::report::moment::{Moment, Position};
 
+use crate::analysis::query::Query;
 use crate::control::command::{NAMED, sign};
-use crate::control::source::SOURCE_COMMANDS;
+use crate::control::source::{SOURCE_COMMANDS, View};
 use crate::export::raster;
 use crate::time::axis::Axis;
 
@@ -78,6 +79,15 @@ pub struct Wish {
     pub past: bool,
 }
 
+/// The options that [`Wish`] lacks, because it was released as an exhaustive struct.
+#[doc(hidden, alias = "internal")]
+#[derive(Clone, Debug, Default)]
+pub struct Extras {
+    pub(crate) view: Option<View>,
+    pub(crate) filter: Option<String>,
+    pub(crate) settings: Option<PathBuf>,
+}
+
 /// Show the peers, terms, RPCs, locks and findings of a Peerscope trace on one timeline
 #[derive(Parser)]
 #[command(name = "peerscope-viewer", version, no_binary_name = true, args_override_self = true, max_term_width = 100)]
@@ -89,6 +99,15 @@ struct Options {
     /// Start at finding:ID, event:N or time:T (12.5us, 3ms, 1.5s; ns without a unit)
     #[arg(long, value_name = "POSITION", value_parser = position, requires = "traces")]
     at: Option<At>,
+    /// Start with a sequence diagram, the timeline, or the log by peer (keys: Y, 9)
+    #[arg(long, requires = "traces")]
+    view: Option<View>,
+    /// Show only the events that match, as in `peerscope log --where` (key: /)
+    #[arg(long = "where", value_name = "FILTER", value_parser = filter, allow_hyphen_values = true)]
+    filter: Option<String>,
+    /// Read the settings and rules from FILE instead of the nearest peerscope.toml; `none` reads no file
+    #[arg(long, value_name = "FILE")]
+    settings: Option<PathBuf>,
     /// Follow a trace that is still being written; the file need not exist yet
     #[arg(long, requires = "traces", conflicts_with_all = ["image", "size", "light"])]
     follow: bool,
@@ -146,19 +165,27 @@ pub fn help() -> String {
 /// # Errors
 /// Returns a one-line message if the arguments are invalid.
 pub fn parse(args: impl IntoIterator<Item = OsString>) -> Result<Args, String> {
+    parse_all(args).map(|(args, _)| args)
+}
+
+/// As [`parse`], with the remaining options.
+#[doc(hidden, alias = "internal")]
+pub fn parse_all(args: impl IntoIterator<Item = OsString>) -> Result<(Args, Extras), String> {
     let options = match Options::try_parse_from(args) {
         Ok(options) => options,
-        Err(error) if error.kind() == ErrorKind::DisplayHelp => return Ok(Args::Help),
-        Err(error) if error.kind() == ErrorKind::DisplayVersion => return Ok(Args::Version),
+        Err(error) if error.kind() == ErrorKind::DisplayHelp => return Ok((Args::Help, Extras::default())),
+        Err(error) if error.kind() == ErrorKind::DisplayVersion => return Ok((Args::Version, Extras::default())),
         Err(error) => return Err(one_line(error)),
     };
-    let Options { traces, at, follow, axis, sim, waiting, past, screenshot, svg, size, light } = options;
+    let Options { traces, at, view, filter, settings, follow, axis, sim, waiting, past, screenshot, svg, size, light } =
+        options;
     let svg = svg.into_iter().map(|file| image(file, "svg", Format::Svg));
     let png = screenshot.into_iter().map(|file| image(file, "png", Format::Png));
     let files = svg.chain(png).collect::<Result<Vec<_>, _>>()?;
     let screenshot = (!files.is_empty()).then_some(Screenshot { files, size, light });
     let axis = if sim { Axis::Simulated } else { axis };
-    Ok(Args::View { wish: Wish { traces, at, axis, waiting, past, follow }, screenshot })
+    let wish = Wish { traces, at, axis, waiting, past, follow };
+    Ok((Args::View { wish, screenshot }, Extras { view, filter, settings }))
 }
 
 /// Rejects any other extension, so that a typo cannot overwrite a trace.
@@ -190,6 +217,10 @@ fn position(text: &str) -> Result<At, String> {
         Position::Moment(Moment::Event(event)) => At::Event(event),
         Position::Moment(Moment::Time(time)) => At::Time(i64::try_from(time).unwrap_or(i64::MAX)),
     })
+}
+
+fn filter(text: &str) -> Result<String, String> {
+    Query::parse(text).map(|_| text.to_owned()).map_err(|why| clip(&escape(&why), 3 * MAX_QUOTE).into_owned())
 }
 
 fn axis(name: &str) -> Result<Axis, String> {
@@ -284,6 +315,8 @@ mod tests {
             "--follow",
             "a --follow --screenshot p.png",
             "a --axis sideways",
+            "a --view sideways",
+            "a --where term:x",
         ];
         for line in wrong {
             let why = read(line).expect_err(line);

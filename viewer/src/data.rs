@@ -1,5 +1,6 @@
 //! Everything that can be shown of a trace, as plain data: lanes, blocks, arrows and their text.
 
+pub(crate) mod classes;
 pub mod fold;
 pub mod lane;
 pub mod lanes;

@@ -11,4 +11,4 @@ pub mod plumbing;
 pub mod query;
 pub mod story;
 
-pub use self::event::{event_text, fault};
+pub use self::event::{event_text, fault, with_own_fields};

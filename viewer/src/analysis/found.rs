@@ -88,7 +88,7 @@ impl Found {
         (end.saturating_sub(begin) <= most).then(|| all[begin..end.max(begin)].to_vec())
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<EventId>> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Vec<EventId>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

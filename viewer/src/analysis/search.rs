@@ -6,16 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread;
 
-use peerscope_trace::model::EventId;
+use peerscope_report::words::filter::Matcher;
 
 use crate::analysis::found::Found;
 use crate::analysis::query::Query;
 use crate::data::run::Run;
 
-/// The search stops once it has this many matches.
-const MAX_MATCHES: usize = 1_000_000;
 /// The number of events between two checks for cancellation.
-const PIECE: u32 = 4_096;
+const PIECE: usize = 4_096;
 
 /// A running or finished search. Dropping it cancels the search.
 pub struct Search(Arc<Shared>);
@@ -30,24 +28,33 @@ struct Shared {
 impl Search {
     /// Starts searching for `query`. Calls `wake` at the first match and when the search ends.
     pub fn start(run: Arc<Run>, query: Query, wake: impl Fn() + Send + 'static) -> Search {
+        Search::then(run, query, wake, |_, _| ())
+    }
+
+    /// Also passes all matches to `finish` on the search's thread, unless the search is canceled.
+    pub(crate) fn then(
+        run: Arc<Run>,
+        query: Query,
+        wake: impl Fn() + Send + 'static,
+        finish: impl FnOnce(&Run, &Found) + Send + 'static,
+    ) -> Search {
         let shared = Arc::new(Shared::default());
         let work = Arc::clone(&shared);
         let seek = move || {
             run.facts(|facts| {
-                let len = run.trace().len() as u32;
-                for begin in (0..len).step_by(PIECE as usize) {
-                    let piece = (begin..len.min(begin.saturating_add(PIECE))).map(EventId);
-                    let hits: Vec<_> = piece.filter(|event| query.matches(facts, *event)).collect();
-                    let new = hits.len();
-                    let before = work.found.extend(hits);
-                    if work.is_canceled.load(Relaxed) || before + new >= MAX_MATCHES {
-                        break;
-                    }
-                    if before == 0 && new > 0 {
+                let mut matcher = Matcher::new(&query, facts, query.has_text().then(|| run.texts()));
+                let mut candidates = matcher.candidates().peekable();
+                while candidates.peek().is_some() && !work.is_canceled.load(Relaxed) {
+                    let piece = candidates.by_ref().take(PIECE).filter(|event| matcher.matches(*event));
+                    let hits = Vec::from_iter(piece.map(|event| event.id()));
+                    if !hits.is_empty() && work.found.extend(hits) == 0 {
                         wake();
                     }
                 }
             });
+            if !work.is_canceled.load(Relaxed) {
+                finish(&run, &work.found);
+            }
             work.is_done.store(true, Relaxed);
             wake();
         };
@@ -81,6 +88,7 @@ impl Drop for Search {
 mod tests {
     use std::sync::mpsc::channel;
 
+    use peerscope_trace::model::EventId;
     use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;

@@ -322,7 +322,7 @@ pub const NAMED: &[Named] = named! {
     "next-axis" "Next time axis" NextAxis [key(Key::C)]
     "toggle-edges" "Causal edges between tasks" ToggleEdges [key(Key::E)]
     "next-theme" "Switch theme" NextTheme [key(Key::T)]
-    "toggle-search" "Find events…" ToggleSearch [key(Key::Slash), with(Modifiers::COMMAND, Key::F)]
+    "toggle-search" "Filter events…" ToggleSearch [key(Key::Slash), with(Modifiers::COMMAND, Key::F)]
     "next-hit" "Next match" NextHit [key(Key::F3)]
     "previous-hit" "Previous match" PreviousHit [with(Modifiers::SHIFT, Key::F3)]
     "copy" "Copy selection" Copy [with(Modifiers::COMMAND, Key::C)]

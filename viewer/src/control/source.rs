@@ -1,16 +1,44 @@
-//! The commands of the source pane and the story. They are a separate type because [`Command`](super::command::Command)
-//! was released as an exhaustive enum.
+//! The commands of the source pane, the story, the log and the filter. They are a separate type because
+//! [`Command`](super::command::Command) was released as an exhaustive enum.
 
 use eframe::egui::{Key, KeyboardShortcut, Modifiers};
 use peerscope_report::report::values::StepId;
 
-/// A change to the source pane, or to the selected statement.
+use crate::analysis::filter::Facet;
+
+/// What fills the middle of the window.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum View {
+    Story,
+    Timeline,
+    Log,
+}
+
+/// A change of the main view, the filter, the source pane or the selected statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SourceCommand {
     /// Shows or hides the pane.
     Toggle,
     /// Switches between the story and the timeline.
     ToggleStory,
+    /// Switches between the log in the whole window and the timeline.
+    ToggleFullLog,
+    Show(View),
+    /// Draws what led to the selected event.
+    DrawPast,
+    /// Draws the marked range, or else the visible one.
+    DrawRange,
+    /// Goes to a page of such a diagram.
+    Page(usize),
+    /// Adds locks and tasks to it, or removes them.
+    ToggleInternals,
+    /// Switches the log between the user's lines and all events.
+    ToggleOwnLines,
+    /// Switches the peer or topic with this index on or off.
+    Switch(Facet, usize),
+    /// Switches all others off.
+    Solo(Facet, usize),
+    SwitchAllOn(Facet),
     /// Selects the next statement of the same goroutine.
     NextStatement,
     /// Selects the previous one.
@@ -21,9 +49,20 @@ pub(crate) enum SourceCommand {
     GoToWriter(StepId, usize),
 }
 
-/// The title, command and keys of each entry in the Code menu and in the help.
+/// How many of [`SOURCE_COMMANDS`] are in the Show menu. The others are in the Code menu.
+pub(crate) const IN_SHOW_MENU: usize = 5;
+
+/// The title, command and keys of each entry in the menus and the help. A key with Shift precedes the same key without.
 pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] = &[
     ("Story or timeline", SourceCommand::ToggleStory, &[key(Key::Y)]),
+    ("Diagram of the time range", SourceCommand::DrawRange, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::Z)]),
+    ("Diagram of what led to the event", SourceCommand::DrawPast, &[key(Key::Z)]),
+    ("Log in the whole window", SourceCommand::ToggleFullLog, &[key(Key::Num9)]),
+    (
+        "Your lines or all events in the log",
+        SourceCommand::ToggleOwnLines,
+        &[KeyboardShortcut::new(Modifiers::SHIFT, Key::L)],
+    ),
     ("Source pane", SourceCommand::Toggle, &[key(Key::Num8)]),
     ("Previous statement", SourceCommand::PreviousStatement, &[key(Key::F7), alt(Key::K)]),
     ("Next statement", SourceCommand::NextStatement, &[key(Key::F8), alt(Key::J)]),

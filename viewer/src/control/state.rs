@@ -8,6 +8,7 @@ mod arranging;
 mod bookmarking;
 mod causes;
 mod cursor;
+mod filtering;
 mod folding;
 mod following;
 mod grouping;
@@ -24,6 +25,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use peerscope_report::words::story::Question;
 use peerscope_trace::model::EventId;
 use serde::{Deserialize, Serialize};
 
@@ -37,11 +39,13 @@ pub use self::grouping::{FindingGroup, Grouping, Line, lines};
 pub use self::loaded::Loaded;
 use self::navigation::History;
 use self::stepping::Stepped;
+use crate::analysis::filter::Filter;
 use crate::analysis::found::Found;
 use crate::analysis::statistics::Counted;
 use crate::control::bookmarks::Bookmark;
 use crate::control::command::Command;
 use crate::control::recent::Recent;
+use crate::control::source::View;
 use crate::render::arrangement::Arrangement;
 use crate::render::layout::{Folded, Layout};
 use crate::time::axis::Axis;
@@ -172,8 +176,13 @@ pub struct State {
     pub touched: bool,
     /// Whether the source pane is shown. It is remembered separately, because fields cannot be added to [`Settings`].
     pub(crate) shows_source: bool,
-    /// Whether a finding is shown as its story, and not on the timeline.
-    prefers_story: bool,
+    /// What the user wants in the middle of the window. [`State::main_view`] returns what is there.
+    preferred: View,
+    /// The diagram that the user has asked for. It takes the place of the finding's story.
+    pub(crate) question: Option<Question>,
+    pub(crate) filter: Filter,
+    /// Whether the log has only the user's lines. Until the user chooses, it does if any of them match.
+    wants_own_lines: Option<bool>,
     stepped: Option<Stepped>,
     /// Whether the range was marked more recently than anything was selected.
     is_range_last: bool,
@@ -261,7 +270,10 @@ impl State {
             resting: None,
             touched: false,
             shows_source: true,
-            prefers_story: false,
+            preferred: View::Timeline,
+            question: None,
+            filter: Filter::default(),
+            wants_own_lines: None,
             stepped: None,
             is_range_last: false,
             folding: Folding::default(),
@@ -279,7 +291,9 @@ impl State {
         let (settings, strip, help, legend) = (self.settings.clone(), self.strip, self.help, self.legend);
         let (live, at_end, palette, shows_source) = (self.live, self.at_end, self.palette, self.shows_source);
         let axis = loaded.scene.axis();
-        *self = State { strip, help, legend, palette, live, at_end, axis, shows_source, ..State::new(settings) };
+        let filter = Filter { query: self.filter.query.clone(), ..Filter::default() };
+        *self =
+            State { filter, strip, help, legend, palette, live, at_end, axis, shows_source, ..State::new(settings) };
         self.view = navigation::whole(&loaded.scene);
         self.lay_out(loaded);
     }
@@ -315,7 +329,10 @@ impl State {
 
     /// Changes the state. Without a run, commands that need one do nothing.
     pub fn apply(&mut self, command: &Command, loaded: Option<&Loaded>) -> Option<Effect> {
-        self.prefers_story &= !story::needs_timeline(command);
+        if loaded.is_some_and(|loaded| self.step_in_list(command, loaded)) {
+            return None;
+        }
+        self.choose_view_for(command);
         match command {
             Command::AskForFiles => return Some(Effect::AskForFiles),
             Command::SavePicture => return Some(Effect::SavePicture),

@@ -9,10 +9,11 @@ use std::sync::OnceLock;
 use peerscope_detect::facts::Facts;
 use peerscope_report::report::twin::{Comparison, Flaky};
 use peerscope_report::report::values::Replay;
-use peerscope_report::words::plumbing::Plumbing;
-use peerscope_trace::model::{EventId, Trace};
+use peerscope_report::words::filter::Texts;
+use peerscope_trace::model::Trace;
 use peerscope_trace::read::Problem;
 
+use crate::data::classes::Classes;
 use crate::time::axis::{Idle, Times};
 
 /// The result of reading the trace files.
@@ -49,7 +50,8 @@ pub(crate) struct Explained {
 pub struct Run {
     cell: Cell,
     idle: OnceLock<bool>,
-    listed: OnceLock<Option<Vec<EventId>>>,
+    classes: OnceLock<Classes>,
+    texts: OnceLock<Texts>,
     details: OnceLock<Details>,
     /// The cause and the twin, if the run is a flaky failure.
     pub(crate) explained: Option<Explained>,
@@ -59,7 +61,8 @@ impl Run {
     /// Wraps `trace` and the `problems` found while reading it. Facts are computed later, on demand.
     pub fn new(trace: Trace, problems: Vec<Problem>) -> Run {
         let cell = Cell::new(Read { trace, problems }, |read| Facts::new(&read.trace, &read.problems));
-        Run { cell, idle: OnceLock::new(), listed: OnceLock::new(), details: OnceLock::new(), explained: None }
+        let (idle, classes, texts, details) = Default::default();
+        Run { cell, idle, classes, texts, details, explained: None }
     }
 
     /// The trace.
@@ -78,14 +81,14 @@ impl Run {
         *self.idle.get_or_init(|| Idle::is_any(Times::new(self.trace(), 0)))
     }
 
-    /// The events without those of the simulator and the tester, or `None` if that is all. The first call scans them.
-    pub(crate) fn own_events(&self) -> Option<&[EventId]> {
-        let find = || {
-            let plumbing = Plumbing::of(self.trace());
-            let own = self.trace().events().filter(|event| !plumbing.hides(*event)).map(|event| event.id());
-            self.trace().events().any(|event| plumbing.hides(event)).then(|| own.collect())
-        };
-        self.listed.get_or_init(find).as_deref()
+    /// The peer and topic of each event. The first call scans all events.
+    pub(crate) fn classes(&self) -> &Classes {
+        self.classes.get_or_init(|| Classes::new(self.trace()))
+    }
+
+    /// The descriptions that a filter searches. The first call formats all events.
+    pub(crate) fn texts(&self) -> &Texts {
+        self.texts.get_or_init(|| self.facts(Texts::new))
     }
 
     /// Adds the detailed replay, which loads after the run is first shown. Only the first call has an effect.

@@ -13,6 +13,7 @@ mod occupancy;
 mod outages;
 #[cfg(test)]
 mod render;
+mod restriction;
 mod routes;
 #[cfg(test)]
 mod tests;
@@ -35,6 +36,8 @@ use self::index::Index;
 pub use self::legs::Legs;
 pub use self::marks::{Mark, Marks};
 pub use self::outages::Outages;
+pub(crate) use self::restriction::Matches;
+use self::restriction::Restriction;
 pub use self::ties::{Tie, Ties};
 use crate::data::fold::Fold;
 use crate::data::lane::{Lane, Place, Subject};
@@ -127,6 +130,8 @@ pub struct Scene {
     pub routes: Vec<Route>,
     /// For each route, a copy without its routine heartbeats, if it has any.
     filtered_routes: Vec<Option<Route>>,
+    /// What the user's filter leaves, if there is one.
+    restriction: Option<Restriction>,
     /// When each peer was down or unreachable.
     pub outages: BTreeMap<PeerId, Outages>,
     /// The edges between tasks other than messages: spawns, joins, wakeups and handoffs.
@@ -225,6 +230,7 @@ impl Scene {
             lanes,
             routes,
             filtered_routes,
+            restriction: None,
             outages,
             ties,
             span,
@@ -270,12 +276,14 @@ impl Scene {
         for site in &self.sites {
             self.marks.summarize(*site, self.members(*site));
         }
+        self.restriction = None;
         self.version = new_version();
     }
 
     /// The routes to draw, each with its number for [`Scene::route`].
     pub fn shown_routes(&self, hides_heartbeats: bool) -> impl Iterator<Item = (usize, &Route)> {
-        self.routes.iter().zip(&self.filtered_routes).enumerate().map(move |(number, routes)| match routes {
+        let (all, unusual) = self.matching_routes();
+        all.iter().zip(unusual).enumerate().map(move |(number, routes)| match routes {
             (_, Some(filtered)) if hides_heartbeats => (self.routes.len() + number, filtered),
             (route, _) => (number, route),
         })
@@ -284,10 +292,11 @@ impl Scene {
     /// The route with a number from [`Scene::shown_routes`].
     pub fn route(&self, number: u32) -> Option<&Route> {
         let number = number as usize;
-        self.routes.get(number).or_else(|| self.filtered_routes.get(number - self.routes.len())?.as_ref())
+        let (all, unusual) = self.matching_routes();
+        all.get(number).or_else(|| unusual.get(number - all.len())?.as_ref())
     }
 
-    /// A cache key. It is unique to this scene, and changes when findings are marked.
+    /// A cache key. It is unique to this scene, and changes when findings are marked or the filter changes.
     pub fn version(&self) -> u64 {
         self.version
     }

@@ -19,7 +19,7 @@ mod things;
 mod time;
 
 pub use peerscope_report::words::event_text;
-pub(crate) use peerscope_report::words::{fault, names};
+pub(crate) use peerscope_report::words::{fault, names, with_own_fields};
 use peerscope_trace::read::ProblemKind;
 
 pub use self::bundles::{bundle_story, disorder, fared, rate};

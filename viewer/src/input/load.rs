@@ -6,7 +6,7 @@
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -78,7 +78,18 @@ impl Loading {
     /// Starts loading `paths` as one run, on `axis` if the run supports it. If `outline` is set, a long run first
     /// yields an outline. Calls `wake` whenever a step is ready.
     pub fn start(paths: Vec<PathBuf>, axis: Axis, outline: bool, wake: impl Fn() + Send + Sync + 'static) -> Loading {
-        Loading::spawn(wake, move |job| job.load(&paths, axis, outline))
+        Loading::with_settings(paths, None, axis, outline, wake)
+    }
+
+    /// The same with the value of `--settings`.
+    pub(crate) fn with_settings(
+        paths: Vec<PathBuf>,
+        settings: Option<PathBuf>,
+        axis: Axis,
+        outline: bool,
+        wake: impl Fn() + Send + Sync + 'static,
+    ) -> Loading {
+        Loading::spawn(wake, move |job| job.load(&paths, settings.as_deref(), axis, outline))
     }
 
     /// Starts rebuilding the scene of `run` for another axis.
@@ -159,7 +170,7 @@ impl Job {
         }
     }
 
-    fn load(&self, paths: &[PathBuf], axis: Axis, outline: bool) -> Result<(), String> {
+    fn load(&self, paths: &[PathBuf], file: Option<&Path>, axis: Axis, outline: bool) -> Result<(), String> {
         self.begin(Stage::Reading);
         let (findings, paths): (Vec<_>, Vec<_>) =
             paths.iter().cloned().partition(|path| custom::is_findings_file(path));
@@ -168,7 +179,12 @@ impl Job {
         }
         // Like `peerscope check`, take the settings and the quoted source lines from the working directory.
         let folder = std::env::current_dir().ok();
-        let (settings, mut notes) = match folder.as_deref().map_or_else(|| Ok(Settings::default()), Settings::nearest) {
+        let settings = match file {
+            Some(file) if file.as_os_str() == "none" => Ok(Settings::default()),
+            Some(file) => Ok(Settings::read(file).map_err(|error| error.to_string())?),
+            None => folder.as_deref().map_or_else(|| Ok(Settings::default()), Settings::nearest),
+        };
+        let (settings, mut notes) = match settings {
             Ok(settings) => (settings, Vec::new()),
             Err(error) => (Settings::default(), vec![format!("ignored: {error}")]),
         };

@@ -33,6 +33,17 @@ use crate::time::timescale::Tick;
 /// Paints the blocks, arrows, hatches, markers and grid lines of `picture`. `labels` returns a block's labels, longest
 /// first, and is called only for blocks that are wide enough.
 pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &dyn Fn(&Placed) -> Vec<String>) {
+    picture_with(painter, picture, palette, labels, &|| ());
+}
+
+/// The same, and calls `paint_marks` just before the labels are painted, so that those marks cover none.
+pub(crate) fn picture_with(
+    painter: &Painter,
+    picture: &Picture,
+    palette: Palette,
+    labels: &dyn Fn(&Placed) -> Vec<String>,
+    paint_marks: &dyn Fn(),
+) {
     let sane;
     let picture = if is_sane(picture) {
         picture
@@ -54,6 +65,7 @@ pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &
     shades::names(painter, picture, palette);
     past::way(painter, picture, palette);
     focus::paint(painter, picture, palette);
+    paint_marks();
     labels::paint(painter, picture, palette, labels);
     bundles::words(painter, picture, palette);
     breaks::paint(painter, &picture.breaks, palette);

@@ -335,6 +335,8 @@ impl Picture {
             // The selected event's causal past takes precedence over the selected finding.
             focus.lanes.clone_from(&past.lanes);
         }
+        let mut ties = ties::place(&view, emphasis);
+        ties.retain(|line| scene.keeps(line.tie.from) || scene.keeps(line.tie.to));
         Picture {
             exits,
             way: emphasis.past.map_or_else(Vec::new, |past| way::way(&view, past)),
@@ -343,7 +345,7 @@ impl Picture {
             blocks,
             arrows,
             bundles,
-            ties: ties::place(&view, emphasis),
+            ties,
             shades: shades::place(&view, &rows, &mut kept.shades),
             hatches: hatches::hatches(&view, &rows),
             markers: marks::markers(&view, &rows, emphasis),

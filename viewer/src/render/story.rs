@@ -15,12 +15,15 @@ use crate::data::words::{names, prose};
 /// Sizes of text with the least height of a row, from the most comfortable. The first that fits is used.
 const DENSITIES: [(f32, f32); 5] = [(14.0, 38.0), (13.0, 30.0), (13.0, 25.0), (12.0, 22.0), (11.0, 19.0)];
 const SMALL_TEXT: f32 = 11.0;
-const HEADING: f32 = 40.0;
+pub(crate) const HEADING: f32 = 40.0;
 const GAPS: f32 = 84.0;
 const MARGIN: f32 = 8.0;
 /// The lanes take at most this share of the width, and each at most this much.
 const LANES_SHARE: f32 = 0.46;
 const WIDEST_LANE: f32 = 200.0;
+/// If the lanes and the words need more than this, the diagram scrolls sideways.
+const NARROWEST_LANE: f32 = 62.0;
+const NARROWEST_WORDS: f32 = 200.0;
 /// The radius of a step's mark.
 pub(crate) const MARK: f32 = 9.0;
 
@@ -38,24 +41,30 @@ pub(crate) struct Diagram {
     pub(crate) lanes: Vec<f32>,
     pub(crate) rows: Vec<Rangef>,
     pub(crate) labels: Vec<Label>,
+    pub(crate) headings: Vec<Label>,
 }
 
 impl Diagram {
     /// Lays out `story` for the width of `room`. It is higher than that only if the smallest text does not fit.
     pub(crate) fn new(painter: &Painter, story: &Story, room: Vec2, palette: Palette) -> Diagram {
         let count = story.headings.len();
-        let lane_width = (room.x * LANES_SHARE / count as f32).min(WIDEST_LANE);
+        let lane_width = (room.x * LANES_SHARE / count as f32).clamp(NARROWEST_LANE, WIDEST_LANE);
         let left = if story.steps.iter().any(|step| step.gap.is_some()) { GAPS } else { MARGIN };
         let lanes = (0..count).map(|lane| (left + (lane as f32 + 0.5) * lane_width).round()).collect();
         let band = Rangef::new(left, left + count as f32 * lane_width);
-        let mut diagram = Diagram { size: room, lanes, rows: Vec::new(), labels: Vec::new() };
-        for density in DENSITIES {
+        let size = vec2(room.x.max(band.max + NARROWEST_WORDS), room.y);
+        let mut diagram = Diagram { size, lanes, rows: Vec::new(), labels: Vec::new(), headings: Vec::new() };
+        diagram.add_headings(painter, story, lane_width - 4.0, palette);
+        diagram.headings = std::mem::take(&mut diagram.labels);
+        // Small text gains nothing if the diagram has to scroll anyway.
+        let [.., medium, _, (_, lowest)] = DENSITIES;
+        let densities = if story.steps.len() as f32 * lowest > room.y { &[medium][..] } else { &DENSITIES };
+        for &density in densities {
             diagram.set_rows(painter, story, band.max + MARGIN, density, palette);
             if diagram.size.y <= room.y {
                 break;
             }
         }
-        diagram.add_headings(painter, story, lane_width - 4.0, palette);
         diagram.label_shapes(painter, story, band, palette);
         diagram
     }
@@ -92,7 +101,7 @@ impl Diagram {
         self.size.y = HEADING;
         for step in &story.steps {
             let mut job = words(step, size, palette);
-            job.wrap.max_width = (self.size.x - left - MARGIN).max(WIDEST_LANE / 2.0);
+            job.wrap.max_width = (self.size.x - left - 2.0 * MARGIN).max(WIDEST_LANE / 2.0);
             let galley = painter.layout_job(job);
             let row = Rangef::new(self.size.y, self.size.y + (galley.size().y + 5.0).max(least).round());
             self.put(galley, Align2::LEFT_CENTER, pos2(left, row.center()));

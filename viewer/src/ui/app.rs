@@ -43,7 +43,7 @@ use self::recent::Looking;
 use self::saving::Saving;
 use self::searching::Searching;
 use crate::analysis::past::LookingBack;
-use crate::args::At;
+use crate::args::{At, Extras};
 use crate::control::command::Command;
 use crate::control::source::SourceCommand;
 use crate::control::state::{Effect, Loaded, Settings, State, Theme};
@@ -53,7 +53,7 @@ use crate::input::load::{Loading, Step};
 use crate::input::search::Search;
 use crate::render::colors::{self, Palette};
 use crate::time::axis::Axis;
-use crate::ui::panels::{bar, focus, help, legend, palette, search};
+use crate::ui::panels::{bar, focus, help, legend, palette};
 use crate::ui::{latest, timeline};
 
 /// A request to load a run, and its progress.
@@ -96,6 +96,8 @@ pub struct App {
     at: Option<At>,
     /// Whether a report has arrived that the state has not processed yet.
     has_new_report: bool,
+    /// The options from the command line. The view is taken once it is shown.
+    extras: Extras,
     searching: Searching,
     /// The results of the `peerscope search` that the run belongs to.
     search: Option<Search>,
@@ -136,6 +138,7 @@ impl App {
             reselect: None,
             at: None,
             has_new_report: false,
+            extras: Extras::default(),
             searching: Searching::default(),
             search: None,
             following: None,
@@ -169,7 +172,7 @@ impl App {
     pub fn is_settled(&self) -> bool {
         let is_up_to_date = self.following.as_ref().is_none_or(Following::is_up_to_date);
         let is_loaded = self.loading.is_none() && self.redrawing.is_none();
-        let is_known = !self.keeper.is_busy() && !self.looking.is_busy();
+        let is_known = !self.keeper.is_busy() && !self.looking.is_busy() && !self.is_filtering();
         let is_idle = is_known && self.looking_back.is_none() && is_up_to_date && !self.is_saving();
         is_loaded && is_idle && self.at.is_none() && !self.has_new_report
     }
@@ -225,6 +228,7 @@ impl App {
         self.poll_bookmarks(&context);
         self.look_back(&context);
         self.poll_editor();
+        self.refilter(&context);
         let (mut commands, mut source_commands) = (Vec::new(), Vec::new());
         files::dropped(&context, &mut commands);
         if self.asking.is_none() && !self.asks_for_picture() {
@@ -258,7 +262,7 @@ impl App {
             context.request_repaint();
         }
         self.apply_source(&context, &source_commands);
-        if self.go_to_place() {
+        if self.go_to_place() || self.go_to_view(&context) {
             // As after a key press, show no tooltip for whatever is now under the pointer.
             self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
             context.request_repaint();
@@ -271,6 +275,9 @@ impl App {
         if *command == Command::ClearSelection {
             (self.message, self.failed) = (None, None);
         }
+        if *command == Command::ShowAllLanes {
+            self.clear_filter();
+        }
         if *command == Command::Back && self.stays_on_axis() {
             return;
         }
@@ -279,7 +286,7 @@ impl App {
             Some(Effect::AskForFiles) => self.asking = Some(Asking::default()),
             Some(Effect::SavePicture) => self.save_picture(),
             Some(Effect::Open(paths)) => self.open(context, paths, None),
-            Some(Effect::ToggleSearch) => self.toggle_search(context),
+            Some(Effect::ToggleSearch) => self.focus_filter(),
             Some(Effect::Hit { forward }) => self.hit(context, forward),
             Some(Effect::Follow) => self.toggle_follow(context),
             Some(Effect::AskForLanes) => timeline::ask_for_lanes(context),
@@ -316,8 +323,9 @@ impl App {
         let attempt = Attempt { is_open: false, is_outlined: false, axis: self.axis, ..attempt };
         // A reload needs no outline, because the previous run is still shown.
         let wants_outline = !attempt.again && !self.is_patient && self.axis == Axis::Real;
-        let paths = attempt.paths.clone();
-        self.loading = Some(Loading::start(paths, self.axis, wants_outline, move || wake.request_repaint()));
+        let (paths, settings) = (attempt.paths.clone(), self.extras.settings.clone());
+        let wake = move || wake.request_repaint();
+        self.loading = Some(Loading::with_settings(paths, settings, self.axis, wants_outline, wake));
         self.attempt = attempt;
     }
 
@@ -367,11 +375,12 @@ impl App {
     }
 
     fn opened(&mut self, run: Arc<Run>, scene: Scene, notes: &[String]) {
-        let loaded = Loaded::new(self.attempt.paths.clone(), run, scene);
+        let mut loaded = Loaded::new(self.attempt.paths.clone(), run, scene);
         let replaces = self.attempt.again || self.attempt.is_outlined;
-        if let Some(before) = self.loaded.as_ref().filter(|_| replaces) {
+        if let Some(before) = self.loaded.as_mut().filter(|_| replaces) {
             // If this reload came before the last check finished, keep the finding that was selected before that.
             self.reselect = selected(&self.state, before).or(self.reselect.take());
+            searching::carry_over(before, &mut loaded);
             self.state.reopened(before, &loaded);
         } else {
             self.reselect = None;
@@ -451,16 +460,8 @@ impl App {
                 (self.message, self.failed) = (None, None);
             }
         }
-        if self.searching.is_stale(loaded) {
-            self.searching.seek(ui.ctx(), loaded, commands);
-        }
-        self.searching.update_count();
-        if let Some(line) = &mut self.searching.line {
-            let is_other = Panel::top("search").show(ui, |ui| search::show(ui, line, commands)).inner;
-            if is_other {
-                self.searching.seek(ui.ctx(), loaded, commands);
-            }
-        }
+        self.filter_bar(ui, commands, source_commands);
+        let (state, loaded) = (&self.state, self.loaded.as_ref());
         let Some(loaded) = loaded else {
             let failure = panes::start_screen(ui, state, self.search.as_ref(), progress, commands).err();
             self.message = failure.map(|why| Message::refused(&why)).or(self.message.take());

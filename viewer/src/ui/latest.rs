@@ -11,7 +11,7 @@ use peerscope_detect::facts::Facts;
 use crate::data::run::Run;
 
 /// For a run with this few events, computing is faster than starting a thread, so the result is available at once.
-const AT_ONCE: usize = 20_000;
+pub(crate) const AT_ONCE: usize = 20_000;
 
 /// The latest result computed for a run, and the key that it was computed for.
 pub(crate) struct Latest<K, T> {

@@ -20,5 +20,6 @@ pub(crate) mod source;
 pub mod statistics;
 pub(crate) mod story;
 mod table;
+pub(crate) mod toggles;
 pub(crate) mod twin;
 pub mod waiting;

@@ -11,7 +11,7 @@ use eframe::egui::epaint::{ClippedShape, ImageDelta};
 use eframe::egui::{Context, RawInput, Rect, TextureId, TextureOptions, TexturesDelta, Theme as SystemTheme, vec2};
 use peerscope_report::report::escape::escape;
 
-use crate::args::{Format, Screenshot, Wish};
+use crate::args::{Extras, Format, Screenshot, Wish};
 use crate::control::state::{Settings, Theme};
 use crate::export::raster::{Image, Raster};
 pub use crate::export::raster::{MOST_PIXELS, SIDES, is_possible, possible};
@@ -30,6 +30,12 @@ const PASSES: usize = 8;
 /// # Errors
 /// Returns a one-line message if the traces cannot be read, the position does not exist, or a file cannot be written.
 pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
+    take_with(wish, Extras::default(), screenshot)
+}
+
+/// As [`take`], with the remaining options.
+#[doc(hidden, alias = "internal")]
+pub fn take_with(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(), String> {
     // Check the output paths first, so that a typo is reported without waiting for the load.
     let target = |(file, format): &(PathBuf, Format)| {
         let target = target::of(file, &wish.traces).map_err(|error| describe(file, &error))?;
@@ -37,7 +43,7 @@ pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
     };
     let files = screenshot.files.iter().map(target).collect::<Result<Vec<_>, String>>()?;
     let title = title(&wish.traces);
-    let (studio, shapes) = draw(wish, screenshot)?;
+    let (studio, shapes) = draw(wish, extras, screenshot)?;
     for (file, format) in files {
         let written = match format {
             Format::Png => write(&file, |out| encode(out, &studio.image(shapes.clone()))),
@@ -86,7 +92,7 @@ fn title(traces: &[PathBuf]) -> String {
 }
 
 /// Runs the app without a window. Returns the final frame's shapes, and the context that can rasterize them.
-fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape>), String> {
+fn draw(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape>), String> {
     let Wish { traces, at, axis, waiting, past, .. } = wish;
     let (width, height) = screenshot.size;
     if !is_possible(screenshot.size) {
@@ -96,6 +102,7 @@ fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape
     let mut studio = Studio::new(screenshot.size);
     let mut app = App::patient(Settings { theme, waiting, past, ..Settings::default() });
     app.show_on(axis);
+    app.start_with(extras);
     if !traces.is_empty() {
         app.open(&studio.context, traces, at);
     }

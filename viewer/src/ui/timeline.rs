@@ -199,10 +199,16 @@ impl Timeline<'_> {
                 let block = track.block(placed.piece.longest as usize);
                 kept.labels(placed, || words::block_labels(facts, lane, block).into_iter().map(clipped).collect())
             };
-            paint::picture(&painter, picture, self.palette, &labels);
+            paint::picture_with(&painter, picture, self.palette, &labels, &|| {
+                selection::paint(self, &painter, picture);
+                found::on_lanes(self, &painter);
+            });
         });
         let why_empty = match self.loaded.scene.lanes.is_empty() {
             true if !self.loaded.is_outline() => Some("the trace has no events"),
+            false if self.loaded.matches().is_some_and(|it| it.events.is_empty()) => {
+                Some("no event matches the filter")
+            }
             false if self.state.layout.rows().is_empty() => Some("all lanes are hidden: Shift+X shows them"),
             _ => None,
         };
@@ -218,10 +224,9 @@ impl Timeline<'_> {
             let bottom = self.parts.strip.bottom() - 3.0;
             overview::quiet(&painter, (quiet.left, quiet.right), bottom, quiet.length, self.palette);
         }
-        selection::paint(self, &painter, picture);
         let axis = ui.painter_at(self.parts.axis);
         paint::axis(&axis, self.parts.axis, &picture.ticks, self.palette);
-        found::paint(self, &axis, &painter);
+        found::on_axis(self, &axis);
     }
 }
 

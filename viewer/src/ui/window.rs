@@ -9,7 +9,7 @@ use eframe::egui::{Context, Ui, ViewportBuilder, ViewportCommand};
 use eframe::{CreationContext, Frame, NativeOptions, Storage};
 use peerscope_report::report::escape::{clip, escape};
 
-use crate::args::Wish;
+use crate::args::{Extras, Wish};
 use crate::control::source::SourceCommand;
 use crate::control::state::Settings;
 use crate::ui::app::App;
@@ -26,6 +26,12 @@ const SOURCE_PANE: &str = "source pane";
 /// # Errors
 /// Returns a one-line message if there is no usable display.
 pub fn run(wish: Wish) -> Result<(), String> {
+    run_with(wish, Extras::default())
+}
+
+/// As [`run`], with the remaining options.
+#[doc(hidden, alias = "internal")]
+pub fn run_with(wish: Wish, extras: Extras) -> Result<(), String> {
     if !has_display() {
         return Err(no_display("neither DISPLAY nor WAYLAND_DISPLAY is set"));
     }
@@ -37,7 +43,7 @@ pub fn run(wish: Wish) -> Result<(), String> {
         .with_min_inner_size([640.0, 360.0]);
     let options = NativeOptions { viewport, ..NativeOptions::default() };
     let create = |context: &CreationContext<'_>| {
-        let window: Box<dyn eframe::App> = Box::new(Window::new(context, wish));
+        let window: Box<dyn eframe::App> = Box::new(Window::new(context, wish, extras));
         Ok(window)
     };
     eframe::run_native(APP_ID, options, Box::new(create)).map_err(|error| match error {
@@ -82,7 +88,7 @@ struct Window {
 }
 
 impl Window {
-    fn new(context: &CreationContext<'_>, wish: Wish) -> Window {
+    fn new(context: &CreationContext<'_>, wish: Wish, extras: Extras) -> Window {
         let Wish { traces, at, axis, waiting, past, follow } = wish;
         let settings = context.storage.and_then(|storage| eframe::get_value(storage, SETTINGS));
         let mut settings: Settings = settings.unwrap_or_default();
@@ -94,6 +100,7 @@ impl Window {
             app.apply_source(&context.egui_ctx, &[SourceCommand::Toggle]);
         }
         app.show_on(axis);
+        app.start_with(extras);
         let title = title(&traces);
         if follow {
             app.follow(&context.egui_ctx, traces, at);

@@ -5,7 +5,7 @@ use std::ffi::OsStr;
 use std::fs;
 use std::process::{Command, Output};
 
-use super::common::{Folder, TWO_LEADERS};
+use super::common::{COMMIT, Folder, TWO_LEADERS};
 
 fn viewer<S: AsRef<OsStr>>(args: &[S]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_peerscope-viewer"));
@@ -99,4 +99,20 @@ fn screenshot_with_a_bad_finding_trace_or_path_is_refused() {
     assert_refused(&viewer(&[&trace, "--screenshot", &picture, at[0], at[1]]), &["self-deadlock/1"]);
     assert_refused(&viewer(&[&noise, "--screenshot", &picture]), &["noise.pscope"]);
     assert_refused(&viewer(&[trace.as_str(), "--screenshot", "/nowhere/p.png"]), &["/nowhere/p.png"]);
+}
+
+#[test]
+fn options_choose_the_rules_the_filter_and_the_view() {
+    let folder = Folder::new();
+    let rule = "[[rule]]\nname = 'one-decision'\neach = 'kind:2pc.decide'\nper = ['txn']\nsame = 'commit'\n";
+    let files = [("lab.jsonl", COMMIT), ("rules.toml", rule), ("bad.toml", "[[rule"), ("out.svg", "")];
+    let [trace, rules, bad, svg] = files.map(|(name, text)| folder.file(name, text).display().to_string());
+    let draw = |options: &[&str]| {
+        assert!(viewer(&[&[&*trace, "--svg", &svg], options].concat()).status.success());
+        fs::read_to_string(&svg).expect("a screenshot")
+    };
+    assert!(draw(&["--settings", &rules]).contains("one-decision/1"));
+    let log = draw(&["--settings", "none", "--view", "log", "--where", "-topic:timer"]);
+    assert!(log.contains("begins 7") && !log.contains("expired") && !log.contains(">Findings<"));
+    assert_refused(&viewer(&[&trace, "--svg", &svg, "--settings", &bad]), &["bad.toml"]);
 }

@@ -5,9 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use eframe::egui::accesskit::Role;
 use eframe::egui::os::OperatingSystem;
-use eframe::egui::{Key, Modifiers};
+use eframe::egui::{Event, Key, Modifiers, Rect, Shape};
 use egui_kittest::Harness;
+use egui_kittest::kittest::{NodeT, Queryable};
 use peerscope_viewer::app::App;
 use peerscope_viewer::args::At;
 use peerscope_viewer::state::Settings;
@@ -16,6 +18,8 @@ use peerscope_viewer::state::Settings;
 pub(crate) const TWO_LEADERS: &str = include_str!("two_leaders.jsonl");
 /// The same, as `peerscope convert` wrote it.
 pub(crate) const TWO_LEADERS_PSCOPE: &[u8] = include_bytes!("two_leaders.pscope");
+/// Five peers with log lines, events of their own kinds and messages with own fields. It has no findings.
+pub(crate) const COMMIT: &str = include_str!("commit.jsonl");
 /// A program that does nothing wrong.
 pub(crate) const CLEAN: &str = r#"{"peerscope":1,"unit":"ns"}
 {"ts":100,"peer":0,"task":1,"kind":"lock.acquire","lock":"state","seq":1}
@@ -97,6 +101,48 @@ impl Viewer {
     pub(crate) fn press_with(&mut self, modifiers: Modifiers, key: Key) {
         self.0.key_press_modifiers(modifiers, key);
         self.0.run_ok();
+    }
+
+    /// A window of 1280 × 720 with this trace.
+    pub(crate) fn laptop(trace: &str) -> Viewer {
+        let mut viewer = Viewer::of_size([1280.0, 720.0]);
+        viewer.load(&[&Folder::new().file("lab.jsonl", trace)], None);
+        viewer
+    }
+
+    /// Clicks the only widget whose label contains `label`.
+    pub(crate) fn click(&mut self, label: &str) {
+        self.0.get_by_label_contains(label).click();
+        self.0.run_ok();
+        self.settle();
+    }
+
+    /// Replaces the text of the filter, and leaves its field.
+    pub(crate) fn filter(&mut self, text: &str) {
+        self.press(Key::Slash);
+        self.0.key_press_modifiers(Modifiers::COMMAND, Key::A);
+        self.0.event(Event::Text(text.into()));
+        self.press(Key::ArrowDown);
+        self.settle();
+    }
+
+    pub(crate) fn shows(&self, label: &str) -> bool {
+        self.0.query_all_by_label_contains(label).next().is_some()
+    }
+
+    /// The labels of the rows of all lists and diagrams.
+    pub(crate) fn rows(&self) -> Vec<String> {
+        self.0.query_all_by_role(Role::Row).filter_map(|row| row.accesskit_node().label()).collect()
+    }
+
+    /// Where a text with this `start` is painted in full.
+    pub(crate) fn painted(&self, start: &str) -> Option<Rect> {
+        self.0.output().shapes.iter().rev().find_map(|clipped| match &clipped.shape {
+            Shape::Text(text) if text.galley.text().starts_with(start) && !text.galley.elided => {
+                Some(text.visual_bounding_rect()).filter(|rect| clipped.clip_rect.expand(1.0).contains_rect(*rect))
+            }
+            _ => None,
+        })
     }
 
     /// The application under test.

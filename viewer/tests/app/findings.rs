@@ -74,3 +74,22 @@ fn a_cycle_is_unconfirmed_if_another_task_may_release_the_lock() {
         assert_eq!(shows(&viewer, "1 unconfirmed cycle"), !certain);
     }
 }
+
+#[test]
+fn a_bug_without_a_link_to_the_failure_is_not_called_its_root_cause() {
+    let events = r#"{"ts":1,"test":"T","task":3,"kind":"test.begin","name":"T"}
+        {"ts":2,"test":"T","task":1,"kind":"lock.acquire","lock":1,"seq":1}
+        {"ts":3,"test":"T","task":2,"kind":"lock.wait","lock":1}
+        {"ts":4,"test":"T","task":1,"kind":"lock.wait","lock":1}
+        {"ts":5,"test":"T","task":3,"kind":"test.end","verdict":"fail","why":"got 0"}"#;
+    let viewer = open(events, Some(At::Finding("self-deadlock/1".into())));
+    assert!(shows(&viewer, "no link to the failure") && shows(&viewer, "which led to"));
+    assert!(!shows(&viewer, "root cause"));
+}
+
+#[test]
+fn advice_does_not_refer_to_the_layout_of_the_text_report() {
+    let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/../samples/tests/reports/raft-timer-reset.buggy.jsonl");
+    let viewer = Viewer::open(&[trace.as_ref()], Some(At::Finding("test-failed/1".into())));
+    assert!(shows(&viewer, "start at the last requests") && !shows(&viewer, "above"));
+}

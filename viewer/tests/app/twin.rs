@@ -58,3 +58,17 @@ fn a_damaged_twin_or_cause_is_a_note() {
         assert_eq!((shows(&viewer, HEADLINE), shows(&viewer, "failing #")), (has_cause, false));
     }
 }
+
+#[test]
+fn the_banner_leads_with_the_headline_of_the_search() {
+    let (search, run) = (Folder::new(), flaky());
+    fs::create_dir(search.path("1")).expect("a folder");
+    for name in ["run.jsonl", "cause.json"] {
+        fs::copy(run.path(name), search.path("1").join(name)).expect("a copy");
+    }
+    let cause = r#"{"headline":"flaky: double-vote at a.go:3","tests":["T"],"folder":"1"}"#;
+    search.file("causes.json", format!(r#"{{"peerscope_search":1,"total":"1 flaky","causes":[{cause}]}}"#));
+    let viewer = Viewer::open(&[&search.path("1")], None);
+    let [finding, pause] = ["flaky: double-vote", "Trigger: the goroutine"].map(|it| viewer.painted(it).expect(it));
+    assert!(finding.top() < pause.top() && !shows(&viewer, HEADLINE));
+}

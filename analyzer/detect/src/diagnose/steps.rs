@@ -126,31 +126,31 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
             let kinds = [Kind::PeerStart, Kind::Snapshot, Kind::Commit, Kind::Apply];
             // Six events cover a restart and a snapshot, with the commits and applies around them.
             let events = failure.latest(6, |event| is(event, &kinds) && of_peer(event));
-            (events, "start at the last commits, applies, snapshots and restarts, shown above".into())
+            (events, "start at the last commits, applies, snapshots and restarts, listed here".into())
         }
         (Symptom::WrongLeader, _) => {
             let terms = failure.terms();
             let in_term = |event: Event<'_>| event.term().is_some_and(|term| terms.contains(&term.0));
             // Eight events cover about one election in a small cluster: the votes and the role changes.
             let events = failure.latest(8, |event| is(event, &[Kind::Role, Kind::Vote]) && in_term(event));
-            (events, "start at the last votes and role changes of that term, shown above".into())
+            (events, "start at the last votes and role changes of that term, listed here".into())
         }
         (Symptom::Size, _) => {
             // Two of each kind, so that the reader can see whether the saved state grows or shrinks.
             let events = [Kind::Snapshot, Kind::Persist].map(|kind| failure.latest(2, |event| is(event, &[kind])));
-            (events.concat(), "start at the last saved state, shown above".into())
+            (events.concat(), "start at the last saved state, listed here".into())
         }
         (Symptom::RpcCount, _) => {
             // Six requests cover three rounds to two followers, which is enough to show their rate.
             let events = failure.latest(6, |event| is(event, &[Kind::RpcSend]));
-            (events, "start at the last requests, shown above".into())
+            (events, "start at the last requests, listed here".into())
         }
         (Symptom::NoLeader | Symptom::NoAgreement, _) if facts.coverage().writes(Kind::RpcRecv) => {
             let has_entries = |event: Event<'_>| is(event, &[Kind::RpcRecv]) && event.field::<u64>("count") > Some(0);
             let mut requests = failure.latest(1, has_entries);
             requests.extend(failure.latest(1, |event| is(event, &[Kind::RpcRecv])));
             let events = requests.into_iter().flat_map(|request| round_trip(failure, request)).collect();
-            (events, "start at the last requests and their replies, shown above".into())
+            (events, "start at the last requests and their replies, listed here".into())
         }
         _ => (Vec::new(), String::new()),
     };

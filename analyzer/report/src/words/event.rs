@@ -6,6 +6,7 @@ use super::operations::operation_text;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, PeerId};
 use crate::report::duration;
+use crate::report::escape::without_colors;
 use crate::report::log::describe;
 use peerscope_format::value::{Id, Ids, ValueRef};
 use peerscope_format::vocabulary::Body;
@@ -24,6 +25,21 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
     // Other kinds are described as in `peerscope log`.
     let text = text.unwrap_or_else(|| describe(event));
     format!("{}{restored}", safe(&text, MAX_TEXT))
+}
+
+/// Appends the fields that the program has named itself to the `text` of `event`, unless that shows them already.
+pub fn with_own_fields(text: String, event: Event<'_>) -> String {
+    let template = match event.body() {
+        _ if event.kind().is_none() => return text,
+        Body::Fault(_) => return text,
+        Body::Log(line) => line.msg.unwrap_or_default(),
+        _ => "",
+    };
+    let is_in_template = |name: &str| ['}', ':'].iter().any(|end| template.contains(&format!("{{{name}{end}")));
+    let fields = super::field::all(event, false).into_iter().filter(|(name, _)| !is_in_template(name));
+    let fields = fields.map(|(name, value)| without_colors(format!("{name}={value}")));
+    let fields = Vec::from_iter(fields.filter(|field| !text.contains(field)));
+    if fields.is_empty() { text } else { format!("{text} ({})", safe(&fields.join(" "), MAX_TEXT)) }
 }
 
 fn in_term(event: Event<'_>) -> String {

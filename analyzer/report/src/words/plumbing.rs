@@ -4,6 +4,26 @@ use crate::course;
 use crate::model::{Event, Trace};
 use peerscope_format::vocabulary::Kind;
 
+/// The topics of the Go runtime's notes. `userTopic` in its `slog.go` keeps the program from using them.
+const GO_NOTES: &[&str] = &[
+    "access",
+    "arrival",
+    "choice",
+    "clock",
+    "coverage",
+    "go-race",
+    "goroutine",
+    "overtake",
+    "panic",
+    "printed",
+    "rpc",
+    "service",
+    "size",
+    "stack",
+    "state",
+    "thread",
+];
+
 /// Recognizes the events of one trace that are hidden by default.
 #[derive(Clone, Copy, Debug)]
 pub struct Plumbing {
@@ -14,6 +34,18 @@ impl Plumbing {
     /// This can take one scan of the trace.
     pub fn of(trace: &Trace) -> Plumbing {
         Plumbing { is_lab: course::is_lab(trace) }
+    }
+
+    /// Whether `event` is a line that the user's program has logged, or an event of the user's own kind.
+    #[doc(hidden, alias = "internal")]
+    pub fn is_own_line(self, event: Event<'_>) -> bool {
+        if event.kind() != Some(Kind::Log) {
+            return event.kind().is_none();
+        }
+        let is_of_runtime =
+            event.trace().source(event.source()).is_go() && event.topic().is_some_and(|it| GO_NOTES.contains(&it));
+        let is_of_tester = self.is_lab && event.src().is_some_and(course::is_tester_file);
+        !(is_of_runtime || is_of_tester || self.hides(event))
     }
 
     /// Whether `event` is hidden.

@@ -6,6 +6,7 @@
 mod arrows;
 pub(crate) mod bands;
 mod bars;
+mod excerpt;
 mod lanes;
 mod links;
 mod protocol;
@@ -17,6 +18,7 @@ mod text;
 use std::ops::Range;
 
 use self::bands::Bands;
+pub use self::excerpt::{Excerpt, Question, Subject};
 pub(crate) use self::lanes::{Lanes, Owner};
 use self::select::Selection;
 pub(crate) use self::select::witnesses;
@@ -31,7 +33,7 @@ use crate::report::{Report, duration};
 const LONG_GAP_NS: u64 = 100_000_000;
 const MIN_GAP_NS: u64 = 1_000_000;
 
-/// The diagram of one finding.
+/// The diagram of a finding, or of the events that the user has asked for.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Story {
@@ -76,7 +78,7 @@ pub enum StepKind {
     Witness(usize),
     /// The same, at the line that is responsible.
     Responsible(usize),
-    /// It is part of the choice that decides the failure.
+    /// It is part of the choice that decides the failure, or the event whose past is shown.
     Deciding,
     /// It is another finding that this one has led to.
     Consequence,

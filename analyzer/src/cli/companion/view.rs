@@ -80,7 +80,8 @@ fn alternatives(args: &[OsString]) -> [String; 3] {
 
 /// Whether some argument is neither an option of the viewer nor the value of one.
 fn names_trace(arguments: &[std::ffi::OsString]) -> bool {
-    const WITH_VALUE: [&str; 5] = ["--at", "--axis", "--screenshot", "--size", "--svg"];
+    const WITH_VALUE: [&str; 8] =
+        ["--at", "--axis", "--screenshot", "--settings", "--size", "--svg", "--view", "--where"];
     let mut words = arguments.iter().map(|word| word.to_string_lossy());
     while let Some(word) = words.next() {
         if WITH_VALUE.contains(&&*word) {

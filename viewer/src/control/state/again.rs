@@ -43,6 +43,7 @@ impl State {
         self.lane = None;
         self.finding = None;
         self.stepped = None;
+        self.move_question(|event| again(old, new, event));
         // The owner of the bookmarks locates them in the new trace. Until then, only drop ids that are out of range.
         for bookmark in self.bookmarks.iter_mut().flat_map(Arc::make_mut) {
             bookmark.event = bookmark.event.filter(|event| event.index() < new.len());

@@ -50,7 +50,7 @@ impl State {
     pub(super) fn update_rows(&mut self, loaded: &Loaded) -> bool {
         let (scene, view, test) = (&loaded.scene, self.view, self.arranged.test);
         let shown = self.shown(loaded);
-        let is_occupied = |lane| scene.is_occupied(loaded.run.trace(), lane, view, test);
+        let is_occupied = |lane| scene.keeps_lane(lane) && scene.is_occupied(loaded.run.trace(), lane, view, test);
         if !self.layout.rows().is_empty() && self.layout.is_current(&shown, &is_occupied) {
             return false;
         }
@@ -84,7 +84,7 @@ impl State {
             folded: Arc::new((0..scene.groups.len()).filter(is_folded).collect()),
             sites: scene.sites.iter().copied().filter(|site| is_tall != self.folding.sites.contains(*site)).collect(),
             pinned: self.pinned(loaded),
-            only,
+            only: only.or_else(|| Some(scene.lanes_of_matching_peers()?.collect())),
             arranged: self.arranged.clone(),
             room: self.strip.1,
         }

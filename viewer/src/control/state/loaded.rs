@@ -7,15 +7,16 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use peerscope_report::report::Report;
 use peerscope_report::report::verdicts::{self, TestResult};
-use peerscope_report::words::story::{Stories, Story};
+use peerscope_report::words::story::{Excerpt, Question, Stories, Story};
 use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::vocabulary::Kind;
 
 use super::{Chains, FindingGroup, Grouping, Told, grouping, told};
+use crate::analysis::filter::Filtered;
 use crate::analysis::past::Past;
 use crate::data::lane::{Look, Subject};
 use crate::data::run::Run;
-use crate::data::scene::Scene;
+use crate::data::scene::{Matches, Scene};
 use crate::input::source::Sources;
 use crate::time::axis::Axis;
 
@@ -45,6 +46,10 @@ pub struct Loaded {
     pub(crate) sources: Sources,
     /// By finding, computed on first use.
     stories: Mutex<BTreeMap<Option<usize>, Option<Arc<Story>>>>,
+    /// The last diagram that the user asked for, and the version of the scene whose filter it has.
+    excerpt: Mutex<Option<(Question, u64, Excerpt)>>,
+    /// The result of the filter. It may briefly still be that of the previous filter.
+    pub(crate) filtered: Option<Filtered>,
 }
 
 impl Loaded {
@@ -72,6 +77,8 @@ impl Loaded {
             outline_of,
             sources,
             stories: Mutex::default(),
+            excerpt: Mutex::default(),
+            filtered: None,
         }
     }
 
@@ -88,6 +95,20 @@ impl Loaded {
         };
         let mut stories = self.stories.lock().unwrap_or_else(PoisonError::into_inner);
         stories.entry(finding).or_insert_with(|| compute().map(Arc::new)).clone()
+    }
+
+    /// Answers `question` with the events that match the filter.
+    pub(crate) fn excerpt(&self, question: &Question) -> Excerpt {
+        let mut last = self.excerpt.lock().unwrap_or_else(PoisonError::into_inner);
+        last.take_if(|(asked, version, _)| asked != question || *version != self.scene.version());
+        let compute =
+            || self.run.facts(|facts| Stories::new(facts).excerpt(question, &|event| self.scene.keeps(event)));
+        last.get_or_insert_with(|| (question.clone(), self.scene.version(), compute())).2.clone()
+    }
+
+    /// The events that match the filter, if there is one.
+    pub(crate) fn matches(&self) -> Option<&Arc<Matches>> {
+        self.filtered.as_ref()?.matches.as_ref()
     }
 
     /// Returns the name of the run's test, if its folder is just a number.

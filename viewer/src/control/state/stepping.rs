@@ -8,7 +8,7 @@ use peerscope_trace::model::{Dense, EventId};
 use super::navigation::Step;
 use super::{Effect, Loaded, State};
 use crate::analysis::statements::{event_of, statement_of};
-use crate::control::source::SourceCommand;
+use crate::control::source::{SourceCommand, View};
 
 /// A statement that the user stepped to. It stays selected while the event that was selected with it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl State {
         of_event.or_else(|| Some(loaded.run.replay()?.step(self.statement(loaded)?).src))
     }
 
-    /// Carries out a command of the source pane.
+    /// Carries out a command.
     pub(crate) fn apply_source(&mut self, command: SourceCommand, loaded: Option<&Loaded>) -> Option<Effect> {
         let neighbor = |step: fn(&Replay, StepId) -> Option<StepId>, end: &'static str| {
             let current = loaded.and_then(|loaded| Some((loaded.run.replay()?, self.statement(loaded)?)));
@@ -57,7 +57,31 @@ impl State {
                 self.shows_source ^= true;
                 return None;
             }
-            (SourceCommand::ToggleStory, _) => return self.toggle_story(loaded?),
+            (SourceCommand::ToggleStory, _) => return self.toggle_view(View::Story, loaded?),
+            (SourceCommand::ToggleFullLog, _) => return self.toggle_view(View::Log, loaded?),
+            (SourceCommand::Show(view), _) => return self.show(view, loaded?),
+            (SourceCommand::DrawPast, _) => return self.draw_past(loaded?),
+            (SourceCommand::DrawRange, _) => return self.draw_range(loaded?),
+            (SourceCommand::Page(page), _) => {
+                self.question.as_mut()?.page = page;
+                return None;
+            }
+            (SourceCommand::ToggleInternals, _) => {
+                let question = self.question.as_mut()?;
+                (question.has_internals, question.page) = (!question.has_internals, 0);
+                return None;
+            }
+            (SourceCommand::ToggleOwnLines, _) => {
+                self.wants_own_lines = Some(!self.shows_own_lines(loaded?));
+                return None;
+            }
+            (
+                SourceCommand::Switch(facet, _) | SourceCommand::Solo(facet, _) | SourceCommand::SwitchAllOn(facet),
+                _,
+            ) => {
+                self.switch(command, facet, loaded?.filtered.as_ref()?);
+                return None;
+            }
             (_, None) => (Err("stepping needs the trace of a detailed replay"), Step::Walk),
             (SourceCommand::NextStatement, _) => {
                 (neighbor(Replay::next, "this is the goroutine's last recorded statement"), Step::Walk)

@@ -2,6 +2,7 @@
 
 mod arranging;
 mod bookmarking;
+mod filtering;
 mod first_view;
 mod folding;
 mod marking;

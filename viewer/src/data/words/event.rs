@@ -1,6 +1,7 @@
 //! Formats the fields of one event as rows of names and values, for display.
 
 use peerscope_detect::facts::Facts;
+use peerscope_report::report::escape::without_colors;
 use peerscope_trace::model::{Event, EventId, Trace};
 use peerscope_trace::value::{FieldType, Id, ValueRef};
 use peerscope_trace::vocabulary::{Common, Kind};
@@ -53,7 +54,7 @@ pub(crate) fn own_fields(facts: &Facts<'_>, event: EventId) -> Vec<(String, Stri
             ValueRef::Map(map) => {
                 let entries = map.iter().take(MAX_FIELDS);
                 rows.extend(entries.map(|(key, value)| {
-                    (format!("{}.{}", name(field), name(key)), safe(&value.to_string(), MAX_VALUE))
+                    (format!("{}.{}", name(field), name(key)), safe(&without_colors(value.to_string()), MAX_VALUE))
                 }));
             }
             value => rows.push((name(field), shown_value(facts, event, field, ty, value))),
@@ -64,7 +65,7 @@ pub(crate) fn own_fields(facts: &Facts<'_>, event: EventId) -> Vec<(String, Stri
 
 /// Formats a value as recorded. Locks and tasks get their display names, and durations get a unit in parentheses.
 fn shown_value(facts: &Facts<'_>, event: Event<'_>, field: &str, ty: Option<FieldType>, value: ValueRef<'_>) -> String {
-    let text = value.to_string();
+    let text = without_colors(value.to_string());
     let trace = facts.trace();
     let named = match field {
         "lock" => lock_of(event).map(|lock| names::full_lock(trace, lock)),

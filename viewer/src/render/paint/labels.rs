@@ -29,6 +29,8 @@ const MARK: f32 = 6.0;
 const SMALL: f32 = 9.5;
 /// The minimum width for a truncated label.
 const CUT: f32 = 40.0;
+/// The width that the full label of a role needs.
+const ROLE_LABEL: f32 = 140.0;
 /// The text at the end of a wait or hold that is still open: in a complete trace, and in one that stops early.
 const NEVER_ENDS: &str = "never ends";
 const NOT_ENDED: &str = "not ended";
@@ -49,7 +51,10 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
                 write_after(painter, picture, last, &discs, &labels(block), palette);
             }
         } else if has_words {
-            let room = beside(&discs, free(picture, &tracks, own, index));
+            let mut room = beside(&discs, free(picture, &tracks, own, index));
+            if block.look.is_role() {
+                room = between_marks(picture, room);
+            }
             if room.width() >= NARROW {
                 let colors = colors(block, picture.steps_back(index), palette);
                 let is_open = block.open && block.look.should_end();
@@ -99,7 +104,7 @@ fn write_after(painter: &Painter, picture: &Picture, last: Rect, discs: &[Pos2],
     let end = picture.end.filter(|end| (last.right()..last.right() + NARROW).contains(end));
     let left = end.unwrap_or(last.right());
     let room = Rect::from_min_max(pos2(left, last.top()), pos2(painter.clip_rect().right(), last.bottom()));
-    let room = beside(discs, room);
+    let room = between_marks(picture, beside(discs, room));
     let fits = |label: &String| {
         let galley = painter.layout_no_wrap(label.clone(), FontId::proportional(13.0), palette.text());
         (galley.size().x <= room.width() - MARGIN).then_some(galley)
@@ -164,6 +169,23 @@ fn beside(discs: &[Pos2], room: Rect) -> Rect {
     let mut over: Vec<(f32, f32)> = on_row.map(|at| (at.x - DISC, at.x + DISC)).collect();
     over.sort_by(|one, other| one.0.total_cmp(&other.0));
     widest(room, &over)
+}
+
+/// The part of `room` for the label of a role. It is free of witnesses, and if possible of the ends of lost messages,
+/// which are painted under it.
+fn between_marks(picture: &Picture, room: Rect) -> Rect {
+    let is_near = |(x, y): &(f32, f32)| room.expand2(vec2(3.0 * MARK, MARK)).contains(pos2(*x, *y));
+    let avoiding = |mut over: Vec<(f32, f32)>| {
+        over.sort_by(|one, other| one.0.total_cmp(&other.0));
+        match over.first() {
+            Some((first, _)) if first - room.left() >= ROLE_LABEL => room.with_max_x(first.min(room.right())),
+            _ => widest(room, &over),
+        }
+    };
+    let witnesses = picture.markers.iter().map(|marker| marker.at).filter(is_near).map(|(x, _)| (x - MARK, x + MARK));
+    let lost = picture.arrows.iter().filter(|arrow| !arrow.arrived).map(|arrow| arrow.from).filter(is_near);
+    let clear = avoiding(witnesses.clone().chain(lost.map(|(x, _)| (x, x + 3.0 * MARK))).collect());
+    if clear.width() >= ROLE_LABEL { clear } else { avoiding(witnesses.collect()) }
 }
 
 /// The preferred color of a block's text, and the color of the block under it.

@@ -429,3 +429,17 @@ fn text_on_bands_has_enough_contrast_when_dimmed_shaded_and_crossed() {
         }
     }
 }
+
+#[test]
+fn the_label_of_a_role_avoids_marks() {
+    let at = (30.0, 32.0);
+    let shown = Picture {
+        blocks: vec![block(Look::Leader, 0.0, 400.0)],
+        markers: vec![Marker { event: EventId(0), number: None, severity: Severity::Error, at, disc: at }],
+        arrows: vec![arrow(Fate::Dropped, (70.0, 32.0), (84.0, 52.0))],
+        ..Picture::default()
+    };
+    let [with, without] = ["leader · term 2", ""].map(|label| painted(&shown, dark(), &|_| vec![label.into()]).0);
+    let start = (0..SIZE.0).find(|x| pixel(&with, *x, 32) != pixel(&without, *x, 32));
+    assert!(start > Some(84), "{start:?}");
+}

@@ -56,7 +56,10 @@ pub(super) fn place<'a>(view: &View<'a>, rows: &[Row], kept: &mut Folded<Resolve
         times: Box::new(move |index| track.times(times, index)),
     };
     let sources: Vec<_> = shown.iter().map(source).collect();
-    let resolve = |index: usize, piece| Some(resolved(view, shown[index].track, piece));
+    let resolve = |index: usize, piece| {
+        let Shown { lane, track, .. } = shown[index];
+        view.scene.keeps_piece(lane, track, piece).then(|| resolved(view, track, piece))
+    };
     let folded: Vec<_> = kept.of(&sources, (view.visible(), grain, MOST_BLOCKS), resolve).collect();
     let (scales, mut blocks) = (Scales::new(view), Vec::with_capacity(folded.iter().map(|pieces| pieces.len()).sum()));
     for (shown, pieces) in shown.iter().zip(folded) {

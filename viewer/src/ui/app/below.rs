@@ -46,7 +46,7 @@ pub(super) fn story(
     if state.shows_source && state.source_location(loaded).is_some() {
         let (least, most) =
             if loaded.sources.is_any_found() { SOURCE_HEIGHTS } else { [source::HEADING + 4.0; 2].into() };
-        if spare >= least || state.event.is_some() {
+        if spare >= least || state.event.is_some() && state.question.is_none() {
             let panel = Panel::bottom("source, story").resizable(false).exact_size(spare.clamp(least, most));
             whole(panel, ui, |ui| source::show(ui, state, loaded, commands, source_commands));
         }

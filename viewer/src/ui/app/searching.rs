@@ -1,91 +1,150 @@
-//! Connects the search bar to the background search. It starts a search when the query changes, shows the number of
-//! matches, and moves the selection from match to match.
+//! Connects the filter bar to the background search. It applies the filter whenever that or the run changes, and moves
+//! the selection from match to match.
 
-use std::sync::Arc;
+use std::sync::mpsc::{Receiver, TryRecvError};
+use std::sync::{Arc, Weak};
 
-use eframe::egui::Context;
+use eframe::egui::{Context, Panel, Ui};
+use peerscope_trace::model::TestId;
 
 use super::App;
-use crate::analysis::found::Found;
-use crate::analysis::query::Query;
+use super::message::Message;
+use crate::analysis::filter::{Filter, Filtered};
 use crate::analysis::search::Search;
 use crate::control::command::Command;
+use crate::control::source::{SourceCommand, View};
 use crate::control::state::Loaded;
+use crate::data::run::Run;
 use crate::data::words::names;
-use crate::ui::panels::search::Line;
+use crate::ui::latest::AT_ONCE;
+use crate::ui::panels::search::{self, Line};
+use crate::ui::panels::toggles;
 
-/// The search bar, if it is shown, and its search.
+/// The filter bar and its search.
 #[derive(Default)]
 pub(super) struct Searching {
-    pub(super) line: Option<Line>,
-    search: Option<Search>,
-    /// The address of the run that was searched.
-    run: usize,
-    /// The 1-based number of the match that was visited last.
-    place: Option<usize>,
+    line: Line,
+    /// Whether the user has opened the bar. The log in the whole window always has it.
+    is_open: bool,
+    /// Why the typed text is invalid. The last valid filter then stays in effect.
+    error: Option<String>,
+    /// What the latest search was started for.
+    started: Option<(Weak<Run>, Filter, Option<TestId>)>,
+    running: Option<(Search, Receiver<Filtered>)>,
 }
 
-impl Searching {
-    /// Whether the run that was searched has been replaced.
-    pub(super) fn is_stale(&self, loaded: Option<&Loaded>) -> bool {
-        self.line.is_some() && self.run != place(loaded)
+/// Keeps the matches of a run that has grown until the new ones are known, so that its lists do not flicker.
+pub(super) fn carry_over(before: &mut Loaded, now: &mut Loaded) {
+    let (old, new) = (before.run.trace(), now.run.trace());
+    if old.len() <= new.len() && old.peers().len() <= new.peers().len() {
+        now.filtered = before.filtered.take();
     }
-
-    /// Starts a search for the current query, and highlights its matches.
-    pub(super) fn seek(&mut self, context: &Context, loaded: Option<&Loaded>, commands: &mut Vec<Command>) {
-        self.restart(context, loaded);
-        let found = self.search.as_ref().map(|search| search.found().clone());
-        commands.push(Command::ShowFound(found.unwrap_or_default()));
-    }
-
-    fn restart(&mut self, context: &Context, loaded: Option<&Loaded>) {
-        (self.search, self.place, self.run) = (None, None, place(loaded));
-        let (Some(line), Some(loaded)) = (&mut self.line, loaded) else { return };
-        line.result.clear();
-        match Query::parse(&line.text) {
-            Err(why) => line.result = why,
-            Ok(query) if query.is_empty() => {}
-            Ok(_) if loaded.is_outline() => line.result = "available once the trace has loaded".into(),
-            Ok(query) => {
-                let wake = context.clone();
-                self.search = Some(Search::start(Arc::clone(&loaded.run), query, move || wake.request_repaint()));
-            }
-        }
-    }
-
-    /// Updates the match count in the search bar.
-    pub(super) fn update_count(&mut self) {
-        let (Some(line), Some(search)) = (&mut self.line, &self.search) else { return };
-        let (count, is_done) = search.so_far();
-        let place = self.place.map_or_else(String::new, |place| format!("{} of ", names::grouped(place)));
-        let more = if is_done { "" } else { "…" };
-        line.result = format!("{place}{}{more}", names::count(count, "event"));
-    }
-}
-
-fn place(loaded: Option<&Loaded>) -> usize {
-    loaded.map_or(0, |loaded| Arc::as_ptr(&loaded.run) as usize)
 }
 
 impl App {
-    pub(super) fn toggle_search(&mut self, context: &Context) {
-        match self.searching.line.take() {
-            Some(_) => {
-                self.searching = Searching::default();
-                self.apply(context, &Command::ShowFound(Found::default()));
-            }
-            None => self.searching.line = Some(Line { is_new: true, ..Line::default() }),
-        }
-        context.request_repaint();
+    pub(super) fn is_filtering(&self) -> bool {
+        self.searching.running.is_some()
     }
 
-    /// Selects the next or previous match.
+    fn has_filter_bar(&self) -> bool {
+        let Some(loaded) = &self.loaded else { return false };
+        self.searching.is_open || !self.state.filter.is_empty() || self.state.main_view(loaded) == View::Log
+    }
+
+    /// Starts a search if its inputs have changed, and takes the result of one that has finished.
+    pub(super) fn refilter(&mut self, context: &Context) {
+        let is_wanted = self.has_filter_bar() || self.state.settings.log;
+        let (Some(loaded), Searching { started, running, .. }) = (&mut self.loaded, &mut self.searching) else {
+            return;
+        };
+        let (filter, test) = (&self.state.filter, self.state.arranged.test);
+        let run = Arc::downgrade(&loaded.run);
+        if !is_wanted || loaded.is_outline() {
+            (*started, *running, loaded.filtered) = (None, None, None);
+        } else if !started.as_ref().is_some_and(|it| it.0.ptr_eq(&run) && (&it.1, it.2) == (filter, test)) {
+            let wake = context.clone();
+            *running = Some(filter.start(Arc::clone(&loaded.run), test, move || wake.request_repaint()));
+            *started = Some((run, filter.clone(), test));
+        }
+        if let Some((_, result)) = running {
+            let waits = self.is_patient || loaded.events() <= AT_ONCE;
+            match if waits { result.recv().map_err(TryRecvError::from) } else { result.try_recv() } {
+                Ok(filtered) => (loaded.filtered, *running) = (Some(filtered), None),
+                Err(TryRecvError::Empty) => {}
+                Err(TryRecvError::Disconnected) => {
+                    (loaded.filtered, *running) = (None, None);
+                    self.message = Some(Message::refused("internal error in the viewer: the filter was not applied"));
+                }
+            }
+        }
+        let matches = loaded.matches().cloned();
+        if loaded.scene.restrict(loaded.run.trace(), matches.as_ref()) {
+            self.state.filtered(loaded);
+        }
+    }
+
+    pub(super) fn filter_bar(
+        &mut self,
+        ui: &mut Ui,
+        commands: &mut Vec<Command>,
+        source_commands: &mut Vec<SourceCommand>,
+    ) {
+        let (Some(loaded), true) = (&self.loaded, self.has_filter_bar()) else { return };
+        self.searching.line.result = self.count(loaded);
+        let (mut requested, mut is_edited) = (Vec::new(), false);
+        Panel::top("search").show(ui, |ui| {
+            is_edited = search::show(ui, &mut self.searching.line, &mut requested);
+            toggles::show(ui, &self.state, loaded, self.searching.error.as_deref(), source_commands);
+        });
+        if is_edited {
+            self.type_filter(self.searching.line.text.clone());
+            ui.ctx().request_repaint();
+        }
+        if requested.contains(&Command::ToggleSearch) {
+            self.clear_filter();
+            ui.ctx().request_repaint();
+        } else {
+            commands.extend(requested);
+        }
+    }
+
+    /// Returns "3 of 20 events".
+    fn count(&self, loaded: &Loaded) -> String {
+        match loaded.matches() {
+            _ if loaded.is_outline() => "available once the trace has loaded".into(),
+            _ if self.is_filtering() => "filtering…".into(),
+            None => String::new(),
+            Some(matches) => {
+                let place = self.state.event.and_then(|event| matches.events.binary_search(&event).ok());
+                let place = place.map(|place| format!("{} of ", names::grouped(place + 1)));
+                place.unwrap_or_default() + &names::count(matches.events.len(), "event")
+            }
+        }
+    }
+
+    pub(super) fn type_filter(&mut self, text: String) {
+        self.searching.error = self.state.set_query(&text).err().map(|why| names::safe(&why, names::MAX_TEXT));
+        (self.searching.line.text, self.searching.is_open) = (text, true);
+    }
+
+    pub(super) fn focus_filter(&mut self) {
+        (self.searching.is_open, self.searching.line.is_new) = (true, true);
+    }
+
+    pub(super) fn clear_filter(&mut self) {
+        self.searching = Searching::default();
+        self.state.set_filter(Filter::default());
+    }
+
+    /// Selects the next or previous match, wrapping around.
     pub(super) fn hit(&mut self, context: &Context, forward: bool) {
-        let Some(found) = self.searching.search.as_ref().map(|search| search.found().clone()) else { return };
-        if let Some((event, place)) = found.next(self.state.event, forward) {
-            self.searching.place = Some(place);
-            // Other events may have been highlighted since the search.
-            self.apply(context, &Command::ShowFound(found));
+        let Some(events) = self.loaded.as_ref().and_then(|loaded| self.state.listed(loaded)) else { return };
+        let next = match self.state.event {
+            Some(event) if forward => events.get(events.partition_point(|it| *it <= event)).or(events.first()),
+            Some(event) => events[..events.partition_point(|it| *it < event)].last().or(events.last()),
+            None => events.first(),
+        };
+        if let Some(&event) = next {
             self.apply(context, &Command::Select(event));
         }
     }

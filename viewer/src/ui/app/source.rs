@@ -1,14 +1,33 @@
-//! Executes the commands of the source pane, the panel that shows source code, and displays the reason if one has no
-//! effect.
+//! Executes each [`SourceCommand`], and the options of the command line that stand for one.
 
 use eframe::egui::Context;
 
 use super::App;
 use super::message::Message;
+use crate::args::Extras;
 use crate::control::source::SourceCommand;
 use crate::control::state::Effect;
 
 impl App {
+    /// Takes the options of the command line, before a run is opened.
+    pub(crate) fn start_with(&mut self, mut extras: Extras) {
+        if let Some(text) = extras.filter.take() {
+            self.type_filter(text);
+        }
+        self.extras = extras;
+    }
+
+    /// Goes to the view that `--view` names, once the initial selection is made. Returns whether it did.
+    pub(super) fn go_to_view(&mut self, context: &Context) -> bool {
+        let is_checked = self.loaded.as_ref().is_some_and(|loaded| loaded.report.is_some());
+        if !is_checked || self.at.is_some() || self.has_new_report {
+            return false;
+        }
+        let Some(view) = self.extras.view.take() else { return false };
+        self.apply_source(context, &[SourceCommand::Show(view)]);
+        true
+    }
+
     /// Applies the commands, and shows why if one has no effect.
     pub(crate) fn apply_source(&mut self, context: &Context, commands: &[SourceCommand]) {
         for command in commands {

@@ -1,4 +1,4 @@
-//! The event table, a panel that lists the trace's events one per row. It scrolls with the timeline's selection and
+//! The event table, a panel that lists the events that match the filter. It scrolls with the timeline's selection and
 //! visible range.
 
 mod columns;
@@ -11,7 +11,7 @@ use peerscope_detect::facts::Facts;
 
 pub(super) use self::columns::time;
 use self::columns::{Column, columns};
-use super::table::{ROW, Row, Rows};
+use super::table::{List, ROW, Row, Rows};
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names::{name, peer};
@@ -19,11 +19,12 @@ use crate::data::words::names::{name, peer};
 /// Shows the event table.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let id = Id::unique("table of events");
-    let Some(rows) = Rows::new(ui, id, state, loaded) else { return };
+    let list = List(loaded.matches().map(|matches| &matches.events[..]));
+    let Some(rows) = Rows::new(ui, id, state, loaded, list, &|_| ROW) else { return };
     let columns = columns(loaded.run.trace(), loaded.scene.time.end, rows.area.left(), rows.area.width());
     heading(ui, rows.area, &columns);
     loaded.run.facts(|facts| {
-        for (event, area) in rows.events() {
+        for (event, area) in rows.events(list) {
             row(ui, facts, Row { state, loaded, event }, (id.with(event.0), area), &columns, commands);
         }
     });

@@ -189,13 +189,13 @@ fn row(ui: &mut Ui, state: &State, loaded: &Loaded, told: Told, is_followed: boo
     let Some(report) = &loaded.report else { return };
     let clock = loaded.scene.clock();
     let Told { finding: place, depth } = told;
+    let Some(group) = loaded.chains().group(place) else { return };
     let role = match depth {
-        0 if is_followed => Chain::Cause,
+        0 if is_followed && !group.is_unrelated => Chain::Cause,
         0 => Chain::None,
         _ => Chain::Consequence,
     };
     let finding = &report.findings[place];
-    let Some(group) = loaded.chains().group(place) else { return };
     let selected = state.finding.is_some_and(|selected| group.occurrences.binary_search(&selected).is_ok());
     let indent = INDENT * depth.min(MAX_DEPTH) as f32;
     let row = Rect::from_min_size(ui.cursor().min + vec2(indent, 0.0), vec2(ui.available_width() - indent, 0.0));

@@ -12,6 +12,7 @@ const MOUSE: &[(&str, &str)] = &[
     ("Shift + wheel", "pan left or right"),
     ("drag", "pan the view"),
     ("Shift + drag", "measure a time range"),
+    ("Shift + click", "in a list: mark the range from the selection"),
     ("click", "select; on a peer's name, collapse or expand it"),
     ("double click", "zoom to a block or message"),
     ("right click", "on a name: hide or move"),

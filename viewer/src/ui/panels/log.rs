@@ -1,5 +1,5 @@
-//! The log panel, which shows one line per event, in one column per peer. It has the same text, order and colors as
-//! `peerscope log --columns`, and scrolls with the timeline.
+//! The log by peer, as a panel or in the whole window. It has the text, order and colors of `peerscope log --columns`.
+//! A line starts in its peer's column, runs on to the right edge, and wraps there.
 //!
 //! If not all peers fit, it shows the columns around the selected event's peer. Shift and the mouse wheel scroll to the
 //! others.
@@ -8,16 +8,19 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
-use eframe::egui::{Align2, Color32, FontId, Id, Pos2, Rect, Ui, pos2, vec2};
+use eframe::egui::{Align2, Color32, FontId, Galley, Id, Painter, Pos2, Rect, Ui, pos2, vec2};
 use peerscope_detect::facts::Facts;
-use peerscope_report::report::log::{by_column, describe};
+use peerscope_report::report::log::describe;
+use peerscope_report::words::field::topic;
 use peerscope_trace::model::{Dense, EventId, PeerId};
+use peerscope_trace::vocabulary::Kind;
 
 use super::events;
-use super::table::{MARKS, ROW, Row, Rows};
+use super::table::{List, MARKS, ROW, Row, Rows};
+use crate::analysis::filter::{Facet, peer_name};
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
-use crate::data::words::names;
+use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 
 /// The minimum column width, in points.
@@ -26,12 +29,15 @@ const LEAST: f32 = 130.0;
 const GAP: f32 = 8.0;
 /// The width of one character of the timestamp, in points.
 const LETTER: f32 = 7.0;
+/// The most characters of a topic, and the most lines of one event. Its tooltip and its details have the rest.
+const MAX_TOPIC: usize = 10;
+const MAX_LINES: usize = 4;
+/// The last column is this much wider, because its lines cannot run on.
+const LAST_EXTRA: f32 = 1.0;
 
 /// The order of the peers' columns and their scroll position, kept between frames.
 #[derive(Debug, Default)]
 struct Columns {
-    /// The version of the scene that the columns were built for.
-    version: u64,
     /// The peers, from left to right.
     peers: Vec<PeerId>,
     /// The column index of each peer.
@@ -44,10 +50,10 @@ struct Columns {
 }
 
 impl Columns {
-    fn new(version: u64, peers: Vec<PeerId>) -> Columns {
+    fn new(peers: Vec<PeerId>) -> Columns {
         let mut places = vec![0; peers.iter().map(|peer| peer.index() + 1).max().unwrap_or(0)];
         peers.iter().enumerate().for_each(|(place, peer)| places[peer.index()] = place);
-        Columns { version, peers, places, ..Columns::default() }
+        Columns { peers, places, ..Columns::default() }
     }
 
     fn place_of(&self, peer: PeerId) -> usize {
@@ -73,52 +79,53 @@ impl Columns {
     }
 }
 
-/// Shows the log panel.
+/// Shows the log.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    let id = Id::unique("log in columns");
-    let pointed = ui.rect_contains_pointer(ui.available_rect_before_wrap());
-    let trace = loaded.run.trace();
-    let own = loaded.run.own_events();
-    let rows = match own {
-        Some(own) => {
-            let times = loaded.scene.times(trace);
-            let selected = state.source_event(loaded).filter(|event| state.view.contains(times.at(*event)));
-            let wanted = selected.unwrap_or_else(|| times.first_since(state.view.begin));
-            Some(Rows::around(ui, id, own.len(), (loaded.scene.version(), own.partition_point(|it| *it < wanted))))
-        }
-        None => Rows::new(ui, id, state, loaded),
-    };
-    let Some(rows) = rows else { return };
+    let (id, trace, area) = (Id::unique("log in columns"), loaded.run.trace(), Rows::area_in(ui));
+    let palette = Palette::of(ui.visuals());
+    ui.painter().rect_filled(ui.available_rect_before_wrap(), 0.0, palette.background());
+    let (events, peers) = state.log(loaded).map_or((&[][..], &[][..]), |log| (&log.events, &log.peers));
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Columns>>>(id)));
     let mut columns = kept.lock().unwrap_or_else(PoisonError::into_inner);
-    if columns.version != loaded.scene.version() {
-        let new = Columns::new(loaded.scene.version(), by_column(trace, trace.peers().ids()));
-        // After a reload or an axis switch the peers are usually the same, so keep the scroll position.
-        let (first, followed) = if new.peers == columns.peers { (columns.first, columns.followed) } else { (0, None) };
-        *columns = Columns { first, followed, ..new };
+    if columns.peers != peers {
+        *columns = Columns::new(peers.to_vec());
     }
     let last = loaded.scene.time.end / 1_000_000;
-    let time = (last.to_string().len() + 4) as f32 * LETTER;
-    let left = rows.area.left() + MARKS + time + GAP;
-    let width = (rows.area.right() - left).max(LEAST);
-    let turned = if pointed { ui.input(|input| input.smooth_scroll_delta().x) } else { 0.0 };
-    let selected = state.event.filter(|event| event.index() < trace.len());
+    let topics = area.left() + MARKS + (last.to_string().len() + 4) as f32 * LETTER + GAP;
+    let left = topics + width_of_topics(loaded) + GAP;
+    let width = (area.right() - left).max(LEAST);
+    let turned = if ui.rect_contains_pointer(area) { ui.input(|input| input.smooth_scroll_delta().x) } else { 0.0 };
+    let selected = state.event.filter(|event| events.binary_search(event).is_ok());
     let selected = selected.and_then(|event| Some((event, trace.event(event).peer()?)));
     let visible = columns.visible(((width / LEAST) as usize).max(1), turned, selected);
-    let page = Page { columns: &columns, wide: width / visible.len().max(1) as f32, visible, left, width };
-    page.heading(ui, loaded, rows.area);
+    let wide = width / (visible.len() as f32 + LAST_EXTRA);
+    let page = Page { loaded, palette, columns: &columns, visible, topics, left, width, wide };
+    let (list, painter) = (List(Some(events)), ui.painter().clone());
+    let height = |event| (page.text(&painter, event).1.size().y + 4.0).round().max(ROW);
+    let Some(rows) = Rows::new(ui, id, state, loaded, list, &height) else { return };
+    page.heading(ui, area);
     loaded.run.facts(|facts| {
-        for (row, area) in rows.lines() {
-            let event = own.map_or(EventId(row as u32), |own| own[row]);
+        for (event, area) in rows.events(list) {
             page.row(ui, facts, Row { state, loaded, event }, (id.with(event.0), area), commands);
         }
     });
 }
 
+/// The topics get a column if the user's lines have several.
+fn width_of_topics(loaded: &Loaded) -> f32 {
+    let topics = loaded.filtered.iter().flat_map(|it| &it.toggles[Facet::Topic as usize]).filter(|it| it.has_lines);
+    let longest = topics.clone().map(|topic| topic.name.chars().count()).max().unwrap_or(0);
+    if topics.count() > 1 { longest.clamp("topic".len(), MAX_TOPIC) as f32 * LETTER + GAP } else { 0.0 }
+}
+
 /// The screen positions of the visible columns.
 struct Page<'c> {
+    loaded: &'c Loaded,
+    palette: Palette,
     columns: &'c Columns,
     visible: Range<usize>,
+    /// The left edge of the topics, in points.
+    topics: f32,
     /// The left edge of the first column, their total width, and the width of each, in points.
     left: f32,
     width: f32,
@@ -127,75 +134,99 @@ struct Page<'c> {
 
 impl Page<'_> {
     fn column(&self, place: usize) -> f32 {
-        self.left + (place - self.visible.start) as f32 * self.wide
+        (self.left + (place - self.visible.start) as f32 * self.wide).round()
     }
 
-    fn heading(&self, ui: &Ui, loaded: &Loaded, area: Rect) {
-        let (trace, palette) = (loaded.run.trace(), Palette::of(ui.visuals()));
+    fn heading(&self, ui: &Ui, area: Rect) {
+        let (trace, palette) = (self.loaded.run.trace(), self.palette);
         let middle = area.top() + ROW / 2.0;
-        line(ui, pos2(area.left() + MARKS, middle), "ms", LEAST, palette.text_weak());
+        ui.painter().rect_filled(area.with_max_y(area.top() + ROW), 0.0, palette.panel());
+        self.margin(ui, area, "ms", "topic");
+        let test_of = |peer: &PeerId| trace.peers().scope(*peer).test;
+        let has_tests = self.columns.peers.first().map(test_of) != self.columns.peers.last().map(test_of);
         for place in self.visible.clone() {
             let peer = self.columns.peers[place];
-            // Show how many columns are out of view on each side.
-            let (before, after) = (self.visible.start, self.columns.peers.len() - self.visible.end);
-            let is_first = place == self.visible.start && before > 0;
-            let is_last = place + 1 == self.visible.end && after > 0;
-            let before = if is_first { format!("← {before}   ") } else { String::new() };
-            let after = if is_last { format!("   {after} →") } else { String::new() };
-            let title = format!("{before}{}{after}", names::peer(trace, peer));
+            let mut title = peer_name(trace, Some(peer));
+            if let (Some(test), true) = (test_of(&peer), has_tests) {
+                title.push_str(&format!(" · {}", names::name(&trace.tests().name(test))));
+            }
             line(ui, pos2(self.column(place), middle), &title, self.wide - GAP, palette.peer(peer.index()));
+        }
+        if self.visible.len() < self.columns.peers.len() {
+            let more = format!("← {}   {} →", self.visible.start, self.columns.peers.len() - self.visible.end);
+            ui.painter().text(pos2(area.right(), middle), Align2::RIGHT_CENTER, more, font(), palette.text_weak());
         }
         let y = area.top() + ROW - 0.5;
         ui.painter().hline(area.x_range(), y, ui.visuals().widgets.noninteractive.bg_stroke);
     }
 
-    fn row(&self, ui: &Ui, facts: &Facts<'_>, row: Row<'_>, (id, area): (Id, Rect), commands: &mut Vec<Command>) {
-        let (trace, palette) = (facts.trace(), Palette::of(ui.visuals()));
-        let event = trace.event(row.event);
-        let text = names::safe(&describe(event), names::MAX_TEXT);
-        let author = event.peer().map(|peer| names::peer(trace, peer));
-        let label = format!("{}: {text}", author.as_deref().unwrap_or("no peer"));
-        let response = row.ground(ui, id, area, &label, commands);
-        let middle = area.center().y;
-        let time = events::time(facts, row.loaded.scene.clock_times(trace), row.event);
-        line(ui, pos2(area.left() + MARKS, middle), &time, LEAST, palette.text_weak());
-        let is_whole = match event.peer().map(|peer| (self.columns.place_of(peer), palette.peer(peer.index()))) {
+    /// Writes the cells to the left of the peers.
+    fn margin(&self, ui: &Ui, area: Rect, time: &str, topic: &str) {
+        let (middle, color) = (area.top() + ROW / 2.0, self.palette.text_weak());
+        ui.painter().text(pos2(self.topics - GAP, middle), Align2::RIGHT_CENTER, time, font(), color);
+        if self.left - self.topics > 2.0 * GAP {
+            line(ui, pos2(self.topics, middle), topic, self.left - self.topics - GAP, color);
+        }
+    }
+
+    fn description(&self, event: EventId) -> String {
+        let event = self.loaded.run.trace().event(event);
+        let text = names::safe(describe(event).trim_end(), names::MAX_TEXT);
+        if event.kind() == Some(Kind::Log) { words::with_own_fields(text, event) } else { text }
+    }
+
+    /// Lays out the line of `event`, and returns its left edge too.
+    fn text(&self, painter: &Painter, event: EventId) -> (f32, Arc<Galley>) {
+        let (trace, text) = (self.loaded.run.trace(), self.description(event));
+        let (left, text, color) = match trace.event(event).peer().map(|peer| (peer, self.columns.place_of(peer))) {
+            None if self.columns.peers.is_empty() => (self.left, text, self.palette.text()),
             // An event without a peer, such as one of the test or the network, spans all columns.
-            None => line(ui, pos2(self.left, middle), &format!("-- {text}"), self.width, palette.text_strong()),
-            Some((place, color)) if self.visible.contains(&place) => {
-                // A row has only one event, so its text may extend over other columns.
-                let right = self.left + self.width;
-                let width = |text: &str| text.chars().count() as f32 * LETTER;
-                let text = if self.column(place) + width(&text) > right { &label } else { &text };
-                let left = (right - width(text)).clamp(self.left, self.column(place));
-                line(ui, pos2(left, middle), text, right - left, color)
+            None => (self.left, format!("-- {text}"), self.palette.text_strong()),
+            Some((peer, place)) if self.visible.contains(&place) => {
+                (self.column(place), text, self.palette.peer(peer.index()))
             }
-            Some((place, _)) => {
-                let (at, align) = match place < self.visible.start {
-                    true => (pos2(self.left, middle), Align2::LEFT_CENTER),
-                    false => (pos2(self.left + self.width, middle), Align2::RIGHT_CENTER),
-                };
-                let author = author.as_deref().unwrap_or_default();
-                let whose =
-                    if align == Align2::LEFT_CENTER { format!("← {author}") } else { format!("{author} →") };
-                ui.painter().text(at, align, whose, FontId::proportional(11.0), palette.text_weak());
-                false
+            Some((peer, _)) => {
+                (self.left, format!("{}: {text}", peer_name(trace, Some(peer))), self.palette.text_weak())
             }
         };
-        if response.hovered() && !is_whole {
+        let mut job = LayoutJob::simple(text, font(), color, self.left + self.width - left);
+        job.wrap.max_rows = MAX_LINES;
+        (left, painter.layout_job(job))
+    }
+
+    fn row(&self, ui: &Ui, facts: &Facts<'_>, row: Row<'_>, (id, area): (Id, Rect), commands: &mut Vec<Command>) {
+        let (trace, event) = (facts.trace(), facts.trace().event(row.event));
+        let label = format!("{}: {}", peer_name(trace, event.peer()), self.description(row.event));
+        let response = row.ground(ui, id, area, &label, commands);
+        let time = events::time(facts, row.loaded.scene.clock_times(trace), row.event);
+        let topic = if matches!(event.kind(), None | Some(Kind::Log)) { topic(event) } else { "" };
+        self.margin(ui, area, &time, &names::name(topic));
+        let (left, text) = self.text(ui.painter(), row.event);
+        for place in self.visible.clone() {
+            let (peer, x) = (self.columns.peers[place], self.column(place) - GAP / 2.0);
+            if event.peer() == Some(peer) {
+                ui.painter().vline(x, area.y_range().shrink(2.0), (2.0, self.palette.peer(peer.index())));
+            } else if !(left..left + text.size().x + GAP).contains(&x) {
+                ui.painter().vline(x, area.y_range(), (1.0, self.palette.grid()));
+            }
+        }
+        if response.hovered() && text.elided {
             response.show_tooltip_text(label);
         }
+        ui.painter().galley(pos2(left, area.center().y - text.size().y / 2.0), text, self.palette.text());
     }
 }
 
-/// Draws `text` with the middle of its left edge at `at`. Returns whether it fits without truncation.
-fn line(ui: &Ui, at: Pos2, text: &str, width: f32, color: Color32) -> bool {
-    let mut job = LayoutJob::simple_singleline(text.to_owned(), FontId::monospace(11.5), color);
+fn font() -> FontId {
+    FontId::monospace(11.5)
+}
+
+/// Draws `text` with the middle of its left edge at `at`.
+fn line(ui: &Ui, at: Pos2, text: &str, width: f32, color: Color32) {
+    let mut job = LayoutJob::simple_singleline(text.to_owned(), font(), color);
     job.wrap = TextWrapping::truncate_at_width(width.max(1.0));
     let galley = ui.painter().layout_job(job);
-    let is_whole = !galley.elided;
     ui.painter().galley(at - vec2(0.0, galley.size().y / 2.0), galley, color);
-    is_whole
 }
 
 #[cfg(test)]
@@ -208,7 +239,7 @@ mod tests {
 
     #[test]
     fn selected_column_is_scrolled_into_view_once() {
-        let mut columns = Columns::new(1, (0..20).rev().map(PeerId::from_index).collect());
+        let mut columns = Columns::new((0..20).rev().map(PeerId::from_index).collect());
         let event = |event: u32, peer: usize| Some((EventId(event), PeerId::from_index(peer)));
         assert_eq!(columns.visible(4, 0.0, None), 0..4);
         assert_eq!(columns.visible(4, 0.0, event(7, 9)), 8..12, "peer 9 has the column at 10");
@@ -224,7 +255,10 @@ mod tests {
             {"ts":2000,"peer":1,"task":2,"kind":"vote","for":0}
             {"ts":3000,"kind":"fault","what":"partition"}
         "#;
-        let bench = Bench::new(loaded(TALK, false));
+        let mut bench = Bench::new(loaded(TALK, false));
+        let (_search, result) = bench.state.filter.start(Arc::clone(&bench.loaded.run), None, || ());
+        bench.loaded.filtered = result.recv().ok();
+        bench.state.apply_source(crate::control::source::SourceCommand::ToggleOwnLines, Some(&bench.loaded));
         let show = |ui: &mut Ui, bench: &mut Bench| show(ui, &bench.state, &bench.loaded, &mut bench.commands);
         let mut harness = Harness::builder().with_size(vec2(800.0, 200.0)).build_ui_state(show, bench);
         harness.get_by_label("peer 0: asks 2 peers");

@@ -1,4 +1,4 @@
-//! The search bar above the timeline: a query field, and the number of matches or the reason why the query is invalid.
+//! The first line of the filter bar: the query, and the number of its matches.
 
 use eframe::egui::{Button, EventFilter, Key, Modifiers, TextEdit, Ui, WidgetInfo, accesskit::Role};
 
@@ -9,7 +9,7 @@ use crate::control::command::Command;
 pub struct Line {
     /// The query.
     pub text: String,
-    /// The number of matches, or the reason why the query is invalid.
+    /// The number of matches.
     pub result: String,
     /// Whether the bar was just opened and should take the focus.
     pub is_new: bool,
@@ -18,17 +18,25 @@ pub struct Line {
 /// Shows the search bar in `ui`, and returns whether the query has changed.
 pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
     ui.horizontal(|ui| {
-        let [back, on, close] =
-            [(Modifiers::SHIFT, Key::Enter), (Modifiers::NONE, Key::Enter), (Modifiers::NONE, Key::Escape)].map(
-                // Consume these keys only while the field has the focus. Otherwise they belong to the timeline.
-                |(held, key)| {
-                    let is_here = ui.memory(|memory| memory.has_focus(ui.scope_id().with("query")));
-                    is_here && ui.input_mut(|input| input.consume_key(held, key))
-                },
-            );
-        let field = TextEdit::singleline(&mut line.text).id(ui.scope_id().with("query")).desired_width(360.0);
-        let field = ui.add(field.hint_text("kind:lock.wait  peer:2  >5ms  or words"));
-        field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "find events"));
+        let [back, on, close, leave] = [
+            (Modifiers::SHIFT, Key::Enter),
+            (Modifiers::NONE, Key::Enter),
+            (Modifiers::NONE, Key::Escape),
+            (Modifiers::NONE, Key::ArrowDown),
+        ]
+        .map(
+            // Consume these keys only while the field has the focus. Otherwise they belong to the timeline.
+            |(held, key)| {
+                let is_here = ui.memory(|memory| memory.has_focus(ui.scope_id().with("query")));
+                is_here && ui.input_mut(|input| input.consume_key(held, key))
+            },
+        );
+        let field = TextEdit::singleline(&mut line.text)
+            .id(ui.scope_id().with("query"))
+            .desired_width(ui.available_width() * 0.45);
+        let field =
+            ui.add(field.hint_text("Filter:  topic:vote  peer:0,1  term:3..5  index>7  -heartbeat  \"a phrase\""));
+        field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "filter events"));
         if field.has_focus() {
             // Escape closes the search bar. Without this filter it would only leave the field.
             let keeps = EventFilter { horizontal_arrows: true, vertical_arrows: true, escape: true, tab: false };
@@ -37,6 +45,9 @@ pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
         if std::mem::take(&mut line.is_new) {
             field.request_focus();
         }
+        if close || leave {
+            field.surrender_focus();
+        }
         commands.extend(back.then_some(Command::PreviousHit).or(on.then_some(Command::NextHit)));
         if ui.add(Button::new("previous").small()).clicked() {
             commands.push(Command::PreviousHit);
@@ -44,10 +55,10 @@ pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
         if ui.add(Button::new("next").small()).clicked() {
             commands.push(Command::NextHit);
         }
-        ui.label(&line.result);
-        if close || ui.add(Button::new("close").small()).clicked() {
+        if close || ui.add(Button::new("clear").small()).on_hover_text("Remove the filter (Esc)").clicked() {
             commands.push(Command::ToggleSearch);
         }
+        ui.label(&line.result);
         field.changed()
     })
     .inner

@@ -10,7 +10,7 @@ mod tests;
 use eframe::egui::{Align, Button, Label, Layout, RichText, Ui, vec2};
 
 use crate::control::command::{Command, sign};
-use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
+use crate::control::source::{IN_SHOW_MENU, SOURCE_COMMANDS, SourceCommand};
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::input::source::{SourceFile, split};
@@ -56,18 +56,21 @@ pub(crate) fn show(
     }
 }
 
-/// The Code menu of the menu bar.
+/// The Show and Code menus of the menu bar.
 pub(crate) fn menu(ui: &mut Ui, state: &State, commands: &mut Vec<SourceCommand>) {
-    ui.menu_button("Code", |ui| {
-        for (title, command, keys) in SOURCE_COMMANDS {
-            let is_on = *command == SourceCommand::Toggle && state.shows_source;
-            let button = Button::new(*title).shortcut_text(sign(&keys[0], ui.ctx().os().is_mac())).selected(is_on);
-            if ui.add(button).clicked() {
-                commands.push(*command);
-                ui.close();
+    let (views, code) = SOURCE_COMMANDS.split_at(IN_SHOW_MENU);
+    for (name, entries) in [("Show", views), ("Code", code)] {
+        ui.menu_button(name, |ui| {
+            for (title, command, keys) in entries {
+                let is_on = *command == SourceCommand::Toggle && state.shows_source;
+                let button = Button::new(*title).shortcut_text(sign(&keys[0], ui.ctx().os().is_mac())).selected(is_on);
+                if ui.add(button).clicked() {
+                    commands.push(*command);
+                    ui.close();
+                }
             }
-        }
-    });
+        });
+    }
 }
 
 fn weak(text: &str) -> RichText {

@@ -1,32 +1,77 @@
-//! Shows the story of the selected finding in place of the timeline. A click on a step selects its event.
+//! Shows a sequence diagram in place of the timeline. A click on a step selects its event.
 
 use eframe::egui::accesskit::Role;
-use eframe::egui::{Id, Rect, ScrollArea, Sense, StrokeKind, Ui, WidgetInfo};
+use eframe::egui::{
+    Align, Align2, Button, FontId, Id, Label, Layout, Panel, Rect, RichText, ScrollArea, Sense, StrokeKind, Ui, Vec2,
+    WidgetInfo, pos2, vec2,
+};
 use peerscope_detect::detect::finding::Severity;
-use peerscope_report::words::story::{StepKind, Story};
+use peerscope_report::words::story::{BarKind, StepKind, Story, Subject};
+use peerscope_trace::model::EventId;
 
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
+use crate::control::source::{SourceCommand, View};
 use crate::control::state::{Loaded, State};
-use crate::data::words;
+use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 use crate::render::paint;
-use crate::render::story::Diagram;
+use crate::render::story::{Diagram, HEADING};
 
-/// Shows the switch between the story and the timeline, if there is a story.
+/// Shows the switch between the story, the timeline and the log.
 pub(super) fn switch(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<SourceCommand>) {
-    if state.finding.is_none() && loaded.story(None).is_none() {
-        return;
-    }
-    let is_in_story = state.story(loaded).is_some();
-    for (title, is_shown) in [("Story", is_in_story), ("Timeline", !is_in_story)] {
-        let button =
-            ui.selectable_label(is_shown, title).on_hover_text("Switch between the story and the timeline (Y)");
-        if button.clicked() && !is_shown {
-            commands.push(SourceCommand::ToggleStory);
+    let views = [
+        (View::Story, "Story", "Show a sequence diagram of the finding, the event or the time range (Y)"),
+        (View::Timeline, "Timeline", "Show the timeline"),
+        (View::Log, "Log", "Show the log by peer in the whole window (9)"),
+    ];
+    for (view, title, about) in views {
+        let is_shown = state.main_view(loaded) == view;
+        if ui.selectable_label(is_shown, title).on_hover_text(about).clicked() && !is_shown {
+            commands.push(SourceCommand::Show(view));
         }
     }
     ui.separator();
+}
+
+/// Shows what a requested diagram is about, and the buttons for its other pages.
+pub(crate) fn caption(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<SourceCommand>) {
+    let Some((question, excerpt)) = state.question.as_ref().zip(state.excerpt(loaded)) else { return };
+    let time = |event: EventId| {
+        let event = loaded.run.trace().event(event);
+        words::on_clock(loaded.scene.clock(), event.ts(), event.sim())
+    };
+    let (back, on) = (question.page.checked_sub(1), excerpt.has_more.then_some(question.page + 1));
+    let (mut title, earlier, later) = match &question.subject {
+        Subject::Past(event) => (format!("What led to event #{} at {}", event.0, time(*event)), on, back),
+        Subject::Range(range) if range.is_empty() => ("The range has no events".into(), None, None),
+        Subject::Range(range) => {
+            (format!("From {} to {}", time(range.start), time(EventId(range.end.0 - 1))), back, on)
+        }
+    };
+    title.extend(loaded.matches().map(|_| ", under the filter"));
+    title.extend(back.or(on).map(|_| format!(" (page {})", question.page + 1)));
+    title.extend(excerpt.limit.map(|limit| format!("; only the last {} were searched", names::count(limit, "event"))));
+    Panel::top("caption").show(ui, |ui| {
+        ui.allocate_ui_with_layout(vec2(ui.available_width(), 22.0), Layout::right_to_left(Align::Center), |ui| {
+            for (name, page) in [("Later", later), ("Earlier", earlier)] {
+                if ui.add_enabled(page.is_some(), Button::new(name).small()).clicked() {
+                    commands.extend(page.map(SourceCommand::Page));
+                }
+            }
+            let mut has_internals = question.has_internals;
+            if ui.checkbox(&mut has_internals, "Locks and tasks").changed() {
+                commands.push(SourceCommand::ToggleInternals);
+            }
+            ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
+                ui.add(Label::new(RichText::new(title).strong()).truncate())
+            });
+        });
+    });
+}
+
+/// Stores `value`, and returns whether it differs from that of the last frame.
+fn has_changed(ui: &Ui, name: &str, value: Id) -> bool {
+    ui.data_mut(|data| data.get_temp_mut_or_default::<Option<Id>>(Id::unique(name)).replace(value)) != Some(value)
 }
 
 pub(crate) fn show(
@@ -39,8 +84,21 @@ pub(crate) fn show(
     let palette = Palette::of(ui.visuals());
     let severity = state.finding_note(loaded).map_or(Severity::Info, |finding| finding.severity);
     ui.painter().rect_filled(ui.max_rect(), 0.0, palette.background());
-    ScrollArea::vertical().id_salt(("story", state.finding)).auto_shrink(false).show(ui, |ui| {
-        let offset = ui.allocate_space(diagram.size).1.min.to_vec2();
+    let is_wide = diagram.size.x > ui.available_width() + 1.0;
+    let mut scroll = ScrollArea::new([is_wide, true]).id_salt("story").auto_shrink(false).animated(false);
+    let is_past = state.question.as_ref().is_some_and(|question| matches!(question.subject, Subject::Past(_)));
+    let events = Vec::from_iter(story.steps.iter().map(|step| step.event));
+    // The horizontal scroll bar must not cover the last step.
+    let size = diagram.size + vec2(0.0, if is_past { HEADING / 2.0 } else { 0.0 });
+    let end = if is_past { (size.y - ui.available_height()).max(0.0) } else { 0.0 };
+    // The past is read from its end.
+    if has_changed(ui, "steps of the story", Id::unique((events, end.to_bits()))) {
+        scroll = scroll.vertical_scroll_offset(end);
+    }
+    let is_newly_selected = has_changed(ui, "selected step", Id::unique(state.event));
+    let top = ui.cursor().top();
+    scroll.show(ui, |ui| {
+        let offset = ui.allocate_space(size).1.min.to_vec2();
         paint::story(ui.painter(), story, diagram, offset, severity, palette);
         for (index, (step, row)) in story.steps.iter().zip(&diagram.rows).enumerate() {
             let area = Rect::from_x_y_ranges(0.0..=diagram.size.x, *row).translate(offset);
@@ -52,10 +110,36 @@ pub(crate) fn show(
             }
             if state.event == Some(step.event) {
                 ui.painter().rect_stroke(area, 2.0, (1.0, palette.selection()), StrokeKind::Inside);
+                if is_newly_selected {
+                    ui.scroll_to_rect(
+                        Rect::from_x_y_ranges(ui.clip_rect().x_range(), area.top() - HEADING..=area.bottom()),
+                        None,
+                    );
+                }
             }
             if response.clicked() {
                 commands.push(Command::Select(step.event));
             }
         }
+        headings(ui, (story, diagram), offset, top);
     });
+}
+
+/// Keeps the names of the lanes at the `top` of the view, with the roles whose labels have scrolled out of it.
+fn headings(ui: &Ui, (story, diagram): (&Story, &Diagram), offset: Vec2, top: f32) {
+    let (painter, palette) = (ui.painter(), Palette::of(ui.visuals()));
+    let edge = top + HEADING - 3.0;
+    painter.rect_filled(Rect::from_x_y_ranges(ui.clip_rect().x_range(), top..=edge), 0.0, palette.background());
+    for label in &diagram.headings {
+        painter.galley((label.rect.min + vec2(offset.x, top)).round(), label.galley.clone(), palette.text());
+    }
+    for bar in story.bars.iter().filter(|bar| matches!(bar.kind, BarKind::Role(..))) {
+        let rect = diagram.bar(bar).translate(offset);
+        if rect.top() < top && rect.bottom() > edge {
+            let text = painter.layout_no_wrap(bar.label.clone(), FontId::proportional(11.0), palette.text_weak());
+            let place = Align2::CENTER_TOP.anchor_size(pos2(rect.center().x, edge), text.size());
+            painter.rect_filled(place.expand(2.0), 2.0, palette.background());
+            painter.galley(place.min.round(), text, palette.text_weak());
+        }
+    }
 }

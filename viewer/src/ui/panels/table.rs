@@ -8,8 +8,6 @@
 //! cites. If these are out of view on the timeline, it scrolls to the start of the visible range. The wheel and the
 //! scroll bar move it freely until one of these changes.
 
-use std::ops::Range;
-
 use eframe::egui::{
     Align2, CornerRadius, FontId, Id, Rect, Response, Sense, Stroke, StrokeKind, Ui, WidgetInfo, accesskit::Role, pos2,
     vec2,
@@ -18,6 +16,7 @@ use peerscope_detect::detect::finding::Severity;
 use peerscope_trace::model::{Dense, EventId};
 
 use crate::control::command::Command;
+use crate::control::source::View;
 use crate::control::state::{Loaded, State};
 use crate::render::colors::Palette;
 use crate::time::timescale::Span;
@@ -29,80 +28,141 @@ const BAR: f32 = 10.0;
 /// The left margin of a row, which holds the witness marks, in points.
 pub(super) const MARKS: f32 = 22.0;
 
-/// The state that the list follows: the marked time, the selected event, the selected finding and the visible range.
-type Followed = (Option<i64>, Option<EventId>, Option<usize>, Span);
+/// The state that the list follows: the marked time, the selected event, the selected finding, the visible range, and
+/// the address of the list.
+type Followed = (Option<i64>, Option<EventId>, Option<usize>, Span, usize);
+
+/// The events of the rows in trace order, or `None` for all events.
+#[derive(Clone, Copy)]
+pub(super) struct List<'l>(pub(super) Option<&'l [EventId]>);
+
+impl List<'_> {
+    fn event(self, row: usize) -> EventId {
+        self.0.map_or(EventId(row as u32), |events| events[row])
+    }
+
+    /// The row of `event`, or of the next one that is listed.
+    fn row(self, event: EventId) -> usize {
+        self.0.map_or(event.index(), |events| events.partition_point(|other| *other < event))
+    }
+}
+
+/// The rows of a list, and the space for them in points.
+struct Extent<'h> {
+    len: usize,
+    height: &'h dyn Fn(usize) -> f32,
+    room: f32,
+}
+
+impl Extent<'_> {
+    /// The first of the rows up to `last` that fit in this `share` of the space.
+    fn first_up_to(&self, last: usize, share: f32) -> usize {
+        let mut left = self.room * share;
+        let fitting = (0..self.len.min(last + 1)).rev().take_while(|row| {
+            left -= (self.height)(*row);
+            left >= 0.0
+        });
+        fitting.last().unwrap_or(last)
+    }
+
+    fn shows(&self, first: usize, row: usize) -> bool {
+        (self.first_up_to(row, 1.0)..=row).contains(&first)
+    }
+}
 
 /// The rows that a frame shows.
 pub(super) struct Rows {
     /// The area of the rows and their heading.
     pub(super) area: Rect,
-    /// The indexes of the visible rows.
-    visible: Range<usize>,
+    /// The indexes of the visible rows, each with its rectangle.
+    visible: Vec<(usize, Rect)>,
 }
 
 impl Rows {
+    /// The area that the rows will have in `ui`.
+    pub(super) fn area_in(ui: &Ui) -> Rect {
+        let rect = ui.available_rect_before_wrap();
+        rect.with_max_x(rect.right() - BAR - 2.0)
+    }
+
     /// Takes the remaining space of `ui`. If there is nothing to list, shows the reason and returns `None`.
-    pub(super) fn new(ui: &mut Ui, id: Id, state: &State, loaded: &Loaded) -> Option<Rows> {
-        let trace = loaded.run.trace();
+    pub(super) fn new(
+        ui: &mut Ui,
+        id: Id,
+        state: &State,
+        loaded: &Loaded,
+        list: List<'_>,
+        height: &dyn Fn(EventId) -> f32,
+    ) -> Option<Rows> {
+        let len = list.0.map_or(loaded.run.trace().len(), <[_]>::len);
+        let instead = match (loaded.is_outline(), loaded.is_given_up()) {
+            (true, false) => "events are listed once the trace has loaded",
+            (true, true) => "the events could not be read",
+            _ if len > 0 => {
+                let follow = |place: &mut Place, extent: &Extent<'_>| place.follow(loaded, state, list, extent);
+                return Some(Rows::scrolled(ui, id, len, &|row| height(list.event(row)), follow));
+            }
+            _ if loaded.run.trace().is_empty() => "the trace has no events",
+            _ if loaded.filtered.is_none() => "filtering…",
+            _ => "no events to list",
+        };
         let rect = ui.available_rect_before_wrap();
         ui.allocate_rect(rect, Sense::hover());
-        let instead = match (loaded.is_outline(), loaded.is_given_up()) {
-            (true, false) => Some("events are listed once the trace has loaded"),
-            (true, true) => Some("the events could not be read"),
-            (false, _) => trace.is_empty().then_some("the trace has no events"),
-        };
-        if let Some(words) = instead {
-            let (font, color) = (FontId::proportional(12.0), ui.visuals().weak_text_color());
-            ui.painter().text(rect.center(), Align2::CENTER_CENTER, words, font, color);
-            return None;
-        }
-        Some(Rows::scrolled(ui, id, rect, trace.len(), |place, rows| place.follow(loaded, state, rows)))
+        let (font, color) = (FontId::proportional(12.0), ui.visuals().weak_text_color());
+        ui.painter().text(rect.center(), Align2::CENTER_CENTER, instead, font, color);
+        None
     }
 
     /// Takes the remaining space of `ui` for `len` rows. `wanted` is a version of the list and a row, which is scrolled
     /// into view whenever either changes.
     pub(super) fn around(ui: &mut Ui, id: Id, len: usize, wanted: (u64, usize)) -> Rows {
-        let rect = ui.available_rect_before_wrap();
-        ui.allocate_rect(rect, Sense::hover());
-        Rows::scrolled(ui, id, rect, len, |place, rows| {
+        Rows::scrolled(ui, id, len, &|_| ROW, |place, extent| {
             let before = place.wanted.replace(wanted);
-            let is_visible =
-                before.is_some_and(|it| it.0 == wanted.0) && (place.first..place.first + rows).contains(&wanted.1);
+            let is_visible = before.is_some_and(|it| it.0 == wanted.0) && extent.shows(place.first, wanted.1);
             if before != Some(wanted) && !is_visible {
-                place.first = wanted.1.saturating_sub(rows / 4);
+                place.first = extent.first_up_to(wanted.1, 0.35);
             }
         })
     }
 
-    /// Scrolls by `follow`, which gets the number of rows that fit, and then by the user's input.
-    fn scrolled(ui: &mut Ui, id: Id, rect: Rect, len: usize, follow: impl FnOnce(&mut Place, usize)) -> Rows {
-        let area = Rect::from_min_max(rect.min, pos2(rect.right() - BAR - 2.0, rect.bottom()));
-        let rows = ((rect.height() - ROW) / ROW).floor().max(1.0) as usize;
+    /// Scrolls by `follow`, and then by the user's input.
+    fn scrolled(
+        ui: &mut Ui,
+        id: Id,
+        len: usize,
+        height: &dyn Fn(usize) -> f32,
+        follow: impl FnOnce(&mut Place, &Extent<'_>),
+    ) -> Rows {
+        let (rect, area) = (ui.available_rect_before_wrap(), Rows::area_in(ui));
+        ui.allocate_rect(rect, Sense::hover());
+        let extent = Extent { len, height, room: rect.height() - ROW };
+        let on_last_page = len - extent.first_up_to(len.saturating_sub(1), 1.0);
         let mut place = ui.data(|data| data.get_temp::<Place>(id)).unwrap_or_default();
-        follow(&mut place, rows);
+        follow(&mut place, &extent);
         if ui.rect_contains_pointer(rect) {
-            place.turn(ui.input(|input| input.smooth_scroll_delta().y), len, rows);
+            place.turn(ui.input(|input| input.smooth_scroll_delta().y), len, on_last_page);
         }
         let bar = Rect::from_min_max(pos2(rect.right() - BAR, rect.top() + ROW), rect.max);
-        place.drag(ui, id.with("bar"), bar, len, rows);
-        place.first = place.first.min(len.saturating_sub(rows));
+        place.drag(ui, id.with("bar"), bar, len, on_last_page);
+        place.first = place.first.min(len - on_last_page);
         ui.data_mut(|data| data.insert_temp(id, place));
         ui.set_clip_rect(ui.clip_rect().intersect(rect));
-        // Include one more row, which is partly visible at the bottom.
-        Rows { area, visible: place.first..(place.first + rows + 1).min(len) }
+        let visible = (place.first..len).scan(area.top() + ROW, |top, row| {
+            let rect = Rect::from_min_size(pos2(area.left(), *top), vec2(area.width(), height(row)));
+            *top = rect.bottom();
+            (rect.top() <= area.bottom()).then_some((row, rect))
+        });
+        Rows { area, visible: visible.collect() }
     }
 
-    /// The visible events, each with the rectangle of its row.
-    pub(super) fn events(&self) -> impl Iterator<Item = (EventId, Rect)> {
-        self.lines().map(|(event, area)| (EventId(event as u32), area))
+    /// The visible events of `list`, each with the rectangle of its row.
+    pub(super) fn events(&self, list: List<'_>) -> impl Iterator<Item = (EventId, Rect)> {
+        self.lines().map(move |(row, area)| (list.event(row), area))
     }
 
     /// The indexes of the visible rows, each with its rectangle.
     pub(super) fn lines(&self) -> impl Iterator<Item = (usize, Rect)> {
-        let area = self.area;
-        let row = move |line: usize| pos2(area.left(), area.top() + ROW * (line + 1) as f32);
-        let rows = self.visible.clone().enumerate();
-        rows.map(move |(line, index)| (index, Rect::from_min_size(row(line), vec2(area.width(), ROW))))
+        self.visible.iter().copied()
     }
 }
 
@@ -121,19 +181,21 @@ struct Place {
 
 impl Place {
     /// Scrolls to follow the selection or the visible range, if either has changed since the last frame.
-    fn follow(&mut self, loaded: &Loaded, state: &State, rows: usize) {
-        let now = (state.moment, state.event, state.finding, state.view);
+    fn follow(&mut self, loaded: &Loaded, state: &State, list: List<'_>, extent: &Extent<'_>) {
+        let now = (state.moment, state.event, state.finding, state.view, list.0.map_or(0, |it| it.as_ptr().addr()));
         let before = self.followed.replace(now);
-        if before != Some(now) {
+        // Clearing the selection does not move the rows.
+        let cleared = before.map(|(moment, _, finding, view, list)| (moment, None, finding, view, list));
+        if before != Some(now) && cleared != Some(now) {
             // Show a newly selected event even if it is outside the visible range.
             let is_new = state.event.is_some() && before.is_none_or(|(_, event, ..)| event != state.event);
-            self.settle(loaded, state, rows, is_new);
+            self.settle(loaded, state, list, extent, is_new);
         }
     }
 
     /// Scrolls to the marked time, or else to the selected event or the selected finding's first witness. An event
     /// counts only if it `is_new` or in the visible range. The fallback is the start of that range.
-    fn settle(&mut self, loaded: &Loaded, state: &State, rows: usize, is_new: bool) {
+    fn settle(&mut self, loaded: &Loaded, state: &State, list: List<'_>, extent: &Extent<'_>, is_new: bool) {
         let trace = loaded.run.trace();
         let seen = |event: &EventId| {
             (event.0 as usize) < trace.len() && (is_new || state.view.contains(loaded.scene.times(trace).at(*event)))
@@ -143,14 +205,11 @@ impl Place {
             finding.witnesses.first().map(|witness| EventId(witness.event))
         };
         match state.event.or_else(witness).filter(seen).filter(|_| state.moment.is_none()) {
-            Some(event) => {
-                let row = event.0 as usize;
-                if row < self.first || row >= self.first + rows {
-                    self.first = row.saturating_sub(rows / 2);
-                }
-            }
+            Some(event) if extent.shows(self.first, list.row(event)) => {}
+            Some(event) => self.first = extent.first_up_to(list.row(event), 0.6),
+            None if state.at_end => self.first = extent.len,
             None => {
-                self.first = loaded.scene.times(trace).first_since(state.moment.unwrap_or(state.view.begin)).index()
+                self.first = list.row(loaded.scene.times(trace).first_since(state.moment.unwrap_or(state.view.begin)))
             }
         }
         self.rest = 0.0;
@@ -211,6 +270,10 @@ impl Row<'_> {
             Some(visuals.selection.bg_fill)
         } else if response.hovered() {
             Some(visuals.widgets.hovered.weak_bg_fill)
+        } else if self.state.range.is_some_and(|range| (range.begin..=range.end).contains(&at)) {
+            Some(Palette::of(visuals).range())
+        } else if self.state.main_view(self.loaded) == View::Log {
+            None
         } else {
             self.state.view.contains(at).then_some(visuals.faint_bg_color)
         };
@@ -224,6 +287,7 @@ impl Row<'_> {
         // The second click of a double click may land on another row than the first.
         if response.clicked() {
             commands.push(Command::Select(self.event));
+            commands.extend(ui.input(|input| input.modifiers.shift).then_some(Command::MeasureSince));
         }
         if response.double_clicked() {
             commands.push(Command::FitSelection);
@@ -236,11 +300,13 @@ impl Row<'_> {
         self.state.event == Some(self.event)
     }
 
-    /// Paints the row's marks: a triangle for a search match, a colored bar for a witness, and its number if the
+    /// Paints the row's marks: a triangle for a highlighted event, a colored bar for a witness, and its number if the
     /// selected finding cites it.
     fn mark(&self, ui: &Ui, area: Rect) {
         let palette = Palette::of(ui.visuals());
-        if self.state.found.has(self.event) {
+        // Every row matches the filter, so that needs no mark.
+        let is_of_filter = self.loaded.filtered.as_ref().is_some_and(|filtered| filtered.found == self.state.found);
+        if !is_of_filter && self.state.found.has(self.event) {
             let tip = pos2(area.left() + 10.0, area.center().y);
             let corners = vec![tip, tip + vec2(-6.0, -4.5), tip + vec2(-6.0, 4.5)];
             ui.painter().add(eframe::egui::Shape::convex_polygon(corners, palette.found(), Stroke::NONE));

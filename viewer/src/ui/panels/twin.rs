@@ -4,6 +4,7 @@
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Align2, Color32, FontId, Id, Rect, Response, Sense, Ui, WidgetInfo, accesskit::Role, pos2, vec2};
 use peerscope_detect::detect::finding::Severity;
+use peerscope_report::report::search::Entry;
 use peerscope_trace::model::EventId;
 
 use super::prose;
@@ -23,9 +24,15 @@ const SHARES: [f32; 3] = [0.24, 0.48, 0.28];
 /// The least width of a run whose heading has space for the summary, in points.
 const WIDE: f32 = 320.0;
 
-/// Shows the cause and its remedy.
-pub(crate) fn cause(ui: &mut Ui, Explained { flaky, .. }: &Explained) {
-    prose::label(ui, &names::safe(&flaky.cause.headline(), MAX_TEXT), 14.0, ui.visuals().strong_text_color());
+/// Shows the cause and its remedy. It leads with the same headline as the search, which prefers a proved finding.
+pub(crate) fn cause(ui: &mut Ui, Explained { flaky, .. }: &Explained, entry: Option<&Entry>) {
+    let choice = names::safe(&flaky.cause.headline(), MAX_TEXT);
+    let headline = entry.map_or(choice.clone(), |entry| names::safe(&entry.headline, MAX_TEXT));
+    prose::label(ui, &headline, 14.0, ui.visuals().strong_text_color());
+    if headline != choice {
+        let trigger = format!("Trigger: {}", names::safe(&flaky.cause.text, MAX_TEXT));
+        prose::label(ui, &trigger, 12.0, ui.visuals().weak_text_color());
+    }
     if !flaky.cause.remedy.is_empty() {
         let fix = format!("Fix: {}", names::safe(&flaky.cause.remedy, MAX_TEXT));
         prose::label(ui, &fix, 12.0, ui.visuals().text_color());

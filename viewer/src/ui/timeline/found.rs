@@ -26,16 +26,19 @@ pub(super) fn in_overview(timeline: &Timeline<'_>, canvas: &mut Canvas, scale: T
     }
 }
 
-/// Marks the matches on the axis and on their lanes.
-pub(super) fn paint(timeline: &Timeline<'_>, axis: &Painter, strip: &Painter) {
+pub(super) fn on_axis(timeline: &Timeline<'_>, axis: &Painter) {
+    let times = timeline.loaded.scene.times(timeline.loaded.run.trace());
+    let mut canvas = Canvas::new(axis);
+    for x in timeline.state.found.places(times, timeline.scale, APART) {
+        point(&mut canvas, x, timeline.parts.axis.bottom(), timeline);
+    }
+    canvas.paint(axis);
+}
+
+pub(super) fn on_lanes(timeline: &Timeline<'_>, strip: &Painter) {
     let (found, parts) = (&timeline.state.found, timeline.parts);
     let (trace, scene) = (timeline.loaded.run.trace(), &timeline.loaded.scene);
     let times = scene.times(trace);
-    let mut canvas = Canvas::new(axis);
-    for x in found.places(times, timeline.scale, APART) {
-        point(&mut canvas, x, parts.axis.bottom(), timeline);
-    }
-    canvas.paint(axis);
     let Some(few) = found.few(times, timeline.scale.visible, MOST_ON_LANES) else { return };
     let mut canvas = Canvas::new(strip);
     let mut drawn = BTreeSet::new();

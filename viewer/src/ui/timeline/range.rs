@@ -44,7 +44,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui) {
     label.widget_info(|| WidgetInfo::labeled(Role::Label, true, format!("selected range: {text}")));
     painter.rect_filled(words, 3.0, palette.raised());
     painter.galley((words.min + vec2(6.0, 1.0)).round(), galley, palette.text_strong());
-    label.on_hover_text("F zooms to the range, Esc clears it");
+    label.on_hover_text("F zooms to the range, Shift+Z draws it as a sequence diagram, Esc clears it");
 }
 
 /// The number of events in `range`, or `None` for an outline.

@@ -57,12 +57,12 @@ fn result(facts: &Facts<'_>, operation: &Operation<'_>) -> String {
     }
 }
 
-/// Such as `peers 0 and 2 of group 101`.
+/// Such as `peers 0 and 2 of cluster 101`.
 fn servers(facts: &Facts<'_>, peers: &[PeerId]) -> String {
     let (trace, Some(first)) = (facts.trace(), peers.first()) else { return "the server".into() };
     let names = Words(trace).peers(peers);
     match trace.peers().scope(*first).cluster {
-        Some(group) if trace.clusters().len() > 1 => format!("{names} of group {}", trace.clusters().name(group)),
+        Some(id) if trace.clusters().len() > 1 => format!("{names} of cluster {}", trace.clusters().name(id)),
         _ => names,
     }
 }

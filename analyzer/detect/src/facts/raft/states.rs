@@ -149,7 +149,7 @@ impl<'t> PeerState<'t> {
             Some("disconnect") => self.link = Some(Link::Disconnected),
             Some("partition") => self.link = Some(Link::Partitioned),
             Some("crash") => self.is_stopped = true,
-            Some("restart") => self.is_stopped = false,
+            Some("restart") if self.is_stopped => (self.is_stopped, self.role) = (false, None),
             _ => {}
         }
     }

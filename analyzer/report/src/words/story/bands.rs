@@ -1,7 +1,7 @@
 //! Computes the role, term and network state of each Raft peer over time. Diagrams draw each period as a *band*.
 
 use crate::facts::{Facts, Link, PeerStates};
-use crate::model::{Dense, EventId, PeerId};
+use crate::model::{Dense, Event, EventId, PeerId};
 use peerscope_format::vocabulary::{Body, Kind};
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -11,6 +11,34 @@ pub(crate) struct Band<'a> {
     pub(crate) fault: Option<&'static str>,
 }
 
+/// What a peer has recorded before its latest crash no longer holds.
+#[derive(Clone, Copy, Default)]
+struct Crash {
+    /// The last event while it was down.
+    until: Option<EventId>,
+    /// The incarnation that was stopped, until another starts. Its tasks may still record events.
+    killed: Option<u64>,
+    is_term_stale: bool,
+}
+
+impl Crash {
+    /// `is_stopped` and `incarnation` are those of the peer after `event`.
+    fn update(&mut self, event: Event<'_>, is_stopped: bool, incarnation: u64) {
+        let stated = event.head().says_incarnation.then(|| event.incarnation());
+        match event.kind() {
+            _ if stated.is_some_and(|stated| stated < incarnation) => return,
+            Some(Kind::PeerStop) => self.killed = Some(incarnation),
+            Some(Kind::PeerStart) => self.killed = None,
+            _ => {}
+        }
+        if is_stopped || stated.is_some() && stated == self.killed {
+            (self.until, self.is_term_stale) = (Some(event.id()), true);
+        } else if event.term().is_some() && event.kind() != Some(Kind::Fault) {
+            self.is_term_stale = false;
+        }
+    }
+}
+
 /// The changes of each peer.
 pub(crate) struct Bands<'a>(Vec<Vec<(EventId, Band<'a>)>>);
 
@@ -18,6 +46,7 @@ impl<'a> Bands<'a> {
     pub(crate) fn new(facts: &'a Facts<'_>) -> Self {
         let trace = facts.trace();
         let (mut states, mut bands) = (PeerStates::new(trace), Bands(vec![Vec::new(); trace.peers().len()]));
+        let mut crashes = vec![Crash::default(); trace.peers().len()];
         let kinds =
             [Kind::PeerStart, Kind::PeerStop, Kind::Fault, Kind::Role, Kind::TermChange, Kind::Vote, Kind::Lost];
         for event in trace.events_of(&kinds) {
@@ -29,13 +58,18 @@ impl<'a> Bands<'a> {
             };
             for peer in peers {
                 let state = states.get(peer);
+                let crash = &mut crashes[peer.index()];
+                crash.update(event, state.is_stopped, state.incarnation);
+                let term = if crash.is_term_stale { None } else { state.term };
                 let role = facts.roles().stated_at(peer, state.incarnation, event.id());
-                let role = role.filter(|role| role.covers(event.id())).map(|role| &*role.role);
+                let role = role
+                    .filter(|role| role.covers(event.id()) && Some(role.begin) > crash.until)
+                    .map(|role| &*role.role);
                 let band = match state.link {
                     _ if state.is_stopped => Band { fault: Some("stopped"), ..Band::default() },
-                    Some(Link::Disconnected) => Band { role, term: state.term, fault: Some("disconnected") },
-                    Some(Link::Partitioned) => Band { role, term: state.term, fault: Some("partitioned") },
-                    _ => Band { role, term: state.term, fault: None },
+                    Some(Link::Disconnected) => Band { role, term, fault: Some("disconnected") },
+                    Some(Link::Partitioned) => Band { role, term, fault: Some("partitioned") },
+                    _ => Band { role, term, fault: None },
                 };
                 if bands.at(peer, event.id()) != band {
                     bands.0[peer.index()].push((event.id(), band));

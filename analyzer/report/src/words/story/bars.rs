@@ -38,9 +38,10 @@ pub(super) fn of(stories: &Stories<'_, '_>, lanes: &Lanes, steps: &[Step]) -> Ve
                 Owner::Task(task) if !has_peers => of_task(stories.facts, task, at, &mut locks),
                 Owner::Task(_) | Owner::Client(_) | Owner::Other => Vec::new(),
             };
-            // An operation without an event also shows that its task has continued.
+            // An operation without an event also shows that the pause of its task is over.
             if step.actor.is_some() && step.lane == lane && half % 2 == 1 {
-                spans.retain(|(span, _)| !span.contains(&at) || trace.event(span.start).task() != step.actor);
+                let is_own = |span: &Range<EventId>| span.contains(&at) && trace.event(span.start).task() == step.actor;
+                spans.retain(|(span, (kind, _))| *kind != BarKind::Pause || !is_own(span));
             }
             states.extend(spans.iter().filter(|(span, _)| span.contains(&at)).map(|(_, state)| state.clone()));
             for (kind, label) in states {

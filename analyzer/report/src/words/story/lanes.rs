@@ -7,7 +7,7 @@ use crate::model::{ClientId, Event, PeerId, TaskId, Trace};
 use crate::words::names;
 use peerscope_format::vocabulary::{Body, Kind};
 
-/// With more lanes than this, the words would have no room.
+/// With more lanes than this, the words would have no room. Only a peer gets a lane regardless.
 pub(super) const MAX_LANES: usize = 7;
 
 /// Whose events a lane has.
@@ -39,6 +39,8 @@ pub(crate) struct Lanes {
     pub(crate) by_peer: bool,
     /// The client for which a task sends requests.
     clients: BTreeMap<TaskId, ClientId>,
+    /// The task whose lane also has the events of its peer that belong to no task.
+    hosts: BTreeMap<PeerId, TaskId>,
 }
 
 impl Lanes {
@@ -48,7 +50,7 @@ impl Lanes {
 
     pub(super) fn new(by_peer: bool, witnesses: &[Event<'_>]) -> Lanes {
         let clients = witnesses.iter().filter_map(|event| event.task().zip(names::client_of(*event))).collect();
-        Lanes { all: Vec::new(), by_peer, clients }
+        Lanes { by_peer, clients, ..Lanes::default() }
     }
 
     pub(crate) fn owner(&self, event: Event<'_>) -> Owner {
@@ -57,7 +59,9 @@ impl Lanes {
         }
         let peer = only_victim(event).or(event.peer());
         match (peer, event.task()) {
-            (Some(peer), task) if self.by_peer || task.is_none() => Owner::Peer(peer),
+            (Some(peer), task) if self.by_peer || task.is_none() => {
+                self.hosts.get(&peer).map_or(Owner::Peer(peer), |task| Owner::Task(*task))
+            }
             (_, Some(task)) => self.clients.get(&task).map_or(Owner::Task(task), |client| Owner::Client(*client)),
             _ => Owner::Other,
         }
@@ -67,16 +71,32 @@ impl Lanes {
         match step.actor {
             Some(task) => {
                 let latest = trace.task_events(task).before(step.event).iter().next_back();
-                latest.map_or(Owner::Task(task), |event| self.owner(trace.event(event)))
+                // A task that has recorded nothing yet already belongs to its peer.
+                let nearest = latest.or_else(|| trace.task_events(task).iter().next());
+                nearest.map_or(Owner::Task(task), |event| self.owner(trace.event(event)))
             }
             None => self.owner(trace.event(step.event)),
         }
     }
 
     pub(super) fn add(&mut self, owner: Owner) {
-        let owner = if self.all.len() < MAX_LANES || self.all.contains(&owner) { owner } else { Owner::Other };
+        let has_room = self.all.len() < MAX_LANES || matches!(owner, Owner::Peer(_));
+        let owner = if has_room || self.all.contains(&owner) { owner } else { Owner::Other };
         if !self.all.contains(&owner) {
             self.all.push(owner);
+        }
+    }
+
+    /// Removes the lane of each peer that also has the lane of a task.
+    pub(super) fn merge_peers_with_tasks(&mut self, trace: &Trace, steps: &[Step]) {
+        for event in steps.iter().filter(|step| step.actor.is_none()).map(|step| trace.event(step.event)) {
+            if let (Some(peer), Owner::Task(task)) = (event.peer(), self.owner(event))
+                && self.column(event).is_some()
+                && let Some(lane) = self.position(Owner::Peer(peer))
+            {
+                self.all.remove(lane);
+                self.hosts.insert(peer, task);
+            }
         }
     }
 
@@ -102,10 +122,7 @@ impl Lanes {
     /// Returns the name of each lane, and what distinguishes it from others with that name.
     pub(super) fn headings(&self, trace: &Trace, steps: &[Step]) -> Vec<(String, String)> {
         let heading = |(lane, owner): (usize, &Owner)| match *owner {
-            Owner::Peer(peer) if trace.clusters().len() > 1 => {
-                let group = trace.peers().scope(peer).cluster.map(|it| names::thing("group", trace.clusters(), it));
-                (owner.name(trace), group.unwrap_or_default())
-            }
+            Owner::Peer(peer) => (owner.name(trace), self.scope_of(trace, peer)),
             Owner::Task(task) => {
                 // A pool thread serves other peers at other times.
                 let own = steps.iter().find(|step| step.lane == lane && step.actor.is_none());
@@ -116,6 +133,19 @@ impl Lanes {
             _ => (owner.name(trace), String::new()),
         };
         self.all.iter().enumerate().map(heading).collect()
+    }
+
+    /// Returns the test or the cluster of `peer`, if there are several.
+    fn scope_of(&self, trace: &Trace, peer: PeerId) -> String {
+        let scope = trace.peers().scope(peer);
+        let is_in_other_test =
+            |it: &Owner| matches!(it, Owner::Peer(it) if trace.peers().scope(*it).test != scope.test);
+        match (scope.test, scope.cluster) {
+            (Some(test), _) if self.all.iter().any(is_in_other_test) => names::name(&trace.tests().name(test)),
+            _ if trace.clusters().len() <= 1 => String::new(),
+            (_, Some(cluster)) => format!("cluster {}", names::name(&trace.clusters().name(cluster))),
+            (_, None) => "no cluster".into(),
+        }
     }
 }
 

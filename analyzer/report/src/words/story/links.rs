@@ -81,15 +81,22 @@ fn handled_message(event: Event<'_>) -> Option<Event<'_>> {
         .find(|it| matches!(it.kind(), Some(Kind::RpcRecv | Kind::RpcReturn | Kind::MsgRecv)))
 }
 
-/// The return of a client's call, or the call of a return.
+/// The return of a client's call, or the call of a return. Operations that are nested in it are skipped.
 pub(super) fn other_end(trace: &Trace, event: Event<'_>) -> Option<EventId> {
     let client = names::client_of(event);
-    let is_own = |id: &u32| names::client_of(trace.event(EventId(*id))) == client;
-    let found = match event.kind()? {
-        Kind::OpCall => (event.id().0 + 1..trace.len() as u32).take(MAX_SEARCH).find(is_own),
-        _ => (0..event.id().0).rev().take(MAX_SEARCH).find(is_own),
+    let mut depth = 1;
+    let closes = |id: &u32| {
+        let other = trace.event(EventId(*id));
+        if names::client_of(other) == client {
+            depth += if other.kind() == event.kind() { 1 } else { -1 };
+        }
+        depth == 0
     };
-    found.map(EventId).filter(|id| trace.event(*id).kind() != event.kind())
+    let found = match event.kind()? {
+        Kind::OpCall => (event.id().0 + 1..trace.len() as u32).take(MAX_SEARCH).find(closes),
+        _ => (0..event.id().0).rev().take(MAX_SEARCH).find(closes),
+    };
+    found.map(EventId)
 }
 
 /// Returns the calls that explain what a client has read: the latest that writes this value, and the latest that succeeds.

@@ -83,6 +83,18 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         Some(selection)
     }
 
+    /// Takes exactly these events, with a lane for each peer.
+    pub(super) fn of_events(
+        stories: &'s Stories<'a, 't>,
+        events: &[Event<'t>],
+        kind: impl Fn(Event<'t>) -> StepKind,
+    ) -> Self {
+        let trace = stories.facts.trace();
+        let mut selection = Selection { stories, trace, lanes: Lanes::new(true, events), steps: Vec::new() };
+        events.iter().for_each(|event| selection.add(*event, kind(*event)));
+        selection
+    }
+
     /// Returns the steps in order, and their lanes.
     pub(super) fn finish(self) -> (Vec<Step>, Lanes) {
         let Selection { trace, mut lanes, mut steps, .. } = self;
@@ -90,6 +102,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             StepKind::Passing => (EventId(u32::MAX), true),
             _ => (step.event, step.actor.is_none()),
         });
+        lanes.merge_peers_with_tasks(trace, &steps);
         lanes.sort(trace);
         for step in &mut steps {
             step.lane = lanes.position(lanes.owner_of(trace, step)).unwrap_or(lanes.all.len() - 1);
@@ -306,12 +319,8 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
     }
 
     fn is_log_line(&self, event: Event<'_>) -> bool {
-        let is_go = self.trace.source(event.source()).is_go();
         let is_of_tester = event.src().is_some_and(crate::course::is_tester_file);
-        event.kind() == Some(Kind::Log)
-            && (event.is_printed() || !is_go)
-            && !is_of_tester
-            && !self.stories.plumbing.hides(event)
+        event.kind() == Some(Kind::Log) && !is_of_tester && self.stories.plumbing.is_own_line(event)
     }
 
     fn log_line_near(&self, witness: Event<'t>) -> Option<EventId> {

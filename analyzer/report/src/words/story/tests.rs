@@ -91,3 +91,93 @@ fn a_history_has_a_bar_with_the_values_of_each_operation() {
     assert!(story.headings.iter().all(|(name, _)| name.starts_with("client")));
     assert!(story.bars.iter().any(|bar| bar.label == "get x: b"), "{story:?}");
 }
+
+fn excerpt(events: &str, subject: Subject, page: usize) -> Excerpt {
+    let trace = trace_from_jsonl(events);
+    Stories::new(&Facts::new(&trace, &[])).excerpt(&Question { subject, page, has_internals: false }, &|_| true)
+}
+
+fn whole(events: &str) -> Story {
+    let end = EventId(events.trim().lines().count() as u32);
+    excerpt(events, Subject::Range(EventId(0)..end), 0).story.and_then(std::sync::Arc::into_inner).unwrap()
+}
+
+fn events_of(story: &Story) -> Vec<u32> {
+    story.steps.iter().map(|step| step.event.0).collect()
+}
+
+#[test]
+fn the_past_follows_messages_even_if_one_task_runs_all_peers() {
+    let events = r#"
+        {"ts":0,"peer":0,"task":1,"kind":"2pc.begin"}
+        {"ts":1,"peer":0,"task":1,"kind":"msg.send","msg":1,"to":1,"method":"Prepare","txn":7}
+        {"ts":2,"peer":0,"task":1,"kind":"log","msg":"after the send"}
+        {"ts":3,"peer":2,"task":1,"kind":"log","msg":"elsewhere"}
+        {"ts":4,"kind":"fault","what":"connect","peers":[1]}
+        {"ts":5,"peer":1,"task":1,"kind":"msg.recv","msg":1,"from":0}
+        {"ts":6,"peer":1,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
+        {"ts":7,"peer":1,"task":1,"kind":"2pc.vote"}
+        {"ts":8,"peer":1,"task":1,"kind":"log","msg":"later"}
+    "#;
+    let story = excerpt(events, Subject::Past(EventId(7)), 0).story.unwrap();
+    assert_eq!((events_of(&story), story.arrows.len()), (vec![0, 1, 4, 5, 7], 1));
+    assert_eq!(story.steps[1].sentence(), "peer 0 sends Prepare to peer 1 (txn 7)");
+}
+
+#[test]
+fn pages_cover_a_range_and_each_of_many_peers_has_one_lane() {
+    let line = |n: u32| format!("{}\n", json!({"ts": n, "peer": n % 5, "cluster": n % 2, "task": n, "kind": "tick"}));
+    let events = String::from_iter((0..100).map(line));
+    let pages = [0, 1].map(|page| excerpt(&events, Subject::Range(EventId(5)..EventId(95)), page));
+    assert_eq!(pages.each_ref().map(|page| page.has_more), [true, false]);
+    let stories = pages.map(|page| page.story.unwrap());
+    assert!(stories.iter().flat_map(|story| events_of(story)).eq(5..95));
+    assert_eq!(stories[0].headings.len(), 10);
+    assert_eq!(stories[0].headings[9], ("peer 4".into(), "cluster 1".into()));
+}
+
+#[test]
+fn a_peer_has_no_lane_beside_that_of_its_task() {
+    let events = r#"
+        {"ts":1,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
+        {"ts":2,"peer":0,"kind":"fault","what":"pause","rule":0}
+        {"ts":3,"peer":0,"task":1,"kind":"lock.wait","lock":1}
+    "#;
+    let (story, _) = story(events, "self-deadlock", None);
+    assert_eq!((events_of(&story), story.headings.len()), (vec![0, 1, 2], 1));
+}
+
+#[test]
+fn a_restarted_peer_does_not_have_its_earlier_role() {
+    let events = r#"
+        {"ts":1,"peer":0,"term":2,"task":2,"kind":"role","role":"leader"}
+        {"ts":2,"peer":1,"term":1,"task":1,"kind":"role","role":"follower"}
+        {"ts":3,"kind":"fault","what":"crash","peers":[1]}
+        {"ts":4,"peer":1,"kind":"peer.stop","how":"killed"}
+        {"ts":5,"peer":1,"inc":0,"term":8,"task":1,"kind":"role","role":"candidate"}
+        {"ts":6,"kind":"fault","what":"restart","peers":[1]}
+        {"ts":7,"peer":1,"inc":0,"term":9,"task":1,"kind":"role","role":"candidate"}
+        {"ts":8,"peer":1,"inc":1,"task":3,"kind":"peer.start","how":"restarted"}
+        {"ts":9,"peer":1,"inc":1,"term":2,"task":3,"kind":"role","role":"leader"}
+    "#;
+    let labels = whole(events).bars.into_iter().filter(|bar| bar.lane == 1).map(|bar| bar.label);
+    assert_eq!(Vec::from_iter(labels), ["stopped", "follower t1", "leader t2"]);
+    let (_, text) = story(events, "two-leaders-in-term", None);
+    assert!(!text.contains("term 9"), "the killed incarnation's election is not the cause: {text}");
+}
+
+#[test]
+fn an_operation_lasts_until_its_own_return() {
+    let events = r#"
+        {"ts":1,"task":1,"kind":"op.call","client":1,"op":"lock"}
+        {"ts":2,"task":1,"kind":"op.call","client":1,"op":"get"}
+        {"ts":3,"task":1,"kind":"op.return","client":1,"result":"free"}
+        {"ts":4,"task":1,"kind":"log","msg":"a statement"}
+        {"ts":5,"task":1,"kind":"op.return","client":1,"result":"held"}
+    "#;
+    let (trace, mut story) = (trace_from_jsonl(events), whole(events));
+    story.steps[3].actor = trace.event(EventId(3)).task();
+    let bars = bars::of(&Stories::new(&Facts::new(&trace, &[])), &story.lanes, &story.steps);
+    let bars = Vec::from_iter(bars.iter().map(|bar| (&*bar.label, bar.halves.clone())));
+    assert_eq!(bars, [("lock: held", 1..9), ("get: free", 3..5)]);
+}

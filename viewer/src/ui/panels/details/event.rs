@@ -3,12 +3,14 @@
 
 use eframe::egui::{Align, Label, Layout, RichText, Ui};
 use peerscope_detect::facts::Facts;
+use peerscope_report::words::field::topic;
 use peerscope_report::words::plumbing::is_search_field;
 use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::vocabulary::Kind;
 
 use super::rows::{Link, code, field, heading, story, title, weak};
 use crate::control::command::Command;
+use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
@@ -24,28 +26,13 @@ pub(super) fn show(
     state: &State,
     loaded: &Loaded,
     commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
 ) {
     let trace = facts.trace();
     let clock = loaded.scene.clock();
     head(ui, facts, clock, event);
-    for (name, value) in words::event_head(trace, event) {
-        field(ui, &name, &value);
-    }
-    let mut own = words::own_fields(facts, event);
-    own.retain(|(name, _)| name != "src" && !is_search_field(trace.event(event), name));
-    if !own.is_empty() {
-        heading(ui, "Fields");
-        for (name, value) in own {
-            field(ui, &name, &value);
-        }
-    }
-    if source(ui, loaded, trace.event(event).src()) {
-        // After stepping, the selected line is a statement's and not this event's.
-        if state.source_location(loaded).as_deref() != trace.event(event).src() {
-            commands.push(Command::Select(event));
-        }
-        commands.push(Command::OpenSource);
-    }
+    fields(facts, event).iter().for_each(|(name, value)| field(ui, name, value));
+    origin(ui, event, state, loaded, commands, source_commands);
     // An outline lacks the data to find related events.
     if loaded.is_outline() {
         heading(ui, "Related events");
@@ -76,25 +63,85 @@ pub(super) fn show(
     }
 }
 
+/// Shows the description, the fields and the source side by side.
+pub(super) fn strip(
+    ui: &mut Ui,
+    facts: &Facts<'_>,
+    event: EventId,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) {
+    const FIELDS_IN_COLUMN: usize = 6;
+    ui.add_space(4.0);
+    ui.columns_const(|[left, middle, right]| {
+        left.vertical(|ui| head(ui, facts, loaded.scene.clock(), event));
+        let fields = fields(facts, event);
+        let count = if fields.len() > FIELDS_IN_COLUMN { 2 } else { 1 };
+        middle.columns(count, |columns| {
+            for (ui, fields) in columns.iter_mut().zip(fields.chunks(fields.len().div_ceil(count).max(1))) {
+                fields.iter().for_each(|(name, value)| field(ui, name, value));
+            }
+        });
+        right.vertical(|ui| origin(ui, event, state, loaded, commands, source_commands));
+    });
+}
+
+/// The fields that are not shown elsewhere.
+fn fields(facts: &Facts<'_>, event: EventId) -> Vec<(String, String)> {
+    let mut own = words::own_fields(facts, event);
+    own.retain(|(name, _)| !matches!(&**name, "src" | "topic") && !is_search_field(facts.trace().event(event), name));
+    own
+}
+
+/// Shows the source line, and the button that draws the causal past.
+fn origin(
+    ui: &mut Ui,
+    event: EventId,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) {
+    let src = loaded.run.trace().event(event).src();
+    if source(ui, loaded, src) {
+        // After stepping, the selected line is a statement's and not this event's.
+        if state.source_location(loaded).as_deref() != src {
+            commands.push(Command::Select(event));
+        }
+        commands.push(Command::OpenSource);
+    }
+    ui.add_space(4.0);
+    if ui.small_button("What led to this?").on_hover_text("Draw its causal past as a sequence diagram (Z)").clicked() {
+        source_commands.push(SourceCommand::DrawPast);
+    }
+}
+
 fn moment(trace: &Trace, clock: Clock, event: EventId) -> String {
     let event = trace.event(event);
     words::on_clock(clock, event.ts(), event.sim())
 }
 
-/// Shows the event's author, description, id, kind and time.
+/// Shows the event's author, description, id, kind, time and context.
 fn head(ui: &mut Ui, facts: &Facts<'_>, clock: Clock, event: EventId) {
     let trace = facts.trace();
     let what = format!("{}: {}", names::author(trace, event), words::event_text(facts, event));
     title(ui, &what);
     let kind = names::name(trace.event(event).kind_name());
     weak(ui, &format!("#{} · {kind} · {}", event.0, moment(trace, clock, event)));
+    let mut context = vec![format!("topic {}", names::name(topic(trace.event(event))))];
+    // The title has the peer and the task.
+    let rest = words::event_head(trace, event).into_iter().filter(|(name, _)| !matches!(&**name, "peer" | "task"));
+    context.extend(rest.map(|(name, value)| format!("{name} {value}")));
+    weak(ui, &context.join(" · "));
     ui.add_space(4.0);
 }
 
 /// Shows the location and its line, and returns whether the user asked to open it.
 fn source(ui: &mut Ui, loaded: &Loaded, src: Option<&str>) -> bool {
     let Some(src) = src.map(|src| names::safe(src, 300)) else { return false };
-    heading(ui, "Source");
+    ui.add_space(4.0);
     let mut wants_editor = false;
     ui.with_layout(Layout::right_to_left(Align::Min), |ui| {
         if ui.small_button("Copy").on_hover_text("Copy file:line to the clipboard").clicked() {

@@ -43,7 +43,8 @@ impl Proof<'_> {
                 let times = RichText::new(format!("{count} times")).size(12.0).weak();
                 ui.label(times).on_hover_text("Number of occurrences. The witnesses are those of one.");
             }
-            if note.caused_by.is_empty() && !loaded.chains().effects(place).is_empty() {
+            let is_unrelated = loaded.chains().group(place).is_some_and(|group| group.is_unrelated);
+            if !is_unrelated && note.caused_by.is_empty() && !loaded.chains().effects(place).is_empty() {
                 ui.label(RichText::new("root cause").size(12.0).strong());
             }
         });

@@ -1,7 +1,7 @@
 //! Shows a summary of the whole trace in the details panel when nothing is selected: its size, any problems found while
 //! reading it, and what the detectors could and could not check.
 
-use eframe::egui::{Label, RichText, Ui};
+use eframe::egui::{CollapsingHeader, Label, RichText, Ui};
 use peerscope_report::report::Report;
 
 use super::rows::{field, heading, text, weak};
@@ -13,7 +13,8 @@ const MAX_LISTED: usize = 20;
 /// Longer reasons are truncated. `peerscope check` prints them in full.
 const MAX_WHY: usize = 240;
 
-pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
+/// The panel of findings has the lists of detectors too, so they are optional.
+pub(super) fn show(ui: &mut Ui, loaded: &Loaded, lists_detectors: bool) {
     let trace = loaded.run.trace();
     let title = match trace.sources() {
         [one] => names::name(names::file_name(&one.name)),
@@ -60,7 +61,7 @@ pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
         None if loaded.is_given_up() => weak(ui, "The check did not finish, so there are no results."),
         None if loaded.is_outline() => weak(ui, "The check starts once the trace has loaded."),
         None => weak(ui, "The check is running."),
-        Some(report) => coverage(ui, report, loaded.told().len()),
+        Some(report) => coverage(ui, report, loaded.told().len(), lists_detectors),
     }
 }
 
@@ -70,30 +71,30 @@ fn more(ui: &mut Ui, all: usize) {
     }
 }
 
-fn coverage(ui: &mut Ui, report: &Report, bugs: usize) {
+fn coverage(ui: &mut Ui, report: &Report, bugs: usize, lists_detectors: bool) {
     text(ui, &verdict(report, bugs));
     // Several detectors are often blocked for the same reason, which is listed once.
     let reasons = report.not_checked();
     if !reasons.is_empty() {
         heading(ui, &format!("Coverage gaps ({})", reasons.len()));
     }
-    for (gap, blind) in reasons.iter().take(MAX_LISTED) {
+    for (index, (gap, blind)) in reasons.iter().take(MAX_LISTED).enumerate() {
         text(ui, &format!("• {}", names::safe(&gap.why, MAX_WHY)));
-        weak(ui, &format!("   not checked by {}", blind.join(", ")));
+        let title = RichText::new(format!("not checked by {}", names::count(blind.len(), "detector"))).size(12.0);
+        CollapsingHeader::new(title.weak()).id_salt(index).show(ui, |ui| weak(ui, &blind.join(", ")));
         if !gap.advice.is_empty() {
             weak(ui, &format!("   {}", gap.advice));
         }
     }
     more(ui, reasons.len());
-    if !report.clean.is_empty() {
+    if lists_detectors && !report.clean.is_empty() {
         heading(ui, &format!("Clean ({})", report.clean.len()));
         text(ui, &report.clean.join(", "));
     }
-    if !report.idle.is_empty() {
-        heading(ui, &format!("Not applicable ({})", report.idle.len()));
-        for (name, why) in &report.idle {
-            weak(ui, &format!("{name}: {why}"));
-        }
+    if lists_detectors && !report.idle.is_empty() {
+        CollapsingHeader::new(format!("Not applicable ({})", report.idle.len())).show(ui, |ui| {
+            report.idle.iter().for_each(|(name, why)| weak(ui, &format!("{name}: {why}")));
+        });
     }
     if !report.told_elsewhere.is_empty() {
         heading(ui, "No additional findings");

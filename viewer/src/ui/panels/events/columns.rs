@@ -135,7 +135,7 @@ fn kind(facts: &Facts<'_>, _: Times<'_>, event: EventId) -> String {
 }
 
 fn what(facts: &Facts<'_>, _: Times<'_>, event: EventId) -> String {
-    words::event_text(facts, event)
+    words::with_own_fields(words::event_text(facts, event), facts.trace().event(event))
 }
 
 /// The file name and line number, without the folder.

@@ -45,6 +45,9 @@ impl Election {
     }
 }
 
+/// How many roles of a killed incarnation, which may still be running, are skipped.
+const MAX_STALE_ROLES: usize = 64;
+
 /// A voter and the event of its vote.
 type Given = (PeerId, EventId);
 
@@ -91,11 +94,15 @@ impl<'f, 't> Past<'f, 't> {
         Past { facts, changes, roles, named, votes, used }
     }
 
-    /// The last role of this name that the peer stated before the claim, and its term.
+    /// The last role of this name that the peer stated before the claim, and its term. A restart ends a role.
     fn last(&self, claim: &Claim, wanted: &str) -> Option<(EventId, Option<Term>)> {
         let roles = self.named.get(&(claim.peer, wanted))?;
         let known = roles.partition_point(|role| role.begin < claim.event);
-        let stated = roles[..known].last()?;
+        let trace = self.facts.trace();
+        let incarnation = trace.event(claim.event).incarnation();
+        let is_current =
+            |role: &Role| role.incarnation >= incarnation || !trace.event(role.begin).head().says_incarnation;
+        let stated = roles[..known].iter().rev().take(MAX_STALE_ROLES).find(|role| is_current(role))?;
         Some((stated.begin, stated.term))
     }
 
