@@ -68,8 +68,9 @@ fn covering(all: &mut [Accepted], found: &Found, sources: Sources<'_>) -> Option
     for accepted in all {
         let Some(old) = &accepted.aim.failure else { continue };
         let is_covered = |row: &&str| scope(old).iter().any(|outer| subtests::contains(outer, row));
-        let has_cause =
-            found.run.verdict.is(&accepted.aim) || old.decided_by.is_some() && old.decided_by == new.decided_by;
+        let choices = old.decided_by.as_deref().zip(new.decided_by.as_deref());
+        let has_cause = found.run.verdict.is(&accepted.aim)
+            || choices.is_some_and(|(old, new)| is_same_choice(old, new, found.run.verdict.provocation.lacked_time));
         if has_cause && scope(&new).iter().any(is_covered) {
             uncovered.retain(|row| !is_covered(row));
             accepted.has_recurred = true;
@@ -77,6 +78,13 @@ fn covering(all: &mut [Accepted], found: &Found, sources: Sources<'_>) -> Option
         }
     }
     file.filter(|_| uncovered.is_empty())
+}
+
+/// Compares two names of choices, such as "pause in Done: time.Sleep(d)".
+///
+/// An examination that ran out of time may not have reached the deciding line, so then the function must do.
+fn is_same_choice(old: &str, new: &str, lacked_time: bool) -> bool {
+    if lacked_time { old.split(": ").next() == new.split(": ").next() } else { old == new }
 }
 
 fn described(found: &Found, sources: Sources<'_>) -> Option<schedule::Failure> {
@@ -93,5 +101,18 @@ fn scope(failure: &schedule::Failure) -> Vec<&str> {
     match &failure.rows[..] {
         [] => vec![failure.test.as_deref().unwrap_or_default()],
         rows => rows.iter().map(String::as_str).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_same_choice;
+
+    #[test]
+    fn an_unfinished_examination_needs_only_the_same_function() {
+        let accepted = "pause in Done: time.Sleep(d)";
+        assert!(is_same_choice(accepted, "pause in Done: done.Store(true)", true));
+        assert!(!is_same_choice(accepted, "pause in Done: done.Store(true)", false));
+        assert!(!is_same_choice(accepted, "pause in Close: time.Sleep(d)", true));
     }
 }

@@ -50,7 +50,7 @@ impl Attempts<'_> {
 struct Found {
     /// It alone decides the result. That ends the search.
     confirmed: Option<Order>,
-    /// It is the first conflict of a task that no experiment could hold up.
+    /// It is the first conflict of an async task, which no experiment can hold up.
     likely: Option<Order>,
     /// The failure needs it, but its first task must also get further.
     necessary: Option<Order>,
@@ -126,7 +126,7 @@ impl<'s> PairSearch<'s> {
                 self.try_any_objects((passing, &rest), task)?;
             }
         }
-        if held.is_preemption() && (is_async || self.attempts.is_spent(self.best)) && self.found.likely.is_none() {
+        if held.is_preemption() && is_async && self.found.likely.is_none() {
             self.found.likely = self.first_conflict(task);
         }
         Ok(())
