@@ -24,6 +24,9 @@ pub(crate) const PRINTED_TOPIC: &str = "printed";
 const IDS: [&str; 13] =
     ["child", "lock", "chan", "cond", "group", "once", "timer", "rpc", "msg", "select", "op", "client", "var"];
 
+/// Rust's simulator gives each event its own nanosecond, so a note that only one run has shifts the events after it.
+const TOLERANCE_NS: u64 = 100;
+
 /// Describes the first difference between the traces of two runs, in the test with this ID or else anywhere.
 pub(crate) fn difference(first: &[PathBuf], second: &[PathBuf], test: Option<&str>) -> Option<String> {
     let (mut first, mut second) = (traces(first, test), traces(second, test));
@@ -58,7 +61,7 @@ fn between(first: &Trace, second: &Trace, test: Option<&str>) -> Option<String> 
     loop {
         let (one, other) = (ones.next(), others.next());
         match (&one, &other) {
-            (Some(one), Some(other)) if one.key == other.key => {}
+            (Some(one), Some(other)) if one.key == other.key && one.at_ns.abs_diff(other.at_ns) <= TOLERANCE_NS => {}
             // A test that never ends is stopped later if it starts earlier.
             (None, _) if other.is_none() || test.is_some() && !has_ended(second, test) => return None,
             _ => {
@@ -114,12 +117,12 @@ fn steps<'t>(trace: &'t Trace, test: Option<&str>) -> impl Iterator<Item = Step<
     let mut numbers = FxHashMap::default();
     events.filter(move |event| !is_first_use(event) && !is_note(event)).map(move |event| {
         let at_ns = event.ts().saturating_sub(begin.map_or(0, Event::ts));
-        Step { event, at_ns, key: key(event, at_ns, &mut numbers) }
+        Step { event, at_ns, key: key(event, &mut numbers) }
     })
 }
 
 /// `numbers` renumbers tasks and objects in the order of their appearance.
-fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>) -> u64 {
+fn key<'t>(event: Event<'t>, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>) -> u64 {
     let (trace, mut key) = (event.trace(), FxHasher::default());
     let mut number = |sort, id| {
         let next = numbers.len();
@@ -127,9 +130,9 @@ fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut FxHashMap<(&'t str, Id<'t
     };
     let task = event.task().map(|task| number("child", trace.tasks().id(task)));
     let peer = event.peer().map(|peer| trace.peers().id(peer));
-    (at_ns, event.kind_name(), event.src(), task, peer, event.term()).hash(&mut key);
+    (event.kind_name(), event.src(), task, peer, event.term()).hash(&mut key);
     // Messages can hold anything, such as the name of a temporary file. A global object's `seq` spans all tests.
-    let fields = event.record().fields().filter(|_| event.kind() != Some(Kind::Log));
+    let fields = event.record().fields().filter(|_| !matches!(event.kind(), None | Some(Kind::Log)));
     // Only a rule for one line records the callers of a preemption.
     // A Unix socket usually has a temporary name.
     let is_compared = |name: &str| !matches!(name, "seq" | "why" | "rule" | "caller" | "overtaken_caller" | "listener");
@@ -166,6 +169,12 @@ mod tests {
         };
         assert_eq!(between(&run(1, 5), &run(2, 5), None), None);
         assert!(between(&run(1, 5), &run(1, 6), None).is_some());
+    }
+
+    #[test]
+    fn only_the_shift_by_a_few_notes_is_tolerated() {
+        let run = |ts: u32| trace_from_jsonl(&format!(r#"{{"ts":{ts},"task":1,"kind":"sleep"}}"#));
+        assert_eq!([5001, 6000].map(|ts| between(&run(5000), &run(ts), None).is_some()), [false, true]);
     }
 
     #[test]
