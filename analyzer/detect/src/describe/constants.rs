@@ -58,6 +58,7 @@ pub(crate) fn message_fields(event: Event<'_>) -> Vec<(&str, String)> {
     let args = event.field::<MapRef<'_>>("args").filter(|_| event.topic() == Some("rpc"));
     let Some(args) = args else {
         let present = named_fields(event).filter(|(_, _, value, _)| !matches!(value, ValueRef::Null));
+        let present = present.filter(|(field, ..)| *field != "protocol");
         return present.map(|(field, _, _, text)| (field, text)).collect();
     };
     let Some(ValueRef::Map(message)) = args.get("request").or_else(|| args.get("reply")) else { return Vec::new() };

@@ -31,7 +31,9 @@ pub(super) fn failed<'t>(failure: &Failure<'_, 't>, all: &[Operation<'t>]) -> Op
     };
     let open = all.iter().find(|it| it.end.is_none() && is_running(it) && elapsed(it.call, now) >= LONG_NS);
     if let Some(operation) = open {
-        return Some((Trouble::Unfinished, operation.clone()));
+        // Unless a call is declared, each of its requests is a call, and those may have returned.
+        let is_repeated = !operation.is_declared && operation.last_answered().is_some();
+        return Some((if is_repeated { Trouble::Repeated } else { Trouble::Unfinished }, operation.clone()));
     }
     if !is_wait {
         return None;

@@ -88,6 +88,15 @@ fn an_answer_that_has_ceased_is_not_the_one_to_follow() {
 }
 
 #[test]
+fn a_request_that_has_returned_many_times_is_not_called_unfinished() {
+    let mut run = Run::new();
+    (0..20).for_each(|_| run.rpc(1, "Get", 0, "OK"));
+    run.event(1, "rpc.send", r#""rpc":99,"method":"Get","to":0,"Key":"k","protocol":"net/rpc""#);
+    let summary = run.stop().unwrap().summary;
+    assert!(summary.starts_with("Get(Key=k) is called again and again for 2 s"), "{summary}");
+}
+
+#[test]
 fn of_several_open_calls_the_oldest_is_followed() {
     let mut run = Run::new();
     run.call(8, "put", r#","args":"a""#);
