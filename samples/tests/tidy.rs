@@ -189,6 +189,7 @@ fn only_the_reader_touches_trace_files() {
         "report/src/report/twin/",
         "report/src/report/values/files.rs",
         "report/src/report/values/tests.rs",
+        "report/src/rules/tests.rs",
         "report/src/settings.rs",
         "src/cli",
         "src/engine",

@@ -12,7 +12,7 @@ mod tests;
 mod values;
 
 use self::check::Check;
-pub use self::check::matches_nothing;
+pub use self::check::{lacks_input, matches_nothing};
 use crate::detect::custom::{Custom, Timing};
 use crate::detect::finding::Outcome;
 use crate::facts::Facts;

@@ -432,9 +432,7 @@ impl Comparison {
             .for_each(|(known, aim)| known.has_recurred = series.has_shown(aim) || known.new.same.failed > 0);
         evidence.observed.missing_test = missing.map(str::to_owned);
         if let Some((known, aim)) = evidence.known.first().zip(aims.first()) {
-            evidence.observed.edited_assertion = known.edited_assertion(change);
-            evidence.observed.unreached_function = aim.not_reached(series.provoker.search().seen()).map(str::to_owned);
-            evidence.observed.unreached_line = aim.bypassed(series.provoker.search().seen()).map(str::to_owned);
+            evidence.observed.add_code(known, aim, change, series.provoker.search().seen());
             if known.needs_late_task
                 && missing.is_none()
                 && series.failures().is_empty()

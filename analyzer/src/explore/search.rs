@@ -108,6 +108,7 @@ impl Search {
         self.events.get_or_insert(trace.len() as u64);
         self.network.learn(trace);
         self.seen.add(trace);
+        self.seen.add_gaps(report);
         #[cfg(feature = "cli")]
         self.pauses.learn(trace);
         self.is_lab |= crate::course::is_lab(trace);

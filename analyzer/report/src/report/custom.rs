@@ -96,6 +96,14 @@ impl Report {
     /// If a name is invalid or already in use, or a violation has no witness or one that is not in `trace`. The report
     /// is then unchanged.
     pub fn add_invariants(&mut self, trace: &Trace, invariants: &[Invariant], options: &Options) -> Result<(), Error> {
+        let count = self.add_unlinked(trace, invariants, options)?;
+        let (added, others) = self.findings.split_at_mut(count);
+        link_failed_tests(trace, added, others);
+        Ok(())
+    }
+
+    /// Puts the violations before the other findings, and returns their number.
+    fn add_unlinked(&mut self, trace: &Trace, invariants: &[Invariant], options: &Options) -> Result<usize, Error> {
         let taken = self.findings.iter().map(|finding| finding.detector).chain(self.clean.iter().copied());
         validate(trace, invariants, taken.collect())?;
         let allowed = Allowed::of(trace);
@@ -118,10 +126,9 @@ impl Report {
             }
         }
         linked.sort_by_key(|linked| linked.finding.key_event());
-        let added = build::findings(trace, options, linked);
-        link_failed_tests(trace, &added, &mut self.findings);
-        self.findings.splice(..0, added);
-        Ok(())
+        let count = linked.len();
+        self.findings.splice(..0, build::findings(trace, options, linked));
+        Ok(count)
     }
 
     /// Adds the invariants that are stored in `files`.

@@ -8,6 +8,7 @@ use std::collections::{HashMap, HashSet};
 use super::{FindingNote, Report, WitnessNote};
 use crate::course;
 use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::detect::registry;
 
 /// The occurrences of one bug. Every index refers to [`Report::findings`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -166,10 +167,10 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
             None => stack.push((number, 0)),
         }
     }
-    // The findings of a scenario begin with its first violation, which ranks like a failed test.
-    if findings.first().and_then(|first| first.test.as_deref()).is_some_and(course::is_scenario)
-        && worst[0].2 == Severity::Error
-    {
+    // The first violation of a scenario, or of the project's own rules, ranks like a failed test.
+    let leads =
+        |it: &FindingNote| it.test.as_deref().is_some_and(course::is_scenario) || registry::find(it.detector).is_none();
+    if findings.first().is_some_and(leads) && worst[0].2 == Severity::Error {
         worst[0] = (false, false, Severity::Error);
     }
     stack.sort_by_key(|(root, _)| std::cmp::Reverse((worst[*root], *root)));

@@ -17,16 +17,21 @@ use crate::model::{Dense, Event, TestId};
 use crate::report::escape::clip;
 use crate::words::field::{self, Scalar};
 use crate::words::filter::{Matcher, Query, hints};
-use crate::words::plumbing::{is_injection, is_note};
 use crate::words::story;
 
 /// The longest value in a title, in characters.
 const MAX_VALUE: usize = 60;
+const NO_FIELD: &str = "have no field";
 const MATCHES_NOTHING: &str = "`, which matches nothing";
 
 /// Whether this is the coverage gap of a rule that has no event to check.
 pub fn matches_nothing(gap: &str) -> bool {
     gap.contains(MATCHES_NOTHING)
+}
+
+/// Whether this is that gap, or that of a rule whose events lack a field.
+pub fn lacks_input(gap: &str) -> bool {
+    matches_nothing(gap) || gap.contains(NO_FIELD)
 }
 
 /// The check of one rule on one trace.
@@ -89,7 +94,7 @@ impl<'a, 't> Check<'a, 't> {
                 continue;
             }
             // The search's own events have the lines of the program, and must not break its rules.
-            if is_injection(event) || is_simulated && is_note(event) {
+            if is_simulated && event.is_of_search() {
                 continue;
             }
             self.has_matched |= is_each;
@@ -127,7 +132,7 @@ impl<'a, 't> Check<'a, 't> {
     pub(super) fn value(&mut self, event: Event<'t>, name: &'a str) -> Option<Scalar<'t>> {
         let value = field::get(self.facts, event, name);
         if value.is_none() {
-            self.skip_for(event, "have no field", name);
+            self.skip_for(event, NO_FIELD, name);
         }
         value
     }
@@ -199,9 +204,10 @@ impl<'a, 't> Check<'a, 't> {
     }
 
     /// Returns "peer 1", or the task of an event without a peer.
-    pub(super) fn who(&self, event: Event<'_>) -> String {
+    pub(super) fn who(&self, event: Event<'t>) -> String {
         let words = Words(event.trace());
-        event.peer().map_or_else(|| words.author(event.id()), |peer| words.peer(peer))
+        let named = || field::get(self.facts, event, "peer").map(|peer| format!("peer {peer}"));
+        event.peer().map(|peer| words.peer(peer)).or_else(named).unwrap_or_else(|| words.author(event.id()))
     }
 
     pub(super) fn finish(self) -> Outcome {

@@ -64,7 +64,8 @@ pub(super) fn check(check: &mut Check<'_, '_>, filter: &Query, limit_ns: Option<
             None => check.report(Class::Happened, trigger, |check| {
                 let mut title = format!("`{}` is not followed by `{filter}`{}", check.rule.each, within(limit_ns));
                 title.extend(late.map(|late| format!(", but after {}", duration::format(elapsed(trigger, late)))));
-                (title, Vec::from_iter(late))
+                let end = endings.of_tests.get(&check.test(trigger)).copied();
+                (title, Vec::from_iter(late.or(end)))
             }),
         }
     }

@@ -89,6 +89,17 @@ fn a_forbidden_event_need_not_occur() {
 }
 
 #[test]
+fn only_the_programs_own_lines_count_in_a_simulation() {
+    for (level, violations) in [("trace", 0), ("debug", 1)] {
+        let trace = trace_from_jsonl(&format!(
+            r#"{{"peerscope":1,"unit":"ns","meta":{{"simulated":true}}}}
+            {{"ts":1,"kind":"log","topic":"clock","level":"{level}"}}"#
+        ));
+        assert_eq!(check("each = 'topic:clock'; at_most = 0", &trace, &[]).findings.len(), violations);
+    }
+}
+
+#[test]
 fn a_missing_response_counts_only_if_none_could_still_come() {
     let rule = "each = 'kind:my.a'; per = 'txn'; followed_by = 'kind:my.b'";
     let violation = "error: for txn=1, `kind:my.a` is not followed by `kind:my.b`";
@@ -127,6 +138,27 @@ fn the_story_has_the_messages_of_the_instance_that_failed() {
     let story = Stories::new(&Facts::new(&trace, &[])).of_finding(&report, 0, None).unwrap();
     assert_eq!(Vec::from_iter(story.steps.iter().map(|step| step.event.0)), [4, 5, 6, 7, 8]);
     assert_eq!(Vec::from_iter(story.arrows.iter().map(|arrow| &*arrow.label)), ["Prepare"]);
+}
+
+#[test]
+fn a_pause_is_in_the_lane_of_its_peer() {
+    let trace = trace_from_jsonl(
+        r#"{"ts":1,"peer":0,"task":1,"kind":"my.a"}
+        {"ts":2,"task":1,"kind":"fault","what":"pause","rule":0,"for":5}
+        {"ts":7,"peer":0,"task":1,"kind":"my.a"}"#,
+    );
+    let report = check("each = 'topic:my'; at_most = 1", &trace, &[]);
+    let story = Stories::new(&Facts::new(&trace, &[])).of_finding(&report, 0, None).unwrap();
+    assert_eq!((story.steps.len(), story.headings.len()), (3, 1));
+}
+
+#[test]
+fn a_violation_comes_before_the_failed_test_and_shows_its_fields() {
+    let trace = trace(r#"log peer=0 msg=decided args={"v":1}; test.end verdict=fail"#);
+    let report = report::check(&trace, &[], &settings("each = 'decided'; at_most = 0").unwrap().options);
+    let shown = Vec::from_iter(report.groups().iter().map(|group| &report.findings[group.shown]));
+    assert_eq!(shown[0].witnesses[0].text, r#"peer 0 logs "decided" (v=1)"#);
+    assert_eq!((shown[1].detector, shown[1].caused_by.len()), ("test-failed", 0));
 }
 
 #[test]

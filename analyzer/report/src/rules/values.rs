@@ -32,11 +32,14 @@ pub(super) fn same<'a>(check: &mut Check<'a, '_>, fields: &'a [String]) {
             Some(first) if differs && !group.is_violated => {
                 group.is_violated = true;
                 check.report(Class::Happened, event, |check| {
-                    let [own, other] =
-                        [event, first].map(|it| format!("{} has {}", check.who(it), check.show(it, fields)));
-                    let both =
-                        || format!("both {} and {} have `{}`", check.who(first), check.who(event), check.rule.each);
-                    (if fields == ["peer"] { both() } else { format!("{other}, but {own}") }, vec![first])
+                    let [one, other] = [first, event].map(|it| check.who(it));
+                    let [old, new] = [first, event].map(|it| check.show(it, fields));
+                    let title = match fields {
+                        [only] if only == "peer" => format!("both {one} and {other} have `{}`", check.rule.each),
+                        _ if one == other => format!("{one} has {old}, and later {new}"),
+                        _ => format!("{one} has {old}, but {other} has {new}"),
+                    };
+                    (title, vec![first])
                 });
             }
             Some(_) => {}

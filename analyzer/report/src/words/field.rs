@@ -207,6 +207,8 @@ pub(crate) fn all(event: Event<'_>, standard: bool) -> Vec<(&str, Scalar<'_>)> {
             _ => {}
         }
     }
-    fields.retain(|(name, _)| is_name(name) && !is_search_field(event, name) && !matches!(*name, "via" | "constants"));
+    fields.retain(|(name, _)| {
+        is_name(name) && !is_search_field(event, name) && !matches!(*name, "via" | "constants" | "protocol")
+    });
     fields.into_iter().map(|(name, value)| (name, Scalar::of(value))).collect()
 }

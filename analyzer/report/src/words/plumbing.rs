@@ -53,18 +53,13 @@ impl Plumbing {
         match event.kind() {
             Some(Kind::Log) => {
                 let is_simulated = || event.trace().source(event.source()).header.meta("simulated").is_some();
-                is_note(event) && is_simulated()
+                event.is_of_search() && is_simulated()
             }
             // The tester of 2026 controls its peers through one-way messages.
             Some(Kind::MsgSend | Kind::MsgRecv) => self.is_lab,
             _ => self.is_lab && is_synchronization(event) && event.src().is_some_and(course::is_tester_file),
         }
     }
-}
-
-/// Whether `event` is a log line of the simulator, if its run was simulated.
-pub(crate) fn is_note(event: Event<'_>) -> bool {
-    event.is_search_note() || event.kind() == Some(Kind::Log) && event.topic() == Some("clock")
 }
 
 /// Whether this field of `event` only identifies an injection to the search.

@@ -17,6 +17,7 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
         }
         MissingTest(test) => format!("the new version does not run the test {test}"),
         SkippedTest => "the test now skips itself in some runs".into(),
+        UncheckedRule(gap) => format!("no run of the new version could check {gap}"),
         UnknownCause => "only tests have changed, and the failure's cause is unknown".into(),
         SameProgram => "the test no longer shows this failure; the program still has it".into(),
         EditedAssertion(at) => format!("the change edits the assertion at {at}"),

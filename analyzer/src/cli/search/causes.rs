@@ -34,6 +34,8 @@ enum Key<'s> {
     Rule(&'static str, String, String),
     /// The line of a broken rule. If a task also blocks or panics there, that is another bug.
     RuleAt(String),
+    /// One of the project's own rules, in one package. Either of two lines can be the later one that breaks it.
+    OwnRule(&'s str, &'static str),
     /// The Raft of this package delivers snapshots and entries out of order.
     Delivery(&'s str),
     /// The lines of a deadlock, a hang or a data race, which any of its tasks can complete.
@@ -57,12 +59,14 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
         let finding = finding.map(|(report, index)| &report.findings[index]);
         let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery(&test.id.package));
+        let own_rule = finding.filter(|it| registry::find(it.detector).is_none());
+        let own_rule = own_rule.map(|it| Key::OwnRule(&test.id.package, it.detector));
         let is_cycle = |detector| matches!(detector, "deadlock-cycle" | "stuck-task" | "data-race");
         let cycle = finding.filter(|it| is_cycle(it.detector) && it.src().is_some());
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
         // A search of the whole test would also keep one failure for each assertion.
         let whole = test.id.parent().filter(|it| it.name.is_some()).map(|it| Key::Test(it, verdict.cause()));
-        let own = [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery, cycle, whole];
+        let own = [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), own_rule, delivery, cycle, whole];
         own.into_iter().flatten().chain(deciding(&test.id, verdict))
     });
     let mut bugs = BTreeMap::<_, Vec<_>>::new();

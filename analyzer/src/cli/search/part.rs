@@ -111,7 +111,8 @@ impl Part<'_> {
         let unconcerned = gate.map_or(0, |base| remove_unconcerned(&mut tests, target, &base.changed_files()));
         let focus = gate.map(|base| Focus::new(&base.change(root)));
         focus.iter().for_each(|focus| tests.sort_by_key(|test| focus.of_name(test)));
-        let rules = (args.pause.pause, &args.faults.faults, &session.options.repeated);
+        let own = Vec::from_iter(session.checks().thresholds.custom().iter().map(|rule| rule.summary()));
+        let rules = (args.pause.pause, &args.faults.faults, &session.options.repeated, own);
         let memory = if args.seed.is_none() { Memory::load(target, &tests, rules) } else { Memory::default() };
         let accepted = saved::accepted(session)?;
         let mut saved = [saved::find(session)?, accepted.clone(), memory.failures()].concat();

@@ -64,7 +64,7 @@ fn suite(shape: usize, writes: bool) -> Fake {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 150, ..crate::test_support::seeded() })]
+    #![proptest_config(ProptestConfig { cases: crate::test_support::campaign_size(400), ..crate::test_support::seeded() })]
 
     #[test]
     fn the_report_mentions_whatever_goes_wrong_in_any_run(

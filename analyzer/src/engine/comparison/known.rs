@@ -28,6 +28,8 @@ pub(crate) struct Known {
     pub(crate) deciding: Option<twin::Cause>,
     /// Whether a detector has proved it from events of the program, so that no change to a test can fix it.
     is_proved_in_program: bool,
+    /// The lines whose events violate one of the project's own rules, if that is the failure.
+    lines_of_rule: Vec<String>,
     /// Whether the old test fails if the task that was late never continues.
     pub(in crate::engine) needs_late_task: bool,
     /// Its directed runs in each version.
@@ -53,6 +55,10 @@ impl Known {
         let is_crash = |it: &FindingNote| it.detector == "task-panicked" && it.src().is_some_and(is_in_program);
         let has_crashed = done.outcome.reports.iter().flat_map(|report| &report.findings).any(is_crash);
         let is_proved_in_program = is_proved_in_program || has_crashed && done.verdict.deciding.is_none();
+        let detector = done.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().0);
+        let rule = detector.filter(|name| session.checks().thresholds.find_custom(name).is_some());
+        let violation = done.outcome.reports.iter().flat_map(|it| &it.findings).find(|it| Some(it.detector) == rule);
+        let lines_of_rule = violation.iter().flat_map(|it| &it.witnesses).filter_map(|it| it.src.clone()).collect();
         Ok(done.to_any_saved(session)?.map(|saved| Known {
             saved,
             origin,
@@ -60,6 +66,7 @@ impl Known {
             provocation,
             deciding: done.verdict.deciding.clone(),
             is_proved_in_program,
+            lines_of_rule,
             needs_late_task: false,
             old,
             new,
@@ -109,7 +116,7 @@ impl Known {
         self.proved_by().zip(other.proved_by()).is_some_and(|(one, other)| one != other)
     }
 
-    fn proved_by(&self) -> Option<&str> {
+    pub(super) fn proved_by(&self) -> Option<&str> {
         self.saved.failure()?.detector.as_deref().filter(|detector| !causes::is_assertion(detector))
     }
 
@@ -150,6 +157,12 @@ impl Known {
             .then(|| "the cause of the old failure is unknown, so the program may still have it".into());
         let order = (change.has_same_program() && self.is_order())
             .then(|| "the program still allows the order that failed; fix it too, if it promises the other one".into());
-        unknown.into_iter().chain(order).chain(edited).chain(warnings).chain(ordering).chain(recovery).collect()
+        let silenced = self.lines_of_rule.iter().find(|at| change.reversed().adds_line(at)).map(|at| {
+            format!(
+                "the change edits or removes {at}, whose event the rule checks; make sure that it is still recorded"
+            )
+        });
+        let of_tests = [silenced, unknown, order, edited].into_iter().flatten();
+        of_tests.chain(warnings).chain(ordering).chain(recovery).collect()
     }
 }

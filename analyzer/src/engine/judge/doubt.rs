@@ -13,6 +13,7 @@ pub(crate) enum FixDoubt<'a> {
     },
     MissingTest(&'a str),
     SkippedTest,
+    UncheckedRule(&'a str),
     /// Only tests have changed, and nothing shows that they were at fault.
     UnknownCause,
     /// Only tests have changed, and the program was at fault.
@@ -40,6 +41,7 @@ pub(crate) fn of(evidence: &Evidence) -> Option<FixDoubt<'_>> {
     Some(match seen {
         Observations { missing_test: Some(test), .. } => FixDoubt::MissingTest(test),
         _ if known.new.skipped > 0 && known.old.skipped == 0 => FixDoubt::SkippedTest,
+        Observations { unchecked_rule: Some(gap), .. } => FixDoubt::UncheckedRule(gap),
         _ if evidence.has_same_program && known.is_bug_of_program() => FixDoubt::SameProgram,
         _ if evidence.has_same_program && known.needs_other_program() => FixDoubt::UnknownCause,
         Observations { edited_assertion: Some(at), .. } if known.needs_other_program() => FixDoubt::EditedAssertion(at),

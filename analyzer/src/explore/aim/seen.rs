@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_format::vocabulary::Kind;
+use peerscope_report::rules::lacks_input;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::model::{Event, Trace};
+use crate::report::Report;
 
 /// What the runs of one version have executed.
 #[derive(Debug, Default)]
@@ -18,9 +20,24 @@ pub struct Seen {
     pub(super) timers: BTreeMap<String, u64>,
     /// The lines that compare times, or in Rust read the clock.
     pub(super) clocks: BTreeSet<String>,
+    /// For each rule that has lacked its events or their fields in every run, the gap that says so.
+    unchecked_rules: Option<BTreeMap<&'static str, String>>,
 }
 
 impl Seen {
+    /// Adds what the rules could not check in one run.
+    pub(in crate::explore) fn add_gaps(&mut self, report: &Report) {
+        let gaps = report.gaps.iter().filter(|gap| lacks_input(&gap.why));
+        let gaps = BTreeMap::from_iter(gaps.map(|gap| (gap.detector, gap.why.clone())));
+        self.unchecked_rules.get_or_insert_with(|| gaps.clone()).retain(|rule, _| gaps.contains_key(rule));
+    }
+
+    /// Returns why no run could check `rule`.
+    #[cfg(feature = "cli")]
+    pub(crate) fn gap_of(&self, rule: &str) -> Option<String> {
+        self.unchecked_rules.as_ref()?.get(rule).cloned()
+    }
+
     /// Adds what a trace shows.
     pub fn add(&mut self, trace: &Trace) {
         let mut counts = FxHashMap::<&str, u64>::default();

@@ -184,14 +184,22 @@ impl<'t> Event<'t> {
     #[inline]
     #[doc(hidden, alias = "internal")]
     pub fn is_search_note(self) -> bool {
-        self.kind() == Some(Kind::Log) && matches!(self.topic(), Some("choice" | "arrival" | "overtake" | "access"))
+        self.is_note(&["choice", "arrival", "overtake", "access"])
+    }
+
+    /// A line of the program can have the same topic, but has another level.
+    fn is_note(self, topics: &[&str]) -> bool {
+        self.kind() == Some(Kind::Log)
+            && self.topic().is_some_and(|topic| topics.contains(&topic))
+            && matches!(self.level(), None | Some("trace"))
     }
 
     /// Whether only a run with a plan has this event: a note, an injection, or a use of the clock.
-    pub(crate) fn is_of_search(self) -> bool {
+    #[doc(hidden, alias = "internal")]
+    pub fn is_of_search(self) -> bool {
         match self.kind() {
             Some(Kind::Fault) => self.field::<u64>("rule").is_some(),
-            Some(Kind::Log) => self.is_search_note() || self.topic() == Some("clock"),
+            Some(Kind::Log) => self.is_search_note() || self.is_note(&["clock"]),
             _ => false,
         }
     }

@@ -198,7 +198,10 @@ fn is_ledger(facts: &Facts<'_>, hold: &Hold) -> bool {
         [Kind::MsgSend, Kind::RpcSend, Kind::RpcReply].iter().any(|it| facts.coverage().peer(*peer).writes(*it))
     };
     let holds = facts.holds().of_lock_until(hold.lock, hold.acquire).take(FARTHEST);
-    let peers = Vec::from_iter(holds.filter_map(|hold| facts.trace().event(hold.acquire).peer()));
+    // The locks that the Rust simulator records name no peer.
+    let peer =
+        |hold: Hold| facts.trace().event(hold.acquire).peer().or_else(|| facts.trace().lifetime(hold.task?).peer);
+    let peers = Vec::from_iter(holds.filter_map(peer));
     peers.iter().any(|peer| *peer != peers[0]) && peers.iter().any(sends)
 }
 

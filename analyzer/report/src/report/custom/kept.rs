@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{Error, Invariant, Violation, load};
-use crate::detect::finding::{Severity, Witness};
+use crate::detect::finding::Severity;
 use crate::model::{EventId, Trace};
 use crate::report::{FindingNote, Options, Report};
 
@@ -16,9 +16,11 @@ const FILE: &str = "own.findings.json";
 /// # Errors
 /// If the file cannot be written.
 pub fn save(directory: &Path, trace: &Trace, report: &Report, options: &Options) -> Result<(), Error> {
-    let violation = |finding: &FindingNote| Violation {
-        message: finding.title.clone(),
-        witnesses: finding.witnesses.iter().map(|it| Witness::new(EventId(it.event), &it.text)).collect(),
+    let violation = |finding: &FindingNote| {
+        // A findings file blames its last witness.
+        let last = finding.responsible().map(|witness| witness.event);
+        let witnesses = finding.witnesses.iter().filter(|witness| Some(witness.event) <= last);
+        witnesses.fold(Violation::new(&finding.title), |all, it| all.witness(EventId(it.event), &it.text))
     };
     let invariants = options.thresholds.custom().iter().filter_map(|detector| {
         let errors =
@@ -38,7 +40,7 @@ pub fn add(paths: &[PathBuf], trace: &Trace, report: &mut Report, options: &Opti
     for file in paths.iter().map(|path| path.join(FILE)).filter(|file| file.is_file()) {
         let mut invariants = load(&file, trace)?;
         invariants.retain(|it| options.selects_custom(&it.name) && options.thresholds.find_custom(&it.name).is_none());
-        report.add_invariants(trace, &invariants, options)?;
+        report.add_unlinked(trace, &invariants, options)?;
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::Step;
 use crate::model::{ClientId, Event, PeerId, TaskId, Trace};
 use crate::words::names;
+use crate::words::plumbing::is_injection;
 use peerscope_format::vocabulary::{Body, Kind};
 
 /// With more lanes than this, the words would have no room. Only a peer gets a lane regardless.
@@ -57,7 +58,7 @@ impl Lanes {
         if let Some(client) = names::client_of(event) {
             return Owner::Client(client);
         }
-        let peer = only_victim(event).or(event.peer());
+        let peer = only_victim(event).or(event.peer()).or_else(|| peer_of_injection(event));
         match (peer, event.task()) {
             (Some(peer), task) if self.by_peer || task.is_none() => {
                 self.hosts.get(&peer).map_or(Owner::Peer(peer), |task| Owner::Task(*task))
@@ -162,6 +163,12 @@ pub(super) fn task_name(trace: &Trace, task: TaskId) -> String {
         Some((function, _)) => format!("{function} ({})", names::name(&trace.tasks().id(task).to_string())),
         None => Owner::Task(task).name(trace),
     }
+}
+
+/// The Rust simulator does not know for which peer a task works, but the task's last step does.
+fn peer_of_injection(event: Event<'_>) -> Option<PeerId> {
+    let trace = event.trace();
+    if is_injection(event) { trace.event(trace.previous_step(event.id())?).peer() } else { None }
 }
 
 /// Returns the peer that a fault affects, if it affects exactly one.

@@ -35,6 +35,8 @@ pub(super) fn context<'t>(
     is_line: &dyn Fn(Event<'_>) -> bool,
 ) -> Vec<Vec<EventId>> {
     let trace = facts.trace();
+    let is_end = |event: &Event<'_>| matches!(event.kind(), Some(Kind::TestEnd | Kind::ProcessEnd));
+    let witnesses = &*Vec::from_iter(witnesses.iter().copied().filter(|event| !is_end(event)));
     let Some(first) = witnesses.first() else { return Vec::new() };
     let mut instance = field::all(*first, false);
     // A flag cannot identify an instance, and a peer takes part in many.
@@ -42,10 +44,12 @@ pub(super) fn context<'t>(
     instance.retain(|(name, value)| witnesses.iter().all(|it| field::get(facts, *it, name).as_ref() == Some(value)));
     let search = Search { facts, is_line, instance };
 
-    let mut open = VecDeque::from_iter(witnesses.iter().copied().chain(search.related(witnesses)));
+    // What the responsible task has just received matters most.
+    let latest = successors(Some(*first), |event| search.previous(*event)).take(MAX_RELATED);
+    let mut open = VecDeque::from_iter(latest.chain(witnesses.iter().copied()).chain(search.related(witnesses)));
     if let [only] = witnesses {
         // Something may be missing after it, so show what its task did instead.
-        open.extend(successors(search.next(*only), |event| search.next(*event)).take(2));
+        open.extend(search.next(*only));
     }
     let (mut seen, mut found) = (FxHashSet::default(), Vec::new());
     while found.len() < MAX_FOUND
@@ -55,7 +59,7 @@ pub(super) fn context<'t>(
             continue;
         }
         let send = search.send_of(event);
-        found.push(Vec::from_iter(send.into_iter().chain([event.id()]).chain(search.receive_of(event))));
+        found.push(Vec::from_iter(send.into_iter().chain([event.id()]).chain(receive_of(event))));
         open.extend(send.into_iter().chain([event.id()]).filter_map(|id| search.previous(trace.event(id))));
     }
     found
@@ -63,7 +67,9 @@ pub(super) fn context<'t>(
 
 impl<'t> Search<'_, 't> {
     fn is_step(&self, event: Event<'_>) -> bool {
-        (self.is_line)(event) || event.kind().is_some_and(|kind| matches!(kind.topic(), "rpc" | "msg"))
+        // A wait that times out often stands for a message that did not come.
+        let is_timeout = event.kind() == Some(Kind::TimerFire) || event.field("outcome") == Some("timeout");
+        is_timeout || is_send(event) || is_receive(event) || (self.is_line)(event)
     }
 
     /// Whether `event` belongs to the instance, if it has any of its fields.
@@ -96,7 +102,8 @@ impl<'t> Search<'_, 't> {
             let own = sources.into_iter().find(|id| trace.event(*id).peer() == it.peer());
             own.or_else(|| trace.previous_in_line(it.id())).map(|id| trace.event(id))
         };
-        self.first_step(successors(back(&event), back))
+        // A send matters only if it leads somewhere, and is then found through its receive.
+        self.first_step(successors(back(&event), back).filter(|it| !is_send(*it)))
     }
 
     fn next(&self, event: Event<'t>) -> Option<Event<'t>> {
@@ -109,15 +116,20 @@ impl<'t> Search<'_, 't> {
     }
 
     fn send_of(&self, event: Event<'_>) -> Option<EventId> {
-        let is_receive = matches!(event.kind(), Some(Kind::MsgRecv | Kind::RpcRecv | Kind::RpcReturn));
-        if is_receive { links::sources(self.facts, event).pop() } else { None }
+        let sources = if is_receive(event) { links::sources(self.facts, event) } else { Vec::new() };
+        sources.into_iter().find(|id| is_send(event.trace().event(*id)))
     }
+}
 
-    fn receive_of(&self, event: Event<'_>) -> Option<EventId> {
-        if !matches!(event.kind(), Some(Kind::MsgSend | Kind::RpcSend | Kind::RpcReply)) {
-            return None;
-        }
-        let mut edges = event.trace().follows_from(event.id()).take(MAX_AROUND as usize);
-        edges.find(|(from, _)| *from == event.id()).map(|(_, to)| to)
-    }
+fn receive_of(send: Event<'_>) -> Option<EventId> {
+    let edges = send.trace().follows_from(send.id()).take(if is_send(send) { MAX_AROUND as usize } else { 0 });
+    edges.filter(|(from, _)| *from == send.id()).map(|(_, to)| to).find(|to| is_receive(send.trace().event(*to)))
+}
+
+fn is_send(event: Event<'_>) -> bool {
+    matches!(event.kind(), Some(Kind::MsgSend | Kind::RpcSend | Kind::RpcReply))
+}
+
+fn is_receive(event: Event<'_>) -> bool {
+    matches!(event.kind(), Some(Kind::MsgRecv | Kind::RpcRecv | Kind::RpcReturn))
 }

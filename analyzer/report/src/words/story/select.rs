@@ -50,6 +50,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         }
         let responsible = trace.event(EventId(finding.responsible()?.event));
         let mut events = Vec::from_iter(witnesses(finding).map(|(_, witness)| trace.event(EventId(witness.event))));
+        let is_own = registry::find(finding.detector).is_none();
         let is_raft = registry::find(finding.detector).is_some_and(|detector| detector.matches("raft"));
         let by_task = !is_raft && events.iter().any(|event| event.task().is_some() && is_synchronization(*event));
         let mut selection = Selection { stories, trace, lanes: Lanes::new(!by_task, &events), steps: Vec::new() };
@@ -57,13 +58,15 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         selection.add_witnesses(finding, responsible);
         selection.add_consequences(report, finding);
         if finding.severity == Severity::Error {
-            selection.add_deciding(responsible, cause);
+            // A rule can be violated by what fails to happen after the responsible event.
+            let end = if is_own { events.last().copied().unwrap_or(responsible) } else { responsible };
+            selection.add_deciding(end, cause);
         }
         if values::subject(stories.facts, report).is_some_and(|subject| subject.id == finding.id) {
             selection.add_statements();
         }
         events.sort_by_key(|event| (event.id() != responsible.id(), std::cmp::Reverse(event.id())));
-        if registry::find(finding.detector).is_none() || responsible.kind() == Some(Kind::Invariant) {
+        if is_own || responsible.kind() == Some(Kind::Invariant) {
             selection.add_protocol(&events);
         }
         selection.add_context(&events);

@@ -5,9 +5,9 @@ use super::roughly;
 use crate::describe::constants::named_fields;
 use crate::facts::Facts;
 use crate::model::Event;
-use crate::words::event_text;
 use crate::words::names::{self, name, safe};
 use crate::words::plumbing::is_injection;
+use crate::words::{event_text, with_own_fields};
 use peerscope_format::shape::Slot;
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
@@ -36,7 +36,7 @@ pub(super) fn sentence(facts: &Facts<'_>, event: Event<'_>, owner: Owner) -> Str
             format!("{who} receives the reply to {method}{}", other("from"))
         }
         Some(Kind::RpcReturn) => format!("{who} gets no reply to {method}{}", other("from")),
-        Some(Kind::Log) => format!("{who} logs \"{}\"", plain()),
+        Some(Kind::Log) => with_own_fields(format!("{who} logs \"{}\"", plain()), event),
         Some(Kind::Fault) if holds_task(event) => match (owner, event.task()) {
             (Owner::Peer(_), Some(task)) => format!("{} of {who} is {}", task_name(trace, task), hold(event)),
             _ => format!("{who} is {}", hold(event)),
@@ -86,7 +86,7 @@ pub(super) fn fields(event: Event<'_>) -> String {
     all.sort_by_key(|(_, slot, ..)| if let Slot::Own(position) = slot { usize::from(*position) } else { usize::MAX });
     let words = all.into_iter().filter_map(|(field, _, value, text)| match field {
         _ if matches!(value, ValueRef::Null) => None,
-        "rpc" | "msg" | "method" | "to" | "from" | "outcome" | "via" => None,
+        "rpc" | "msg" | "method" | "to" | "from" | "outcome" | "via" | "protocol" => None,
         // These repeat the sender.
         _ if ["leaderid", "candidateid"].iter().any(|it| field.eq_ignore_ascii_case(it)) => None,
         "msg_term" => Some(format!("term {value}")),
