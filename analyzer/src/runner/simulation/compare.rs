@@ -57,11 +57,12 @@ fn traces<'f>(files: &'f [PathBuf], test: Option<&'f str>) -> impl Iterator<Item
 }
 
 fn between(first: &Trace, second: &Trace, test: Option<&str>) -> Option<String> {
+    let tolerance_ns = if first.sources().iter().any(|source| source.is_go()) { 0 } else { TOLERANCE_NS };
     let (mut ones, mut others) = (steps(first, test), steps(second, test));
     loop {
         let (one, other) = (ones.next(), others.next());
         match (&one, &other) {
-            (Some(one), Some(other)) if one.key == other.key && one.at_ns.abs_diff(other.at_ns) <= TOLERANCE_NS => {}
+            (Some(one), Some(other)) if one.key == other.key && one.at_ns.abs_diff(other.at_ns) <= tolerance_ns => {}
             // A test that never ends is stopped later if it starts earlier.
             (None, _) if other.is_none() || test.is_some() && !has_ended(second, test) => return None,
             _ => {
