@@ -58,7 +58,7 @@ impl Lanes {
         if let Some(client) = names::client_of(event) {
             return Owner::Client(client);
         }
-        let peer = only_victim(event).or(event.peer()).or_else(|| peer_of_injection(event));
+        let peer = only_victim(event).or(event.peer()).or_else(|| peer_of_neighbor(event));
         match (peer, event.task()) {
             (Some(peer), task) if self.by_peer || task.is_none() => {
                 self.hosts.get(&peer).map_or(Owner::Peer(peer), |task| Owner::Task(*task))
@@ -165,10 +165,17 @@ pub(super) fn task_name(trace: &Trace, task: TaskId) -> String {
     }
 }
 
-/// The Rust simulator does not know for which peer a task works, but the task's last step does.
-fn peer_of_injection(event: Event<'_>) -> Option<PeerId> {
+/// The Rust simulator does not know for which peer a task works, but the task's steps beside its events do.
+fn peer_of_neighbor(event: Event<'_>) -> Option<PeerId> {
     let trace = event.trace();
-    if is_injection(event) { trace.event(trace.previous_step(event.id())?).peer() } else { None }
+    let source = trace.source(event.source());
+    let is_inferred_lock = event.kind() == Some(Kind::LockAcquire) && source.header.meta("simulated").is_some();
+    if source.is_go() || !(is_injection(event) || is_inferred_lock) {
+        return None;
+    }
+    let steps = [trace.previous_step(event.id()), trace.next_step(event.id())].into_iter().flatten();
+    // A test starts its peers without being one.
+    steps.map(|id| trace.event(id)).filter(|step| step.kind() != Some(Kind::PeerStart)).find_map(Event::peer)
 }
 
 /// Returns the peer that a fault affects, if it affects exactly one.
