@@ -54,10 +54,14 @@ fn check_all(in_rust: bool) {
     assert!(!results.is_empty() && !results.contains(&false));
 }
 
+fn is_checked_in_full(project: &Project) -> bool {
+    is_rust(&project.source) || std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some()
+}
+
 fn check(project: &Project, status: i32) {
     let expected = fs::read_to_string(project.source.join("expected.txt")).unwrap();
     // The failing Go programs take many minutes in that mode, so `.ci/long` has them.
-    if status != 1 || is_rust(&project.source) || std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some() {
+    if status != 1 || is_checked_in_full(project) {
         check_default_mode(project, status);
     }
     project.expect(&format!("peerscope search {LIMITS} --save -- $TESTS"), status, &expected);
@@ -83,7 +87,13 @@ fn check_default_mode(project: &Project, status: i32) {
 }
 
 fn check_patches(project: &Project) {
-    for patch in entries(&project.source).iter().filter(|it| it.extension().is_some_and(|it| it == "patch")) {
+    let mut patches = entries(&project.source);
+    patches.retain(|it| it.extension().is_some_and(|it| it == "patch"));
+    // A Go program that has only its fix is there to test the search. `.ci/long` also confirms that fix.
+    if patches.len() == 1 && !is_checked_in_full(project) {
+        patches.clear();
+    }
+    for patch in &patches {
         let text = fs::read_to_string(patch).unwrap();
         let (answer, _) = text.split_once("\n\n").unwrap();
         let status = ["^fixed", "^still fails", "^not shown"].iter().position(|it| answer.starts_with(it)).unwrap();
