@@ -1,6 +1,6 @@
 //! Keeps the findings of a project's own detectors in the directory of their run.
 //!
-//! Whoever opens that directory later may not have the rules, and runs no invariant unless asked to.
+//! A command that opens that directory later may not have the rules, and runs no invariant unless asked to.
 
 use std::path::{Path, PathBuf};
 
