@@ -13,12 +13,25 @@ mod shadow;
 mod tracker;
 pub mod transport;
 mod view;
+#[cfg(feature = "record")]
+mod writes;
 
 pub use self::mutex::{Mutex, MutexGuard, RwLock, RwLockWriteGuard, persisted, persisted_values, while_restoring};
 pub use self::tracker::Tracker;
 pub use self::view::State;
 #[doc(hidden)]
 pub use self::view::{View, Vote, entry};
+
+/// Notes that the caller's line has written these `keys` of [`raft_state!`](crate::raft_state), which are separated by
+/// spaces. The `peerscope` command inserts the calls into its copy of a crate.
+#[doc(hidden)]
+#[track_caller]
+#[cfg_attr(not(feature = "record"), expect(unused_variables))]
+pub fn wrote<T>(keys: &'static str, value: T) -> T {
+    #[cfg(feature = "record")]
+    writes::note(keys, std::panic::Location::caller());
+    value
+}
 
 /// Declares where a struct keeps its Raft state. Every key except `term` is optional.
 ///

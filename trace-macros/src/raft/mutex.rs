@@ -39,7 +39,8 @@ pub fn while_restoring<R>(run: impl FnOnce() -> R) -> R {
 /// write-locked [`RwLock`].
 #[track_caller]
 pub fn persisted(state: &impl State) {
-    let find = |held: &RefCell<Vec<(usize, Shared)>>| held.borrow().iter().find(|it| it.0 == address(state)).cloned();
+    let find =
+        |held: &RefCell<Vec<(usize, Shared)>>| held.borrow().iter().find(|it| it.0 == state.__address()).cloned();
     if let Ok(Some((_, tracker))) = HELD.try_with(find) {
         tracker.persisted(state);
     }
@@ -53,10 +54,6 @@ pub fn persisted_values(term: impl TermArg, vote: impl Vote, last_index: impl Te
     {
         shadow.saved = Some((term.number(), vote.candidate(), Some(last_index.number()), Location::caller()));
     }
-}
-
-fn address<T>(state: &T) -> usize {
-    std::ptr::from_ref(state).addr()
 }
 
 macro_rules! state_lock {
@@ -115,7 +112,7 @@ macro_rules! state_lock {
                     self.tracker.observe(&*inner);
                 }
                 self.tracker.begin_change();
-                let _ = HELD.try_with(|held| held.borrow_mut().push((address(&*inner), self.tracker.clone())));
+                let _ = HELD.try_with(|held| held.borrow_mut().push((T::__address(&inner), self.tracker.clone())));
                 $guard { inner, tracker: Some(&self.tracker), caller }
             }
         }

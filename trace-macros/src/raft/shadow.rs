@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use super::activity::Activity;
 use super::view::{Entry, View, resolve};
+use super::writes;
 use crate::recording::arg::LogEntry;
 use crate::recording::context::observed::Observed;
 use crate::recording::context::peer::{Called, Peer, PeerId};
@@ -117,21 +118,22 @@ impl Shadow {
 
     pub(super) fn update(&mut self, view: &View<'_>, caller: &'static Location<'static>, persisted: bool) {
         let peer = self.election.peer().clone();
-        let at = peer.called_from(caller);
+        let writes = writes::take();
+        let at = |line: writes::Line| peer.called_from(line.unwrap_or(caller));
         let vote = view.vote.clone().flatten().map(|id| resolve(&self.members, &id));
         let reply = if persisted { reply::peek() } else { reply::take() };
         let reply = reply.filter(|reply| reply.caller == peer.scope().number());
-        self.election.term_at(view.term, caller);
+        self.election.term_at(view.term, writes.term.unwrap_or(caller));
         let was_leader = std::mem::replace(&mut self.is_leader, view.role.as_deref() == Some("leader"));
         if let Some(reply) = reply.as_ref().filter(|reply| reply.is_vote && self.is_leader && !was_leader) {
-            reply_used!(at, reply.rpc, "become leader");
+            reply_used!(at(writes.role), reply.rpc, "become leader");
         }
         if let Some(role) = &view.role {
-            self.election.role_at(role, caller);
+            self.election.role_at(role, writes.role.or(writes.term).unwrap_or(caller));
         }
-        self.record_vote(view, vote.as_ref(), caller);
-        self.record_snapshot(view, at);
-        self.record_log(view, at);
+        self.record_vote(view, vote.as_ref(), writes.vote.unwrap_or(caller));
+        self.record_snapshot(view, at(writes.snapshot.or(writes.first_of_log)));
+        self.record_log(view, at(writes.first_of_log), at(writes.last_of_log));
         if persisted {
             self.saved = Some((view.term, vote, view.log.is_some().then(|| view.last()), caller));
         }
@@ -141,14 +143,18 @@ impl Shadow {
             event!(peer.called_from(caller), Persist { "durable_term": term, "vote": vote, "last_index": last });
         }
         if self.is_leader {
-            self.record_progress(view, at, reply.as_deref().filter(|reply| was_leader && !reply.is_vote));
+            self.record_progress(
+                view,
+                [writes.next.or(writes.matched), writes.matched].map(at),
+                reply.as_deref().filter(|reply| was_leader && !reply.is_vote),
+            );
         }
         if let Some(index) = view.commit
             && self.commit.move_to(index).is_some()
         {
-            commit!(at, index);
+            commit!(at(writes.commit), index);
         }
-        self.record_applied(view, at);
+        self.record_applied(view, at(writes.applied));
         if !persisted {
             self.activity.end_change();
         }
@@ -158,6 +164,7 @@ impl Shadow {
     fn record_vote(&mut self, view: &View<'_>, vote: Option<&PeerId>, caller: &'static Location<'static>) {
         let Some(vote) = vote else {
             self.vote = None;
+            self.election.clear_vote_at(caller);
             return;
         };
         let is_left_over = self.vote.as_ref().is_some_and(|(before, term)| before == vote && *term != view.term)
@@ -201,7 +208,7 @@ impl Shadow {
         self.base = base;
     }
 
-    fn record_log(&mut self, view: &View<'_>, at: At<'_>) {
+    fn record_log(&mut self, view: &View<'_>, truncated_at: At<'_>, at: At<'_>) {
         // By the Log Matching property, the entries before an unchanged one are unchanged.
         let unchanged = |index: &u64| self.at(*index) == view.at(*index);
         let kept = (self.base + 1..=self.last().min(view.last())).rfind(unchanged).unwrap_or(self.base);
@@ -218,7 +225,7 @@ impl Shadow {
         }
         let length = (kept - self.base) as usize;
         if kept < self.last() {
-            log_truncate!(at, kept + 1);
+            log_truncate!(truncated_at, kept + 1);
             self.entries.truncate(length);
         }
         if kept < view.last() {
@@ -227,13 +234,14 @@ impl Shadow {
         }
     }
 
-    fn record_progress(&mut self, view: &View<'_>, at: At<'_>, reply: Option<&Reply>) {
+    fn record_progress(&mut self, view: &View<'_>, [next_at, matched_at]: [At<'_>; 2], reply: Option<&Reply>) {
         self.progress.resize(view.next.len().max(view.matched.len()), (0, None, None));
         let commits = view.commit > Some(self.commit.recorded);
         for (position, recorded) in self.progress.iter_mut().enumerate() {
             let now = (view.term, view.next.get(position).copied(), view.matched.get(position).copied());
             // A new leader may reset its indexes in a later critical section. Old ones count once it commits with them.
             let is_left_over = (recorded.1, recorded.2) == (now.1, now.2) && now.2 > Some(0) && !commits;
+            let at = if recorded.2.unwrap_or(0) == now.2.unwrap_or(0) { next_at } else { matched_at };
             if is_left_over || std::mem::replace(recorded, now) == now {
                 continue;
             }

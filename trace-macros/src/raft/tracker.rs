@@ -57,6 +57,8 @@ impl Tracker {
 
     #[cfg(feature = "record")]
     pub(super) fn begin_change(&self) {
+        // Writes outside the lock were to other structs with the same field names.
+        super::writes::take();
         if let Some(shadow) = &*self.shadow() {
             shadow.activity.begin_change();
         }

@@ -16,7 +16,21 @@ use crate::recording::context::peer::{PeerId, TermArg};
 pub trait State {
     #[doc(hidden)]
     fn view(&self, visit: &mut dyn FnMut(&View<'_>));
+
+    /// Identifies the struct, also through references to it.
+    #[doc(hidden)]
+    fn __address(&self) -> usize {
+        std::ptr::from_ref(self).addr()
+    }
 }
+
+macro_rules! references {
+    ($($type:ty),*) => { $(impl<T: State + ?Sized> State for $type {
+        fn view(&self, visit: &mut dyn FnMut(&View<'_>)) { T::view(self, visit) }
+        fn __address(&self) -> usize { T::__address(self) }
+    })* };
+}
+references!(&T, &mut T);
 
 /// An entry's term and digest.
 pub(super) type Entry = (u64, u64);

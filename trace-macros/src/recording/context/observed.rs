@@ -98,6 +98,13 @@ impl Observed {
         }
     }
 
+    /// Records that the peer no longer has the vote that it cast in its current term, if it cast one.
+    pub(crate) fn clear_vote_at(&mut self, caller: &'static Location<'static>) {
+        if self.vote.take().is_some() {
+            crate::__event!((Called::new(&self.peer, caller)) Vote "info" INFO "for" (None::<u64>));
+        }
+    }
+
     /// Observes the peer's commit index, which is 0 if nothing is committed.
     #[track_caller]
     pub fn commit(&mut self, index: u64) {
