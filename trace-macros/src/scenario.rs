@@ -4,14 +4,29 @@
 //! [`talent_plan_scenarios!`](crate::talent_plan_scenarios) does both. The search generates and shrinks the scenarios.
 //! Without it, the test only commits one command.
 
+// `analyzer/lab` also compiles `cluster`, `delays`, `driver`, `service`, `steps` and `watchdog`, with its own `record`.
+// They may use only std and each other.
 mod cluster;
 mod delays;
 mod driver;
+mod record;
 mod service;
 mod steps;
 mod talent_plan;
+mod watchdog;
 
 pub use self::cluster::{Cluster, Fault};
 pub use self::delays::Leg;
-pub use self::driver::run;
 pub use self::service::Service;
+
+/// Executes the scenario that `peerscope search` has chosen. `create` gets the number of peers, and starts none of them.
+///
+/// In a search, the process exits with a failure if a call of the cluster does not return within 30 s.
+///
+/// # Panics
+/// If the peers apply wrong entries, or do not agree again after the last fault.
+#[track_caller]
+pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
+    let plan = steps::load();
+    driver::run(&mut create(plan.size()), &plan);
+}

@@ -24,6 +24,12 @@ pub trait Cluster {
     fn set_fault(&mut self, _fault: Fault, _is_active: bool) -> bool {
         false
     }
+
+    /// Returns how many requests the peers have sent. If you implement this, 2,000 requests without progress shorten
+    /// the wait for agreement from 30 s to 10 s.
+    fn sent_requests(&self) -> u64 {
+        0
+    }
 }
 
 /// A fault that a [`Cluster`] may support.

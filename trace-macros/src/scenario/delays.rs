@@ -3,9 +3,22 @@
 use std::time::Duration;
 
 use super::steps::Step;
-use crate::tracking::provoke::plan::mix;
 
-const LONGEST_LATENESS_US: u64 = 2_000_000;
+pub(super) const LONGEST_LATENESS: Duration = Duration::from_secs(2);
+
+/// A seeded sequence of random numbers.
+#[derive(Debug, Default)]
+pub(super) struct Draws(pub(super) u64);
+
+impl Draws {
+    pub(super) fn below(&mut self, limit: u64) -> u64 {
+        let x = self.0.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(1);
+        let x = (x ^ x >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let x = (x ^ x >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        self.0 = x ^ x >> 31;
+        self.0 % limit.max(1)
+    }
+}
 
 /// The direction in which a message of an RPC travels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,15 +44,15 @@ pub(super) struct Lateness {
     reply_percent: u64,
     vote_percent: u64,
     snapshot_percent: u64,
-    stale_percent: u64,
+    pub(super) stale_percent: u64,
     /// By peer, the limit for each of its messages.
     latency_ms: [u64; 5],
-    draws: u64,
+    draws: Draws,
 }
 
 impl Lateness {
     pub(super) fn new(seed: u64) -> Lateness {
-        Lateness { draws: seed, ..Lateness::default() }
+        Lateness { draws: Draws(seed), ..Lateness::default() }
     }
 
     /// Applies a step that delays messages, and returns its effect in words.
@@ -78,17 +91,21 @@ impl Lateness {
             || method.contains("snap") && self.hits(self.snapshot_percent);
         let latency_ms = peers.iter().filter_map(|peer| self.latency_ms.get(*peer).copied()).max().unwrap_or(0);
         // Short delays reorder messages within a term, and long ones across terms.
-        let limit_us = if is_late { LONGEST_LATENESS_US >> self.below(4) } else { latency_ms.saturating_mul(1000) };
-        Delay::For(Duration::from_micros(self.below(limit_us)))
+        let limit =
+            if is_late { LONGEST_LATENESS / (1 << self.draws.below(4)) } else { Duration::from_millis(latency_ms) };
+        Delay::For(Duration::from_micros(self.draws.below(limit.as_micros() as u64)))
+    }
+
+    /// Returns how long a message may still travel when these delays end.
+    pub(super) fn longest(&self) -> Duration {
+        match [self.request_percent, self.reply_percent, self.vote_percent, self.snapshot_percent] {
+            [0, 0, 0, 0] => Duration::from_millis(self.latency_ms.into_iter().max().unwrap_or(0)),
+            _ => LONGEST_LATENESS,
+        }
     }
 
     fn hits(&mut self, percent: u64) -> bool {
-        percent > 0 && self.below(100) < percent
-    }
-
-    fn below(&mut self, limit: u64) -> u64 {
-        self.draws = mix(self.draws, 1);
-        self.draws % limit.max(1)
+        percent > 0 && self.draws.below(100) < percent
     }
 }
 

@@ -1,54 +1,93 @@
 //! Executes the steps of a scenario. Each step that has an effect becomes a phase of the test.
 
-use std::thread::sleep;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use super::cluster::{Cluster, Fault};
-use super::delays::Lateness;
+use super::delays::{LONGEST_LATENESS, Lateness};
+use super::record;
 use super::service::{Machine, Shared};
-use super::steps::{self, Step};
-use crate::{Current, phase};
+use super::steps::{Plan, Step};
+use super::watchdog::Watchdog;
 
 const POLL_TIME: Duration = Duration::from_millis(50);
-const CRASH_POLL_TIME: Duration = Duration::from_millis(5);
 const ELECTION_TIME: Duration = Duration::from_secs(5);
 const COMMIT_TIME: Duration = Duration::from_secs(2);
-const RECOVERY_TIME: Duration = Duration::from_secs(30);
+pub(super) const RECOVERY_TIME: Duration = Duration::from_secs(30);
+/// A cluster that sends this many requests without progress is in a loop. Simulating all of that would be slow.
+const FUTILE_REQUESTS: u64 = 2000;
+/// How long such a cluster has to recover. The course allows as much for one agreement.
+const FUTILE_TIME: Duration = Duration::from_secs(10);
 
-/// Executes the scenario that `peerscope search` has chosen. `create` gets the number of peers, and starts none of them.
-///
-/// # Panics
-/// If the peers apply wrong entries, or do not agree again after the last fault.
+/// What a scenario asks of the cluster between its faults.
+pub(super) trait Workload<C: ?Sized> {
+    /// Returns whether the step had an effect. It passes faults to [`Driver::execute`].
+    fn execute(&mut self, driver: &mut Driver<'_, C>, step: &Step) -> bool;
+
+    /// Expects progress after the last fault.
+    fn finish(&mut self, driver: &mut Driver<'_, C>) -> Result<(), String>;
+}
+
+/// The workload of a bare Raft.
+struct Commands {
+    /// The search gives no commands to a solution that can only elect leaders.
+    are_optional: bool,
+}
+
+impl<C: Cluster + ?Sized> Workload<C> for Commands {
+    fn execute(&mut self, driver: &mut Driver<'_, C>, step: &Step) -> bool {
+        !driver.is_looping && driver.execute(step)
+    }
+
+    fn finish(&mut self, driver: &mut Driver<'_, C>) -> Result<(), String> {
+        let has_commands = !self.are_optional || driver.shared.lock().submitted > 0;
+        driver.await_agreement(has_commands)
+    }
+}
+
+/// Executes `plan` on a Raft, and panics if a check fails.
 #[track_caller]
-pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
-    let plan = steps::load().unwrap_or_else(|why| panic!("{why}"));
-    let steps = plan.as_ref().map_or(&[][..], |plan| &plan.steps);
-    let five_peers = steps.first().filter(|step| step.action == "five-peers");
-    let size = if five_peers.is_some() { 5 } else { 3 };
+pub(super) fn run(cluster: &mut dyn Cluster, plan: &Plan) {
+    run_workload(cluster, plan, &mut Commands { are_optional: plan.is_from_search });
+}
+
+#[track_caller]
+pub(super) fn run_workload<C: Cluster + ?Sized>(cluster: &mut C, plan: &Plan, workload: &mut dyn Workload<C>) {
+    let (size, shared) = (plan.size(), Shared::default());
+    shared.lock().lateness = Lateness::new(plan.seed);
+    shared.lock().driver = Some(thread::current());
     let mut driver = Driver {
-        cluster: create(size),
-        shared: Shared::default(),
+        cluster,
+        // In a plain run, other tests share the process.
+        watchdog: if plan.is_from_search { Watchdog::start(shared.clone()) } else { Watchdog::default() },
+        shared,
         machines: vec![None; size],
         minority: Vec::new(),
         faults: Vec::new(),
         latest: (0, 0),
         next_command: None,
         doomed: Vec::new(),
+        progress: Progress { applied: 0, requests: 0, at: Instant::now() },
+        is_looping: false,
     };
-    driver.shared.lock().lateness = Lateness::new(plan.as_ref().map_or(0, |plan| plan.seed));
-    five_peers.inspect(|step| step.record("the cluster has five peers"));
+    if size == 5 {
+        plan.steps[0].record("the cluster has five peers");
+    }
     (0..size).for_each(|peer| driver.start(peer));
     driver.wait_until(ELECTION_TIME, Driver::has_leader);
-    let mut remaining = steps.iter();
+    let mut remaining = plan.steps.iter();
     // A step without an effect must not call a peer or take a lock, because the replay lacks that step.
     while !driver.has_failed() {
-        let Some(step) = remaining.find(|step| driver.execute(step)) else { break };
+        let Some(step) = remaining.find(|step| workload.execute(&mut driver, step)) else { break };
         driver.wait(step.wait);
         driver.has_leader();
+        driver.note_progress();
     }
-    // A solution that can only elect leaders gets no commands.
-    let has_commands = plan.is_none() || driver.shared.lock().submitted > 0;
-    let recovery = if driver.has_failed() { Ok(()) } else { driver.recover(has_commands) };
+    let mut recovery = Ok(());
+    if !driver.has_failed() {
+        driver.end_faults();
+        recovery = workload.finish(&mut driver);
+    }
     let failure = driver.shared.lock().failure.clone().or(recovery.err());
     if let Some(failure) = failure {
         panic!("{failure}");
@@ -56,9 +95,17 @@ pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
     (0..size).for_each(|peer| driver.crash(peer));
 }
 
-struct Driver<C> {
-    cluster: C,
-    shared: Shared,
+/// The moment at which the slowest peer was last seen to advance.
+struct Progress {
+    applied: u64,
+    requests: u64,
+    at: Instant,
+}
+
+pub(super) struct Driver<'a, C: ?Sized> {
+    pub(super) cluster: &'a mut C,
+    pub(super) shared: Shared,
+    watchdog: Watchdog,
     /// The index of each running peer's state machine.
     machines: Vec<Option<usize>>,
     minority: Vec<usize>,
@@ -69,10 +116,13 @@ struct Driver<C> {
     next_command: Option<(Instant, Duration)>,
     /// The peers that will crash before a reply.
     doomed: Vec<usize>,
+    progress: Progress,
+    /// Whether the peers have sent [`FUTILE_REQUESTS`] since then.
+    is_looping: bool,
 }
 
-impl<C: Cluster> Driver<C> {
-    fn has_failed(&self) -> bool {
+impl<C: Cluster + ?Sized> Driver<'_, C> {
+    pub(super) fn has_failed(&self) -> bool {
         self.shared.lock().failure.is_some()
     }
 
@@ -90,12 +140,13 @@ impl<C: Cluster> Driver<C> {
 
     /// Sleeps, and crashes each peer that has lost its last reply meanwhile.
     fn sleep(&mut self, mut time: Duration) {
-        while !self.doomed.is_empty() && time > CRASH_POLL_TIME {
-            sleep(CRASH_POLL_TIME);
-            time -= CRASH_POLL_TIME;
+        while !self.doomed.is_empty() && !time.is_zero() {
+            let begin = Instant::now();
+            thread::park_timeout(time);
             self.crash_doomed();
+            time = time.saturating_sub(begin.elapsed());
         }
-        sleep(time);
+        thread::sleep(time);
     }
 
     fn crash_doomed(&mut self) {
@@ -120,7 +171,8 @@ impl<C: Cluster> Driver<C> {
     /// Returns the term and the number of each peer that believes that it leads.
     fn leaders(&self) -> Vec<(u64, usize)> {
         let running = (0..self.machines.len()).filter(|peer| self.machines[*peer].is_some());
-        running.filter_map(|peer| Some((self.cluster.leader_term(peer)?, peer))).collect()
+        let term = |peer| self.watchdog.call(peer, "reporting its state", || self.cluster.leader_term(peer));
+        running.filter_map(|peer| Some((term(peer)?, peer))).collect()
     }
 
     /// Also records a new one.
@@ -129,7 +181,7 @@ impl<C: Cluster> Driver<C> {
         if let Some((term, peer)) = leader.filter(|leader| *leader > self.latest) {
             self.latest = (term, peer);
             self.shared.lock().leader = self.latest;
-            phase!(Current, "peer {peer} leads term {term}");
+            record::phase(&format!("peer {peer} leads term {term}"), None);
         }
         leader.is_some()
     }
@@ -141,7 +193,7 @@ impl<C: Cluster> Driver<C> {
     fn start(&mut self, peer: usize) {
         let service = self.shared.new_service(peer);
         self.machines[peer] = Some(service.machine);
-        self.cluster.start(peer, service);
+        self.watchdog.call(peer, "starting", || self.cluster.start(peer, service));
         self.cluster.partition(&self.minority);
         for fault in self.faults.iter().filter(|fault| matches!(fault, Fault::OneWay(_))) {
             self.cluster.set_fault(*fault, true);
@@ -151,7 +203,7 @@ impl<C: Cluster> Driver<C> {
     fn crash(&mut self, peer: usize) {
         self.doomed.retain(|other| *other != peer);
         if let Some(machine) = self.machines[peer].take() {
-            self.cluster.crash(peer);
+            self.watchdog.call(peer, "stopping", || self.cluster.crash(peer));
             self.shared.lock().machines[machine].is_down = true;
         }
     }
@@ -165,12 +217,16 @@ impl<C: Cluster> Driver<C> {
     fn submit(&mut self, peer: usize) -> Option<u64> {
         self.shared.lock().submitted += 1;
         let command = self.shared.lock().submitted;
-        self.cluster.submit(peer, command)
+        let index = self.watchdog.call(peer, "accepting a command", || self.cluster.submit(peer, command))?;
+        if index > 0 {
+            self.shared.lock().promise(command, index);
+        }
+        Some(index)
     }
 
     /// Returns whether the step had an effect. Peers are counted from the latest leader, so that a step keeps its
     /// meaning if other steps are removed.
-    fn execute(&mut self, step: &Step) -> bool {
+    pub(super) fn execute(&mut self, step: &Step) -> bool {
         let size = self.machines.len();
         let peer = (self.latest.1 + step.who % size) % size;
         let amount = step.amount;
@@ -282,25 +338,45 @@ impl<C: Cluster> Driver<C> {
         (0..self.machines.len()).filter_map(progress).min().unwrap_or_default()
     }
 
-    /// Ends all faults, after which the cluster must agree again.
-    fn recover(&mut self, has_commands: bool) -> Result<(), String> {
-        phase!(Current, "all faults end");
+    fn reset_progress(&mut self) {
+        self.progress =
+            Progress { applied: self.slowest().0, requests: self.cluster.sent_requests(), at: Instant::now() };
+    }
+
+    fn note_progress(&mut self) {
+        if self.slowest().0 != self.progress.applied {
+            self.reset_progress();
+        }
+        self.is_looping = self.cluster.sent_requests().saturating_sub(self.progress.requests) > FUTILE_REQUESTS;
+    }
+
+    /// Also waits for the messages that are still late.
+    fn end_faults(&mut self) {
+        record::phase("all faults end", None);
         self.next_command = None;
         self.shared.lock().machines.iter_mut().for_each(|machine| machine.changes_until_crash = 0);
         self.crash_doomed();
         self.doomed.clear();
-        self.shared.lock().lateness = Lateness::default();
+        let mut lateness = std::mem::take(&mut self.shared.lock().lateness).longest();
         self.partition(&[]);
         for fault in self.faults.drain(..) {
             self.cluster.set_fault(fault, false);
+            if matches!(fault, Fault::LateRequests(_) | Fault::LateReplies(_)) {
+                lateness = LONGEST_LATENESS;
+            }
         }
         for peer in 0..self.machines.len() {
             if self.with_machine(peer, |machine| machine.slowness = Duration::ZERO).is_none() {
                 self.start(peer);
             }
         }
-        let begin = Instant::now();
-        while begin.elapsed() < RECOVERY_TIME {
+        thread::sleep(lateness);
+    }
+
+    fn await_agreement(&mut self, has_commands: bool) -> Result<(), String> {
+        self.reset_progress();
+        let (begin, mut limit) = (Instant::now(), RECOVERY_TIME);
+        while begin.elapsed() < limit {
             if !self.wait_until(RECOVERY_TIME, Self::has_leader) {
                 return Err(format!("expected one leader, got none, {RECOVERY_TIME:?} after the last fault"));
             }
@@ -310,12 +386,16 @@ impl<C: Cluster> Driver<C> {
             }
             // A peer that gets only snapshots would otherwise seem to catch up.
             self.shared.lock().snapshot_period = None;
+            self.note_progress();
+            if self.is_looping && self.progress.at.elapsed() >= FUTILE_TIME {
+                limit = FUTILE_TIME;
+            }
         }
         let (applied, peer) = self.slowest();
         let progress = match self.shared.lock().log.len() as u64 {
             all if all == applied => "no peer applies a new command".into(),
             all => format!("peer {peer} has applied {applied} of {all} entries"),
         };
-        Err(format!("failed to reach agreement {RECOVERY_TIME:?} after the last fault: {progress}"))
+        Err(format!("failed to reach agreement {limit:?} after the last fault: {progress}"))
     }
 }

@@ -1,6 +1,8 @@
 //! The service of a scenario. It checks that all peers apply the same commands in order, and decides on snapshots.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::Thread;
 use std::time::Duration;
 
 use super::delays::{Delay, Lateness, Leg};
@@ -16,6 +18,8 @@ pub(super) struct Agreement {
     pub(super) submitted: u64,
     /// What was first applied at each index. `None` is an entry of Raft's own.
     pub(super) log: Vec<Option<u64>>,
+    /// By command, the index that its leader has returned, until the command is first applied.
+    promised: BTreeMap<u64, u64>,
     pub(super) snapshot_period: Option<u64>,
     /// The first broken check.
     pub(super) failure: Option<String>,
@@ -24,10 +28,35 @@ pub(super) struct Agreement {
     pub(super) lateness: Lateness,
     /// The term and the number of the latest leader that the driver has seen.
     pub(super) leader: (u64, usize),
+    /// The thread to unpark when a peer must crash.
+    pub(super) driver: Option<Thread>,
+}
+
+impl Agreement {
+    /// Notes the index that a leader has returned for `command`. A peer may already have applied it.
+    pub(super) fn promise(&mut self, command: u64, index: u64) {
+        match self.log.iter().zip(1..).find(|(entry, _)| **entry == Some(command)) {
+            None => _ = self.promised.insert(command, index),
+            Some((_, actual)) if actual != index => {
+                _ = self.failure.get_or_insert(broken_promise(command, index, "a peer", actual))
+            }
+            Some(_) => {}
+        }
+    }
+}
+
+fn broken_promise(command: u64, promised: u64, peer: &str, actual: u64) -> String {
+    format!("the leader has returned index {promised} for command {command}, but {peer} applies it at index {actual}")
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Machine {
+    peer: usize,
+    is_restarted: bool,
+    /// The disk had a snapshot in a format of the Raft's own, so the first entry shows where the service continues.
+    has_unknown_start: bool,
+    /// The index of the latest snapshot that it has restored.
+    restored: u64,
     pub(super) applied: u64,
     /// The highest index that it has applied. An old snapshot takes `applied` back below that.
     highest: u64,
@@ -42,6 +71,26 @@ pub(super) struct Machine {
     pub(super) disk: Option<Vec<u8>>,
 }
 
+impl Machine {
+    fn check_order(&self, index: u64) -> Option<String> {
+        let Machine { peer, applied, highest, .. } = *self;
+        if (1..=applied + 1).contains(&index) {
+            return None;
+        }
+        Some(if index > 0 && applied < highest {
+            format!(
+                "peer {peer} delivers the snapshot of index {applied} after index {highest}, and then applies index {index}"
+            )
+        } else if applied == 0 && self.is_restarted {
+            format!("peer {peer} applies index {index} first, but its service got no snapshot when it restarted")
+        } else if applied > 0 && applied == self.restored {
+            format!("peer {peer} applies index {index} after the snapshot of index {applied}")
+        } else {
+            format!("peer {peer} applies index {index} after index {applied}")
+        })
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Shared(Arc<Mutex<Agreement>>);
 
@@ -52,7 +101,8 @@ impl Shared {
 
     pub(super) fn new_service(&self, peer: usize) -> Service {
         let machines = &mut self.lock().machines;
-        machines.push(Machine::default());
+        let is_restarted = machines.iter().any(|machine| machine.peer == peer);
+        machines.push(Machine { peer, is_restarted, ..Machine::default() });
         Service { peer, machine: machines.len() - 1, shared: self.clone() }
     }
 }
@@ -71,17 +121,27 @@ impl Service {
     /// Returns whether the caller should now give [`Service::snapshot`] to its peer.
     pub fn apply(&self, index: u64, command: Option<u64>) -> bool {
         let mut all = self.shared.lock();
+        let is_known = (1..=all.log.len() as u64 + 1).contains(&index);
+        let machine = &mut all.machines[self.machine];
+        if machine.has_unknown_start && is_known {
+            (machine.applied, machine.has_unknown_start) = (index - 1, false);
+        }
         let Machine { applied, slowness, is_down, .. } = all.machines[self.machine];
         // A log may begin with a placeholder.
-        if is_down || all.failure.is_some() || index == 0 && applied == 0 {
+        let is_placeholder = index == 0 && (applied == 0 || command.is_none());
+        if is_down || all.failure.is_some() || is_placeholder {
             return false;
         }
-        all.failure = self.check(&all, index, command);
+        all.failure =
+            all.machines[self.machine].check_order(index).or_else(|| self.check_command(&all, index, command));
         if all.failure.is_some() || index <= applied {
             return false;
         }
         if index > all.log.len() as u64 {
             all.log.push(command);
+        }
+        if let Some(command) = command {
+            all.promised.remove(&command);
         }
         let is_due = all.snapshot_period.is_some_and(|period| (index + self.peer as u64).is_multiple_of(period));
         let machine = &mut all.machines[self.machine];
@@ -92,20 +152,16 @@ impl Service {
         wants_snapshot && self.is_running()
     }
 
-    fn check(&self, all: &Agreement, index: u64, command: Option<u64>) -> Option<String> {
+    fn check_command(&self, all: &Agreement, index: u64, command: Option<u64>) -> Option<String> {
         let name = |command: Option<u64>| command.map_or("no command".into(), |number| format!("command {number}"));
-        let (peer, Machine { applied, highest, .. }) = (self.peer, &all.machines[self.machine]);
-        if index > applied + 1 && applied < highest {
-            let snapshot = format!("the snapshot of index {applied} after index {highest}");
-            return Some(format!("peer {peer} delivers {snapshot}, and then applies index {index}"));
-        } else if index == 0 || index > applied + 1 {
-            return Some(format!("peer {peer} applies index {index} after index {applied}"));
-        }
+        let peer = self.peer;
         let reason = if command.is_some_and(|command| !(1..=all.submitted).contains(&command)) {
             "which was never submitted".into()
-        } else {
-            let earlier = all.log.get(index as usize - 1).filter(|earlier| **earlier != command)?;
+        } else if let Some(earlier) = all.log.get(index as usize - 1).filter(|earlier| **earlier != command) {
             format!("where {} was applied before", name(*earlier))
+        } else {
+            let promised = all.promised.get(&command?).filter(|promised| **promised != index)?;
+            return Some(broken_promise(command?, *promised, &format!("peer {peer}"), index));
         };
         Some(format!("peer {peer} applies {} at index {index}, {reason}", name(command)))
     }
@@ -123,9 +179,12 @@ impl Service {
             Delay::For(time) => Box::new(Some(time).filter(|time| !time.is_zero()).into_iter()),
             Delay::Stale => {
                 let (Service { peer, shared, .. }, (sent_in, _)) = (self.clone(), all.leader);
-                let leads_again =
-                    move || matches!(shared.lock().leader, (term, leader) if term > sent_in && leader == peer);
-                Box::new((0..STALE_POLLS).take_while(move |_| !leads_again()).map(|_| STALE_POLL_TIME))
+                let is_held = move || {
+                    let all = shared.lock();
+                    let leads_again = all.leader.0 > sent_in && all.leader.1 == peer;
+                    all.lateness.stale_percent > 0 && !leads_again
+                };
+                Box::new((0..STALE_POLLS).take_while(move |_| is_held()).map(|_| STALE_POLL_TIME))
             }
         }
     }
@@ -136,10 +195,12 @@ impl Service {
     pub fn crashes_before_reply(&self, disk: impl FnOnce() -> Vec<u8>) -> bool {
         let is_planned = self.shared.lock().machines[self.machine].changes_until_crash > 0;
         let disk = is_planned.then(disk);
-        let machine = &mut self.shared.lock().machines[self.machine];
+        let all = &mut *self.shared.lock();
+        let machine = &mut all.machines[self.machine];
         if machine.changes_until_crash > 0 && machine.disk.is_some() && disk.is_some() && machine.disk != disk {
             machine.changes_until_crash -= 1;
             machine.is_crashing = machine.changes_until_crash == 0;
+            all.driver.iter().for_each(Thread::unpark);
         }
         machine.disk = disk;
         machine.is_crashing
@@ -158,13 +219,22 @@ impl Service {
         }
         let own = if snapshot.is_empty() { Some(0) } else { String::from_utf8_lossy(snapshot).parse().ok() };
         let peer = self.peer;
+        let machine = &mut all.machines[self.machine];
+        let is_from_disk = index.is_none() && machine.is_restarted && machine.highest == 0;
+        machine.has_unknown_start = own.is_none() && is_from_disk;
+        if machine.has_unknown_start {
+            return;
+        }
         match (own.filter(|own| *own <= all.log.len() as u64), index) {
             (None, _) => all.failure = Some(format!("peer {peer} delivers a snapshot that no service has taken")),
             (Some(own), Some(index)) if own != index => {
                 all.failure =
                     Some(format!("peer {peer} delivers the snapshot of index {own} as that of index {index}"));
             }
-            (Some(own), _) => all.machines[self.machine].applied = own,
+            (Some(own), _) => {
+                let machine = &mut all.machines[self.machine];
+                (machine.applied, machine.restored, machine.highest) = (own, own, own.max(machine.highest));
+            }
         }
     }
 }

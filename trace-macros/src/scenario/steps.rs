@@ -2,15 +2,21 @@
 
 use std::time::Duration;
 
-use peerscope_format::vocabulary::Kind;
+use super::record;
 
-use crate::recording::site::Site;
-use crate::tracking::seen::Seen;
-
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Plan {
+    /// False in a plain run of the test.
+    pub(super) is_from_search: bool,
     pub(super) seed: u64,
     pub(super) steps: Vec<Step>,
+}
+
+impl Plan {
+    /// Returns the number of peers.
+    pub(super) fn size(&self) -> usize {
+        if self.steps.first().is_some_and(|step| step.action == "five-peers") { 5 } else { 3 }
+    }
 }
 
 /// `docs/topics/scenarios.md` describes the fields.
@@ -27,18 +33,16 @@ pub(super) struct Step {
 impl Step {
     /// Records that the step has an effect, as a phase of the test.
     pub(super) fn record(&self, text: &str) {
-        static PHASE: Site = Site::extended_by(5, Kind::TestPhase, &["name", "action", "who", "amount", "for", "rule"]);
-        if let Some(seen) = Seen::here() {
-            seen.record(&PHASE, &(text, &*self.action, self.who, self.amount, self.wait.as_nanos() as u64, self.rule));
-        }
+        let numbers = [self.who as u64, self.amount, self.wait.as_nanos() as u64, self.rule];
+        record::phase(text, Some((&self.action, numbers)));
     }
 }
 
-/// Returns `None` if there is no plan.
-pub(super) fn load() -> Result<Option<Plan>, String> {
-    let Some(path) = std::env::var_os("PEERSCOPE_PLAN").filter(|path| !path.is_empty()) else { return Ok(None) };
-    let steps = std::fs::read_to_string(&path).map_err(|error| error.to_string()).and_then(|text| parse(&text));
-    steps.map(Some).map_err(|why| format!("cannot use PEERSCOPE_PLAN={}: {why}", path.display()))
+/// Fails the test if the plan is unreadable.
+pub(super) fn load() -> Plan {
+    let Some(path) = std::env::var_os("PEERSCOPE_PLAN").filter(|path| !path.is_empty()) else { return Plan::default() };
+    let plan = std::fs::read_to_string(&path).map_err(|error| error.to_string()).and_then(|text| parse(&text));
+    plan.unwrap_or_else(|why| panic!("cannot use PEERSCOPE_PLAN={}: {why}", path.to_string_lossy()))
 }
 
 pub(super) fn parse(plan: &str) -> Result<Plan, String> {
@@ -61,7 +65,7 @@ pub(super) fn parse(plan: &str) -> Result<Plan, String> {
         }
     }
     let seed = plan.lines().next().and_then(|header| header.split(' ').nth(2)?.parse().ok());
-    Ok(Plan { seed: seed.unwrap_or(0), steps })
+    Ok(Plan { is_from_search: true, seed: seed.unwrap_or(0), steps })
 }
 
 #[cfg(test)]
@@ -72,7 +76,7 @@ mod tests {
     fn a_step_keeps_its_position_among_the_rules_and_must_be_whole() {
         let plan = "peerscope-plan 1 7\npoint=lock\tfor=1\nfor=5\teffect=step\taction=crash\twho=2\tamount=0";
         let step = Step { action: "crash".into(), who: 2, amount: 0, wait: Duration::from_nanos(5), rule: 1 };
-        assert_eq!(parse(plan), Ok(Plan { seed: 7, steps: vec![step] }));
+        assert_eq!(parse(plan), Ok(Plan { is_from_search: true, seed: 7, steps: vec![step] }));
         for end in 0..plan.len() {
             assert!(parse(&plan[..end]).map_or_else(|why| why.starts_with("line 3"), |plan| plan.steps.is_empty()));
         }

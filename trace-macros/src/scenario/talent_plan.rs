@@ -164,6 +164,10 @@ macro_rules! talent_plan_scenarios {
                     accepted.ok().map(|(index, _term)| index)
                 }
 
+                fn sent_requests(&self) -> u64 {
+                    self.net.total_count() as u64
+                }
+
                 fn set_fault(&mut self, fault: Fault, is_active: bool) -> bool {
                     match fault {
                         Fault::Loss => self.net.set_reliable(!is_active),
