@@ -9,6 +9,7 @@
 mod cluster;
 mod delays;
 mod driver;
+mod lanes;
 mod record;
 mod service;
 mod steps;
@@ -28,5 +29,6 @@ pub use self::service::Service;
 #[track_caller]
 pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
     let plan = steps::load();
-    driver::run(&mut create(plan.size()), &plan);
+    let mut cluster = create(plan.size());
+    driver::run(&mut lanes::Lanes::new(&mut cluster, plan.size()), &plan);
 }

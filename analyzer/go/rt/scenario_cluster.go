@@ -83,13 +83,12 @@ func refuseOwnPanic() {
 
 // member is one incarnation of a peer.
 type member struct {
-	group    *group
-	id, life int
-	raft     labRaft
-	disk     reflect.Value
-	owned    []interface{} // What its constructor has returned.
-	isDown   bool
-	outside  dialer
+	group   *group
+	raft    labRaft
+	disk    reflect.Value
+	owned   []interface{} // What its constructor has returned.
+	isDown  bool
+	outside dialer
 	machine
 
 	isCrashing       bool // Its disk has not been copied yet.
@@ -170,7 +169,7 @@ func (c *cluster) startGroup(g *group) {
 
 // start starts a peer, from the disk of its last incarnation if it has had one.
 func (c *cluster) start(g *group, id int) {
-	m := &member{group: g, id: id, outside: dialer{cluster: c}}
+	m := &member{group: g, machine: machine{id: id}, outside: dialer{cluster: c}}
 	if old := g.members[id]; old != nil {
 		for old.isCrashing {
 			time.Sleep(time.Microsecond)
@@ -202,10 +201,8 @@ func (c *cluster) start(g *group, id int) {
 // startRaft returns the services that receive RPCs.
 func (c *cluster) startRaft(m *member, ends interface{}) []interface{} {
 	disk := m.diskOfType(c.makePeer.Type().In(2))
-	saved := m.read("ReadSnapshot")
-	m.applied, _ = snapshotIndex(saved)
+	m.restore(m.read("ReadSnapshot"))
 	labTaskOf(Current()).serviceStart = m.applied
-	m.hasUnknownStart = m.applied == 0 && saved != ""
 	channel, receive := c.makeChannel()
 	c.starter, c.service = Current(), func() { c.serve(m, receive) }
 	m.raft = invoke(c.makePeer, ends, m.id, disk, channel).Interface().(labRaft)

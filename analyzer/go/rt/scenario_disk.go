@@ -5,28 +5,9 @@
 package rt
 
 import (
-	"fmt"
 	"reflect"
 	"unsafe"
 )
-
-// tornWrite has left a log and a snapshot in a persister that do not belong together. That only matters once they are read.
-type tornWrite struct {
-	site           *Site
-	base, snapshot int  // The index after which the log begins, and that of the snapshot.
-	isRestore      bool // The site is that of the restart, which has not read the snapshot.
-}
-
-func (w tornWrite) describe(peer int) string {
-	if w.isRestore {
-		return fmt.Sprintf("peer %d restarts with a snapshot up to index %d, and its first write erases it", peer, w.base)
-	}
-	snapshot := "no snapshot"
-	if w.snapshot > 0 {
-		snapshot = fmt.Sprint("the snapshot of index ", w.snapshot)
-	}
-	return fmt.Sprintf("peer %d persists a log that begins after index %d together with %s", peer, w.base, snapshot)
-}
 
 func (c *cluster) noteWrite(peer *labPeer, site *Site) {
 	g := c.groupOf(peer)

@@ -1,6 +1,7 @@
 //! The service of a scenario. It checks that all peers apply the same commands in order, and decides on snapshots.
 
 use std::collections::BTreeMap;
+use std::panic::Location;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::Thread;
 use std::time::Duration;
@@ -49,8 +50,15 @@ fn broken_promise(command: u64, promised: u64, peer: &str, actual: u64) -> Strin
     format!("the leader has returned index {promised} for command {command}, but {peer} applies it at index {actual}")
 }
 
+/// Learns of each new index that a service reaches. It sees no repeated entry and no broken check.
+pub(super) trait Observer: std::fmt::Debug + Send {
+    fn applies(&self, index: u64, command: Option<u64>, line: &'static Location<'static>);
+    fn skips_to(&self, index: u64, line: &'static Location<'static>);
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Machine {
+    pub(super) observer: Option<Box<dyn Observer>>,
     peer: usize,
     is_restarted: bool,
     /// The disk had a snapshot in a format of the Raft's own, so the first entry shows where the service continues.
@@ -72,6 +80,24 @@ pub(super) struct Machine {
 }
 
 impl Machine {
+    /// Moves to `index`. Returns the observer if that is further than it has been.
+    fn move_to(&mut self, index: u64) -> Option<&dyn Observer> {
+        (self.applied, self.has_unknown_start) = (index, false);
+        if index <= self.highest {
+            return None;
+        }
+        self.highest = index;
+        self.observer.as_deref()
+    }
+
+    #[track_caller]
+    fn restore(&mut self, index: u64) {
+        self.restored = index;
+        if let Some(observer) = self.move_to(index) {
+            observer.skips_to(index, Location::caller());
+        }
+    }
+
     fn check_order(&self, index: u64) -> Option<String> {
         let Machine { peer, applied, highest, .. } = *self;
         if (1..=applied + 1).contains(&index) {
@@ -112,19 +138,20 @@ impl Shared {
 pub struct Service {
     peer: usize,
     pub(super) machine: usize,
-    shared: Shared,
+    pub(super) shared: Shared,
 }
 
 impl Service {
     /// Applies an entry. `command` is `None` if Raft has added the entry for itself. This may block for some time.
     ///
     /// Returns whether the caller should now give [`Service::snapshot`] to its peer.
+    #[track_caller]
     pub fn apply(&self, index: u64, command: Option<u64>) -> bool {
         let mut all = self.shared.lock();
         let is_known = (1..=all.log.len() as u64 + 1).contains(&index);
         let machine = &mut all.machines[self.machine];
         if machine.has_unknown_start && is_known {
-            (machine.applied, machine.has_unknown_start) = (index - 1, false);
+            machine.restore(index - 1);
         }
         let Machine { applied, slowness, is_down, .. } = all.machines[self.machine];
         // A log may begin with a placeholder.
@@ -145,7 +172,9 @@ impl Service {
         }
         let is_due = all.snapshot_period.is_some_and(|period| (index + self.peer as u64).is_multiple_of(period));
         let machine = &mut all.machines[self.machine];
-        (machine.applied, machine.highest) = (index, index.max(machine.highest));
+        if let Some(observer) = machine.move_to(index) {
+            observer.applies(index, command, Location::caller());
+        }
         let wants_snapshot = std::mem::take(&mut machine.wants_snapshot) || is_due;
         drop(all);
         std::thread::sleep(slowness);
@@ -212,6 +241,7 @@ impl Service {
     }
 
     /// Replaces its state with a snapshot. `index` is that of the snapshot's last entry, if Raft has stated it.
+    #[track_caller]
     pub fn restore(&self, index: Option<u64>, snapshot: &[u8]) {
         let mut all = self.shared.lock();
         if all.machines[self.machine].is_down || all.failure.is_some() {
@@ -231,10 +261,7 @@ impl Service {
                 all.failure =
                     Some(format!("peer {peer} delivers the snapshot of index {own} as that of index {index}"));
             }
-            (Some(own), _) => {
-                let machine = &mut all.machines[self.machine];
-                (machine.applied, machine.restored, machine.highest) = (own, own, own.max(machine.highest));
-            }
+            (Some(own), _) => all.machines[self.machine].restore(own),
         }
     }
 }
@@ -242,16 +269,6 @@ impl Service {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// Returns the failure after peer 0 has applied the commands 1 and 2, and peer 1 has acted.
-    fn failure(act: impl Fn(&Service)) -> String {
-        let shared = Shared::default();
-        shared.lock().submitted = 3;
-        let first = shared.new_service(0);
-        (1..=2).for_each(|index| _ = first.apply(index, Some(index)));
-        act(&shared.new_service(1));
-        shared.lock().failure.clone().unwrap_or_default()
-    }
 
     #[test]
     fn a_peer_crashes_before_the_reply_that_follows_a_change_of_its_disk() {
@@ -266,22 +283,46 @@ mod tests {
     }
 
     #[test]
-    fn entries_must_agree_and_have_no_gap() {
-        assert!(failure(|it| _ = it.apply(2, Some(2))).ends_with("index 2 after index 0"));
-        assert!(failure(|it| _ = it.apply(1, Some(3))).ends_with("where command 1 was applied before"));
-        assert!(failure(|it| _ = it.apply(1, Some(4))).ends_with("never submitted"));
-        assert!(failure(|it| it.restore(Some(2), b"1")).ends_with("as that of index 2"));
-        assert!(failure(|it| it.restore(None, b"9")).ends_with("no service has taken"));
-        let goes_back = |service: &Service| {
-            (1..=2).for_each(|index| _ = service.apply(index, Some(index)));
-            service.restore(Some(1), b"1");
-            service.apply(3, None);
-        };
-        assert!(failure(goes_back).contains("the snapshot of index 1 after index 2"));
-        let continues_after_snapshot = |service: &Service| {
-            service.restore(Some(2), b"2");
-            service.apply(3, None);
-        };
-        assert_eq!(failure(continues_after_snapshot), "");
+    fn a_command_that_is_applied_before_its_leader_returns_must_have_the_returned_index() {
+        let shared = Shared::default();
+        shared.lock().submitted = 1;
+        shared.new_service(0).apply(1, Some(1));
+        shared.lock().promise(1, 1);
+        assert_eq!(shared.lock().failure, None);
+        shared.lock().promise(1, 2);
+        assert!(shared.lock().failure.as_ref().unwrap().ends_with("a peer applies it at index 1"));
+    }
+
+    fn act(shared: &Shared, services: &mut [Service], action: &str) {
+        let words = Vec::from_iter(action.split(' '));
+        let number = |at: usize| words[at].parse::<u64>().unwrap();
+        let peer = number(1) as usize;
+        match words[0] {
+            "promise" => shared.lock().promise(number(2), number(3)),
+            "apply" => _ = services[peer].apply(number(2), Some(number(3)).filter(|command| *command > 0)),
+            "deliver" => services[peer].restore(Some(number(2)), words[3].as_bytes()),
+            "restart" => {
+                services[peer] = shared.new_service(peer);
+                services[peer].restore(None, words.get(2).unwrap_or(&"").as_bytes());
+            }
+            _ => panic!("invalid action `{action}`"),
+        }
+    }
+
+    #[test]
+    fn the_checks_agree_with_the_vectors_that_go_also_reads() {
+        let lines = include_str!("checks.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+        assert!(lines.clone().count() > 10);
+        for line in lines {
+            let (actions, expected) = line.split_once(" => ").unwrap();
+            let shared = Shared::default();
+            shared.lock().submitted = 3;
+            let mut services = [0, 1].map(|peer| shared.new_service(peer));
+            for action in format!("apply 0 1 1, apply 0 2 2, {actions}").split(", ") {
+                act(&shared, &mut services, action);
+            }
+            let failure = shared.lock().failure.clone().unwrap_or("passes".into());
+            assert!(failure.contains(expected), "{line}: {failure}");
+        }
     }
 }

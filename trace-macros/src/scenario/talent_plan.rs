@@ -3,6 +3,8 @@
 
 /// Declares the test `peerscope_scenario` for talent-plan's Raft. Put it at the end of `raft/src/raft/tests.rs`.
 ///
+/// It needs `Raft`, `Node` and `ApplyMsg` in `crate::raft`. Add a `pub use` there if you have moved one.
+///
 /// If your `ApplyMsg` is not the course's enum, pass a closure that gives one message to the
 /// [`Service`](crate::scenario::Service):
 ///

@@ -225,6 +225,10 @@ impl PeerBuilder {
     /// Starts the incarnation.
     #[track_caller]
     pub fn start(self) -> Peer {
+        self.start_at(Location::caller())
+    }
+
+    pub(crate) fn start_at(self, caller: &'static Location<'static>) -> Peer {
         let test = scope::current().and_then(|scope| scope.test.clone());
         #[cfg(feature = "record")]
         if test.is_none() {
@@ -243,7 +247,6 @@ impl PeerBuilder {
             let how = if incarnation == 0 { "fresh" } else { "restarted" };
             let members: Vec<Id<'_>> = self.members.iter().map(as_id).collect();
             let members = (!members.is_empty()).then_some(members);
-            let caller = Location::caller();
             SITE.record_at(recorder, &peer.scope, &(how, members, self.name.as_deref()), caller);
         }
         peer
