@@ -8,6 +8,7 @@ mod activity;
 mod fields;
 #[cfg_attr(not(feature = "record"), path = "raft/mutex_off.rs")]
 mod mutex;
+mod scalars;
 #[cfg(feature = "record")]
 mod shadow;
 mod tracker;

@@ -1,6 +1,6 @@
-//! Finds Raft's arguments in a message by their field names, without visiting entries or snapshots.
+//! Finds the scalar fields of a message, without visiting entries or snapshots.
 
-use std::fmt::Error;
+use std::fmt::{Debug, Error};
 
 use peerscope::raft::transport::Fields;
 use serde::ser::{Impossible, Serialize, SerializeStruct, Serializer};
@@ -22,8 +22,14 @@ struct Visitor {
 }
 
 impl Visitor {
-    fn number(&mut self, value: impl TryInto<u64>) -> Result<(), Error> {
-        self.fields.number(self.name, value.try_into().or(Err(Error))?);
+    fn number(&mut self, value: impl TryInto<u64> + Copy + Debug) -> Result<(), Error> {
+        let Ok(number) = value.try_into() else { return self.other(value) };
+        self.fields.number(self.name, number);
+        Ok(())
+    }
+
+    fn other(&mut self, value: impl Debug) -> Result<(), Error> {
+        self.fields.other(self.name, value);
         Ok(())
     }
 }
@@ -31,8 +37,8 @@ impl Visitor {
 type Skipped = Impossible<(), Error>;
 type Name = &'static str;
 
-macro_rules! numbers {
-    ($($method:ident($type:ty))*) => { $(fn $method(self, value: $type) -> Result<(), Error> { self.number(value) })* };
+macro_rules! keep {
+    ($how:ident: $($method:ident($type:ty))*) => { $(fn $method(self, value: $type) -> Result<(), Error> { self.$how(value) })* };
 }
 
 macro_rules! skip {
@@ -50,16 +56,20 @@ impl Serializer for &mut Visitor {
     type SerializeStruct = Self;
     type SerializeStructVariant = Skipped;
 
-    numbers!(serialize_u8(u8) serialize_u16(u16) serialize_u32(u32) serialize_u64(u64));
-    numbers!(serialize_i8(i8) serialize_i16(i16) serialize_i32(i32) serialize_i64(i64));
-    skip!((): serialize_f32(f32) serialize_f64(f64) serialize_char(char) serialize_str(&str) serialize_bytes(&[u8]));
-    skip!((): serialize_none() serialize_unit() serialize_unit_struct(Name) serialize_unit_variant(Name, u32, Name));
+    keep!(number: serialize_u8(u8) serialize_u16(u16) serialize_u32(u32) serialize_u64(u64));
+    keep!(number: serialize_i8(i8) serialize_i16(i16) serialize_i32(i32) serialize_i64(i64));
+    keep!(other: serialize_f32(f32) serialize_f64(f64) serialize_char(char) serialize_str(&str));
+    skip!((): serialize_none() serialize_unit() serialize_unit_struct(Name) serialize_bytes(&[u8]));
     skip!(Skipped: serialize_tuple(usize) serialize_tuple_struct(Name, usize) serialize_map(Option<usize>));
     skip!(Skipped: serialize_tuple_variant(Name, u32, Name, usize) serialize_struct_variant(Name, u32, Name, usize));
 
     fn serialize_bool(self, value: bool) -> Result<(), Error> {
         self.fields.flag(self.name, value);
         Ok(())
+    }
+
+    fn serialize_unit_variant(self, _: Name, _: u32, variant: Name) -> Result<(), Error> {
+        self.other(variant)
     }
 
     fn serialize_seq(self, length: Option<usize>) -> Result<Skipped, Error> {

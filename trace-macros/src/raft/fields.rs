@@ -4,6 +4,8 @@
 
 use std::fmt::Debug;
 
+use super::scalars::Scalars;
+
 #[derive(Clone, Copy, Debug)]
 pub(super) enum RequestKind {
     Vote,
@@ -11,7 +13,7 @@ pub(super) enum RequestKind {
     Other,
 }
 
-/// The fields of a request or reply that are named as in the Raft paper, in snake case.
+/// The scalar fields of a request or reply. The detectors use those that are named as in the Raft paper, in snake case.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Fields {
     pub(super) term: Option<u64>,
@@ -28,6 +30,7 @@ pub struct Fields {
     other_flags: usize,
     /// The last of them, read as "the request was accepted".
     other_outcome: Option<bool>,
+    all: Scalars,
 }
 
 /// Prefixes of words that name a rejection.
@@ -66,6 +69,7 @@ impl Fields {
     }
 
     fn parse(&mut self, name: &str, value: &str, commas: usize) {
+        let is_nested = value.trim_start_matches("Some(").contains(['(', '[', '{']);
         let value = value.trim_start_matches("Some(").trim_end_matches(')');
         if let Ok(number) = value.parse() {
             self.number(name, number);
@@ -76,27 +80,56 @@ impl Fields {
             && !items.starts_with(|first: char| first.is_ascii_digit())
         {
             self.list(name, if items == "]" { 0 } else { commas + 1 });
+        } else if value.starts_with('"') || !is_nested {
+            self.all.add(name, value);
         }
     }
 
-    /// Keeps an integer field if its name is known.
+    /// Keeps a field that is no argument of Raft, such as a string or a negative number.
+    pub fn other(&mut self, name: &str, value: impl Debug) {
+        self.all.add(name, format_args!("{value:?}"));
+    }
+
+    /// Returns the fields for which the event of a request has no standard name.
+    pub(super) fn others_of_request(&self) -> Option<Scalars> {
+        self.all.without(|name, value| value.parse::<u64>().is_ok() && Fields::default().argument(name).is_some())
+    }
+
+    /// The same for a reply.
+    pub(super) fn others_of_reply(&self) -> Option<Scalars> {
+        self.all.without(|name, value| {
+            let mut only = Fields::default();
+            only.parse(name, value, 0);
+            only.term.is_some() || only.granted.or(only.success).is_some()
+        })
+    }
+
+    /// Keeps an integer field.
     pub fn number(&mut self, name: &str, value: u64) {
+        self.all.add(name, value);
+        if let Some(argument) = self.argument(name) {
+            *argument = Some(value);
+        }
+    }
+
+    fn argument(&mut self, name: &str) -> Option<&mut Option<u64>> {
         let has = |word| name.contains(word);
         let index = has("index") || has("idx");
         let prev = has("prev") || name.starts_with("pre");
-        *match name {
+        Some(match name {
             "term" | "current_term" | "leader_term" | "candidate_term" => &mut self.term,
             _ if has("commit") && !has("term") => &mut self.leader_commit,
             _ if prev && index => &mut self.prev_index,
             _ if prev && has("term") => &mut self.prev_term,
             _ if has("last") && index => &mut self.last_index,
             _ if has("last") && has("term") => &mut self.last_term,
-            _ => return,
-        } = Some(value);
+            _ => return None,
+        })
     }
 
     /// Keeps a boolean field.
     pub fn flag(&mut self, name: &str, value: bool) {
+        self.all.add(name, value);
         if name.contains("grant") {
             self.granted = Some(value);
         } else if name.contains("success") {
@@ -143,6 +176,15 @@ mod tests {
         assert_eq!(parse(text), Fields { term: Some(2), count: Some(2), leader_commit: Some(4), ..Fields::default() });
         assert_eq!(parse("A { entries: [] }").count, Some(0));
         assert_eq!(parse("A { entries: [8, 1], prev_index: -1 }"), Fields::default());
+    }
+
+    #[test]
+    fn other_scalars_keep_their_names_unless_they_are_too_long() {
+        let long = "é".repeat(40);
+        let fields =
+            parse(&format!("A {{ term: 1, last_index: 2, data: [1], value: {long:?}, hint: -1, success: true }}"));
+        assert_eq!(format!("{:?}", fields.others_of_request()), r#"Some({"hint": "-1", "success": "true"})"#);
+        assert_eq!(format!("{:?}", fields.others_of_reply()), r#"Some({"last_index": "2", "hint": "-1"})"#);
     }
 
     #[test]

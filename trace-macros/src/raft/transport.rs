@@ -61,7 +61,7 @@ pub fn send(method: &str, to: PeerId, sent: Fields, caller: &'static Location<'s
     let inner = rpc::call_with(Called::new(Sender(scope::current()), caller), |at, id| {
         rpc_send!(at, id, method, to.as_id(), "msg_term": sent.term, "prev_index": sent.prev_index,
             "prev_term": sent.prev_term, "count": sent.count, "leader_commit": sent.leader_commit,
-            "last_index": sent.last_index, "last_term": sent.last_term);
+            "last_index": sent.last_index, "last_term": sent.last_term; "fields": sent.others_of_request());
     });
     let (id, is_vote) = (inner.id(), method.contains("Vote"));
     let reply = peer.as_ref().zip(sent.term).map(|(peer, request_term)| Reply {
@@ -90,7 +90,8 @@ impl Call {
     pub fn returned(self, got: Fields) {
         let got = got.reply_to(self.kind);
         self.inner.returned_with(|at, id| {
-            rpc_return!(at, id, "ok", "msg_term": got.term, "granted": got.granted, "success": got.success);
+            rpc_return!(at, id, "ok", "msg_term": got.term, "granted": got.granted, "success": got.success;
+                "fields": got.others_of_reply());
         });
         if let Some(reply) = self.reply {
             reply::set(Arc::new(reply));
@@ -132,7 +133,8 @@ impl Request {
     /// Records the handler's reply.
     pub fn replied(&self, sent: Fields, line: &'static Location<'static>) {
         let (at, sent) = (Current.called_from(line), sent.reply_to(self.kind));
-        rpc_reply!(at, self.id, "msg_term": sent.term, "granted": sent.granted, "success": sent.success);
+        rpc_reply!(at, self.id, "msg_term": sent.term, "granted": sent.granted, "success": sent.success;
+            "fields": sent.others_of_reply());
         self.finish();
     }
 

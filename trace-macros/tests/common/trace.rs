@@ -160,7 +160,8 @@ impl<'a> Event<'a> {
                 Slot::Common(_) => {}
                 Slot::Extra if name == "inferred" => line += &format!(" {name}={value}"),
                 Slot::Extra
-                    if ["worker", "nested", "unshared", "external", "pool", "direct", "thread"].contains(&name) => {}
+                    if ["worker", "nested", "unshared", "external", "pool", "direct", "thread", "fields"]
+                        .contains(&name) => {}
                 Slot::Extra => panic!("the vocabulary has no field {name} at {line}"),
             }
         }

@@ -7,4 +7,7 @@ mod common;
 mod lab;
 #[allow(dead_code, unreachable_pub, unused_imports, reason = "it stands for a library")]
 mod labrpc;
+#[cfg(feature = "scenario")]
+mod lanes;
 mod tasks;
+mod writes;
