@@ -20,6 +20,7 @@ pub(crate) mod retry;
 pub(crate) mod saved;
 pub(crate) mod schedules;
 pub(crate) mod series;
+mod stubs;
 pub(crate) mod suite;
 #[cfg(test)]
 mod tests;

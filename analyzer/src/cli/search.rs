@@ -48,8 +48,8 @@ Examples:
 Exit status:
   0    no test failed, apart from known failures
   1    a test is flaky, or fails in every run
-  2    a test never finished a run, or passes only in real time; invalid arguments;
-       or the tests cannot be built
+  2    a test never finished a run, passes only in real time, or always reaches unimplemented Rust
+       code; invalid arguments; or the tests cannot be built
   130  interrupted before any test failed";
 
 /// Find the flaky tests of a Go or Rust suite, or the rare bugs of a Raft lab

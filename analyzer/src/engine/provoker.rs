@@ -16,6 +16,7 @@ use super::causes::Cause;
 use super::judge::Policy;
 use super::judge::run::Judge;
 use super::schedules::{self, SCHEDULE};
+use super::stubs::Stubs;
 use super::trial::{Setup, Trial};
 use super::verdict::{Provocation, Verdict};
 use crate::explore::aim::Aim;
@@ -51,6 +52,7 @@ pub(crate) struct Provoker {
     /// Only the first failure of each cause is shrunk; once among those that count, and once among the others.
     examined: Mutex<BTreeMap<(Cause, bool), Examined>>,
     leftovers: Leftovers,
+    stubs: Mutex<Stubs>,
     pub(super) judge: Judge,
     has_passed: AtomicBool,
     effort: Arc<Effort>,
@@ -101,6 +103,7 @@ impl Provoker {
             search,
             examined: Mutex::default(),
             leftovers: Leftovers::default(),
+            stubs: Mutex::default(),
             judge: Judge::new(policy),
             has_passed: false.into(),
             effort,
@@ -134,6 +137,16 @@ impl Provoker {
     /// Neither learns from a run nor judges it.
     pub(super) fn screening(self) -> Provoker {
         Provoker { is_screening: true, ..self }
+    }
+
+    /// Examines no failure as long as every run has reached a stub.
+    pub(super) fn sparing_stubs(self) -> Provoker {
+        Provoker { stubs: Stubs::NoRun.into(), ..self }
+    }
+
+    /// Returns the line of a stub, if it spares those and every run has reached one.
+    pub(super) fn stub(&self) -> Option<String> {
+        lock(&self.stubs).line().map(str::to_owned)
     }
 
     /// Shortens the shrinking of each failure to this time.
@@ -232,6 +245,10 @@ impl Provoker {
         if trial.outcome.end != End::Interrupted {
             trial.traces().for_each(|(trace, report)| self.search().learn(trace, report));
         }
+        if trial.outcome.end != End::Interrupted || trial.failed.is_some() {
+            lock(&self.stubs).add(&trial);
+        }
+        let is_spared = self.stub().is_some();
         let Outcome { end, reports, unreadable, unrecorded, .. } = &trial.outcome;
         let is_silent = reports.is_empty() && unreadable.is_none() && unrecorded.is_empty();
         if *end == End::Status(0) && is_silent && !target.session().is_go() {
@@ -248,7 +265,8 @@ impl Provoker {
         if is_new(&trial) && !trial.counts() {
             attempts.isolate_delay(&mut trial)?;
         }
-        let has_leftovers = is_new(&trial) && trial.counts() && self.leftovers.explain(&attempts, &trial)?;
+        let has_leftovers =
+            !is_spared && is_new(&trial) && trial.counts() && self.leftovers.explain(&attempts, &trial)?;
         if has_leftovers {
             trial.fails_only_on_used_date = true;
             attempts.assess(&mut trial);
@@ -258,7 +276,7 @@ impl Provoker {
             return Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup });
         };
         let kind = (cause, trial.counts());
-        note.shrunk = self.claim(&kind, &trial) && (kind.1 || self.effort.add_excused(&kind.0, run.test));
+        note.shrunk = !is_spared && self.claim(&kind, &trial) && (kind.1 || self.effort.add_excused(&kind.0, run.test));
         let (detector, src) = kind.0.finding();
         let is_known = self.effort.is_explained(&kind.0, run.test) && !trial.is_scenario()
             || self.accepted.iter().any(|aim| aim.is_same(detector, src));

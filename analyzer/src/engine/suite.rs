@@ -152,7 +152,7 @@ impl<'t> Suite<'t> {
         let state = self.state();
         let tests = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Test);
         let searched = tests.map(|(test, share)| {
-            let counted = if test.result().is_failure() { &test.failures[..] } else { &[] };
+            let counted = if test.result().is_failure() && test.stub().is_none() { &test.failures[..] } else { &[] };
             let saved = counted.iter().filter_map(|done| done.to_saved(self.target.session()).ok()?);
             let remembered = Remembered {
                 runs: test.verdict().runs,
@@ -193,7 +193,7 @@ impl<'t> Suite<'t> {
         test::leave_failures_to_subtests(tests);
         gaps.extend(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
-        gaps.extend(ours.filter_map(|test| scenarios::gap(scenarios::finished_part(tests, &test.id))));
+        gaps.extend(ours.filter_map(|test| scenarios::gap(tests, &test.id)));
         state
     }
 
@@ -227,7 +227,10 @@ impl<'t> Suite<'t> {
 
     fn provoker(&self, test: &TestId) -> Arc<Provoker> {
         let own = |all: &[Aim]| Vec::from_iter(all.iter().filter(|aim| aim.test() == test.name.as_deref()).cloned());
-        self.new_provoker().knowing(own(&self.saved)).sharing(self.effort.clone(), own(&self.options.accepted)).into()
+        let saved = own(&self.saved);
+        let spares_stubs = self.options.leaves_out_stubs && test.name.is_some() && saved.is_empty();
+        let provoker = self.new_provoker().knowing(saved).sharing(self.effort.clone(), own(&self.options.accepted));
+        Arc::new(if spares_stubs { provoker.sparing_stubs() } else { provoker })
     }
 
     fn new_provoker(&self) -> Provoker {
@@ -250,7 +253,8 @@ impl<'t> Suite<'t> {
         test.situation = Situation {
             is_isolated: test.id.name.is_some() && self.target.sharing() != Sharing::Never,
             has_plain_build: self.target.session().is_go(),
-            can_run_in_real_time: true,
+            // Such a run would lack the steps of a scenario.
+            can_run_in_real_time: !id.is_scenario(),
             repeats_in_real_time: self.options.has_plain_runs,
             ..Situation::default()
         };
@@ -277,6 +281,15 @@ impl<'t> Suite<'t> {
             Role::Test | Role::Race => {}
         }
         let test = &state.tests[index];
+        if let Some(line) = test.stub() {
+            // A single test may have reached that line by chance.
+            let same =
+                Vec::from_iter((0..state.tests.len()).filter(|it| state.tests[*it].stub().as_ref() == Some(&line)));
+            let most_runs = tuning::RUNS_BEFORE_OPINION.min(self.options.most_runs);
+            let is_settled = same.len() > 1 || test.is_settled(most_runs);
+            same.into_iter().for_each(|other| state.shares.tests[other].is_settled = is_settled);
+            return;
+        }
         // Each run of doc tests compiles them again.
         let is_minor = test.id.is_doc_tests() && state.tests.len() > 1;
         let most_runs = self.options.most_runs.min(if is_minor { tuning::FEW_RUNS } else { u64::MAX });

@@ -2,6 +2,7 @@
 
 mod causes;
 mod real_time;
+mod rust_lab;
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;

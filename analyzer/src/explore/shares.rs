@@ -21,6 +21,12 @@ pub(crate) struct Share {
     pub(crate) has_failed: bool,
     /// Whether each run is like a new test, so that no number of runs or failures lowers its share.
     pub(crate) is_always_new: bool,
+    /// Whether it is among the tests that together get half of the time, however many first runs are waiting.
+    pub(crate) is_reserved: bool,
+    /// Whether other tests wait for its result. Its first run then begins with a long slice.
+    pub(crate) is_awaited: bool,
+    /// First runs begin in this order.
+    pub(crate) rank: u8,
     /// The time of all its runs.
     pub(crate) spent: Duration,
     /// The same in seconds, with each run divided by its weight at the time. The test with the least runs next.
@@ -51,6 +57,10 @@ impl Share {
             self.finished = 1;
             self.finished_in = time;
         }
+    }
+
+    pub(crate) fn has_begun(&self) -> bool {
+        self.running > 0 || !self.spent.is_zero()
     }
 
     fn has_few_runs(&self) -> bool {
@@ -110,6 +120,9 @@ pub(crate) struct Shares {
     spent_on_first: Duration,
     spent_on_few: Duration,
     spent_on_many: Duration,
+    /// The time of reserved tests, which is in none of those, and that of the phase with only first runs.
+    spent_on_reserved: Duration,
+    spent_before: Duration,
 }
 
 impl Shares {
@@ -137,9 +150,13 @@ impl Shares {
 
     /// Returns what runs next, if anything can now. `left` is the time until the end of the search.
     pub(crate) fn next(&mut self, left: Duration) -> Option<Grant> {
+        if self.only_first {
+            self.spent_before = self.spent_on_first;
+        }
         let is_owed = (self.spent_on_few + self.spent_on_many) * tuning::CATCH_UP < self.spent_on_first;
         let turn = self
-            .first_run()
+            .reserved(left)
+            .or_else(|| self.first_run())
             .or_else(|| self.repetition(left, |it| it.is_urgent))
             .or_else(|| if is_owed { self.fair(left) } else { None })
             .or_else(|| self.exclusive_first_run(left, |it| it.too_short.is_none()));
@@ -149,7 +166,8 @@ impl Shares {
             return Some(grant);
         }
         let deserves_retry = |it: &Share| !self.only_first && it.too_short.is_some_and(|time| time < left / 2);
-        let turn = turn.or_else(|| self.exclusive_first_run(left, deserves_retry)).or_else(|| self.fair(left))?;
+        let turn = turn.or_else(|| self.exclusive_first_run(left, deserves_retry)).or_else(|| self.fair(left));
+        let turn = turn.or_else(|| self.repetition(left, |it| it.is_reserved))?;
         self.tests[turn.test].running += 1;
         Some(Grant::Start(turn))
     }
@@ -170,11 +188,22 @@ impl Shares {
         })
     }
 
+    fn reserved(&self, left: Duration) -> Option<Turn> {
+        let others = self.spent_on_first - self.spent_before + self.spent_on_few + self.spent_on_many;
+        if self.spent_on_reserved < others { self.repetition(left, |it| it.is_reserved) } else { None }
+    }
+
     fn first_run(&self) -> Option<Turn> {
         let begun = self.tests.iter().filter(|it| it.finished == 0 && it.running > 0).count();
-        let (test, _) = self.open().find(|(_, it)| it.finished == 0 && it.too_short.is_none() && !it.is_exclusive)?;
+        let waiting = self.open().filter(|(_, it)| it.finished == 0 && it.too_short.is_none() && !it.is_exclusive);
+        let (test, share) = waiting.min_by_key(|(_, it)| it.rank)?;
+        let slice = if share.is_awaited { self.longest_slice() } else { tuning::FIRST_SLICE };
         let limit = if self.only_first { tuning::LONGEST_FIRST_RUN } else { Duration::MAX };
-        (begun < self.workers + tuning::SUSPENDED).then_some(Turn { test, limit, slice: Some(tuning::FIRST_SLICE) })
+        (begun < self.workers + tuning::SUSPENDED).then_some(Turn { test, limit, slice: Some(slice) })
+    }
+
+    fn longest_slice(&self) -> Duration {
+        self.time.mul_f64(tuning::SLICE_SHARE).max(tuning::FIRST_SLICE * tuning::SLICE_GROWTH)
     }
 
     /// Such a run cannot be suspended, so it must leave some time to the others.
@@ -193,18 +222,18 @@ impl Shares {
     fn resume(&mut self) -> Option<Grant> {
         // Equal turns would let none of several long runs finish, so one goes on until it has had a whole round.
         let round = self.time.mul_f64(tuning::ROUND_SHARE).as_millis().max(1);
+        let longest = self.longest_slice();
         let rank = |used: Duration| (used.as_millis() / round, std::cmp::Reverse(used));
         let share =
             self.tests.iter_mut().filter(|it| it.suspended.is_some()).min_by_key(|it| it.too_short.map(rank))?;
         let used = share.too_short?;
-        let longest = self.time.mul_f64(tuning::SLICE_SHARE).max(tuning::FIRST_SLICE * tuning::SLICE_GROWTH);
         Some(Grant::Resume(share.suspended.take()?, used + (used * tuning::SLICE_GROWTH).min(longest)))
     }
 
     fn fair(&self, left: Duration) -> Option<Turn> {
         let must_catch_up = self.spent_on_few <= self.spent_on_many * tuning::CATCH_UP;
-        let few = if must_catch_up { self.repetition(left, Share::has_few_runs) } else { None };
-        few.or_else(|| self.repetition(left, |_| true))
+        let few = if must_catch_up { self.repetition(left, |it| it.has_few_runs() && !it.is_reserved) } else { None };
+        few.or_else(|| self.repetition(left, |it| !it.is_reserved))
     }
 
     /// Returns a run of the wanted test that has been served least, among those that are likely to end in time.
@@ -231,6 +260,7 @@ impl Shares {
         let share = &mut self.tests[turn.test];
         match share.finished {
             0 => self.spent_on_first += used.saturating_sub(share.too_short.take().unwrap_or_default()),
+            _ if share.is_reserved => self.spent_on_reserved += used,
             _ if share.has_few_runs() => self.spent_on_few += used,
             _ => self.spent_on_many += used,
         }

@@ -108,6 +108,11 @@ impl TestId {
         self.name.as_deref().is_some_and(crate::course::is_scenario)
     }
 
+    /// Returns the module of a Rust test. It is empty in Go.
+    pub(crate) fn module(&self) -> &str {
+        self.name.as_deref().and_then(|name| name.rsplit_once("::")).map_or("", |(module, _)| module)
+    }
+
     /// The group that runs this test among others. Only the first level of subtests runs apart, so any later `/` is
     /// part of a name.
     pub(crate) fn parent(&self) -> Option<TestId> {

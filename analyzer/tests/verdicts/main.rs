@@ -8,6 +8,7 @@
 mod go_checks;
 mod project;
 mod rafts;
+mod stubs;
 mod versions;
 mod whole;
 mod wrappers;

@@ -54,6 +54,7 @@ fn test(test: &Test) -> Value {
         "runs": test.runs, "batched": test.batched, "scenario": test.id.is_scenario(), "earlier_runs": test.earlier_runs,
         "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "plain_runs": test.plain_runs.0, "plain_failed": test.plain_runs.1, "real_time": test.real_time, "shortfall": test.shortfall,
+        "not_implemented": test.stub,
         "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
         "failures": Vec::from_iter(counting.into_iter().map(counted)),
         "not_counted": Vec::from_iter(test.excused.iter().map(failure).chain(undecided.into_iter().map(counted))),

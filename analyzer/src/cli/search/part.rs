@@ -126,6 +126,8 @@ impl Part<'_> {
             most_runs: args.runs.map_or(u64::MAX, |runs| runs as u64),
             has_plain_runs,
             separates_race: is_lab && args.runs.is_none() && self.command.iter().any(|word| word == "-race"),
+            // A known failure must stay a failure, or it could not be recognized.
+            leaves_out_stubs: !session.is_go() && base.is_none() && !args.accept,
             until_failure: args.until_failure,
             seed: self.seed,
             pause: args.pause.pause,

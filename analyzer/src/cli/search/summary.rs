@@ -28,6 +28,8 @@ use crate::runner::shell;
 use crate::runner::supervisor::ns;
 use crate::runner::target::TestId;
 
+pub(super) const NO_TURN: &str = "the time was over before its turn";
+
 #[derive(Default)]
 pub(super) struct Summary {
     pub(super) tests: Vec<Test>,
@@ -67,6 +69,8 @@ pub(super) struct Test {
     pub(super) real_time: Option<String>,
     /// Whether its failures are known not to come from the simulator.
     pub(super) is_confirmed: bool,
+    /// The line of the stub that has made all its runs fail. It then counts as unfinished.
+    pub(super) stub: Option<String>,
     /// Why it got few runs or none, if it did.
     pub(super) shortfall: Option<String>,
     pub(super) failures: Vec<Found>,
@@ -182,9 +186,12 @@ impl Summary {
         };
         let listed = Vec::from_iter(state.tests.iter().map(|test| test.is_listed(&state.tests)));
         for ((test, share), _) in state.tests.iter_mut().zip(&state.shares.tests).zip(listed).filter(|it| it.1) {
-            let verdict = test.verdict().at_end();
-            if verdict.result == TestResult::Passed {
-                // It fails only without the other tests of its package.
+            let (mut verdict, stub) = (test.verdict().at_end(), test.stub());
+            if stub.is_some() {
+                verdict.result = TestResult::Unfinished;
+            }
+            // One that has passed fails only without the other tests of its package.
+            if verdict.result == TestResult::Passed || stub.is_some() {
                 test.failures.drain(..).for_each(|done| _ = fs::remove_dir_all(done.folder));
             }
             let mut failures = Vec::new();
@@ -236,6 +243,7 @@ impl Summary {
                 is_lab: test.is_lab(),
                 real_time: test.real_time.clone(),
                 is_confirmed: verdict.is_confirmed,
+                stub,
                 shortfall: shortfall(test, share, summary.is_interrupted),
                 failures,
                 excused: test.excused.drain(..).map(kept).collect(),
@@ -248,6 +256,11 @@ impl Summary {
 
     pub(super) fn with(&self, result: TestResult) -> impl Iterator<Item = &Test> {
         self.tests.iter().filter(move |test| test.result == result)
+    }
+
+    /// Returns the unfinished tests, apart from those that reach a stub.
+    pub(super) fn unfinished(&self) -> impl Iterator<Item = &Test> {
+        self.with(TestResult::Unfinished).filter(|test| test.stub.is_none())
     }
 
     /// The directory to which source lines are relative.
@@ -303,7 +316,11 @@ fn stopped(test: &mut Searched) -> Option<Stopped> {
 /// Returns the time of one worker that `test` needs in the next search, to have more than a few runs.
 fn time_for_more(test: &Searched, share: &Share) -> Duration {
     let is_open = test.has_choices && test.failures.is_empty() && test.result() != TestResult::Skipped;
-    let missing = if is_open { FEW_RUNS.saturating_sub(test.verdict().runs + share.earlier_runs) } else { 0 };
+    let missing = if is_open && test.stub().is_none() {
+        FEW_RUNS.saturating_sub(test.verdict().runs + share.earlier_runs)
+    } else {
+        0
+    };
     let own = share.usual().or(share.too_short).unwrap_or_default() * missing.max(1) as u32;
     own + own / CATCH_UP
 }
@@ -311,6 +328,7 @@ fn time_for_more(test: &Searched, share: &Share) -> Duration {
 fn shortfall(test: &Searched, share: &Share, is_interrupted: bool) -> Option<String> {
     let time = |time: Duration| duration::format(ns(time) / 1_000_000 * 1_000_000);
     match (share.usual().filter(|_| test.verdict().runs > 0), share.too_short) {
+        _ if let Some(line) = test.stub() => Some(format!("it reaches code that is not implemented, at {line}")),
         _ if test.obstacle.is_some() => test.obstacle.clone(),
         _ if let Some(question) = test.verdict().question => Some(question.reason().into()),
         _ if let Some(blame) = test.verdict().blame => Some(blame.reason().into()),
@@ -326,6 +344,6 @@ fn shortfall(test: &Searched, share: &Share, is_interrupted: bool) -> Option<Str
         (Some(usual), _) => Some(format!("a run takes {}", time(usual))),
         (None, _) if is_interrupted => Some("the search was interrupted".into()),
         (None, Some(limit)) => Some(format!("a run takes longer than {}", time(limit))),
-        (None, None) => Some("the time was over before its turn".into()),
+        (None, None) => Some(NO_TURN.into()),
     }
 }

@@ -1,6 +1,6 @@
 //! The text report of a search: the failures, the tests that passed, and then what was not searched well.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::twin::CauseKind;
 
 use super::causes::{self, Bug};
-use super::summary::{Found, Kept, Standing, Stopped, Summary, Test};
+use super::summary::{Found, Kept, NO_TURN, Standing, Stopped, Summary, Test};
 use crate::cli::output;
 use crate::course::{self, Symptom};
 use crate::engine::Verdict;
@@ -35,6 +35,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     report.write_known(out)?;
     report.write_passed(out)?;
     report.write_thin(out)?;
+    write_stubs(summary, out)?;
     report.write_doubts(out)?;
     summary.gaps.iter().try_for_each(|gap| writeln!(out, "not checked: {}", Escaped(clip(gap, 600))))?;
     summary
@@ -46,6 +47,24 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "{}", total(summary))
 }
 
+/// Writes one line for all tests that reach a stub.
+fn write_stubs(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for test in &summary.tests {
+        let Some(line) = &test.stub else { continue };
+        let module = test.id.module().trim_end_matches("tests").trim_end_matches("::");
+        groups.entry(if module.is_empty() { &test.id.package } else { module }).or_default().push((&test.id, line));
+    }
+    let groups = Vec::from_iter(groups.iter().map(|(group, tests)| match tests[..] {
+        [(test, line)] => format!("{test} ({line})"),
+        _ => format!("{} tests of {group} ({})", tests.len(), tests[0].1),
+    }));
+    if groups.is_empty() {
+        return Ok(());
+    }
+    writeln!(out, "not implemented, so left out: {}", Escaped(clip(&groups.join(", "), 600)))
+}
+
 /// Says how far this search and the earlier ones have come.
 fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let earlier: u64 = summary.tests.iter().map(|test| test.earlier_runs).sum();
@@ -54,11 +73,11 @@ fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     }
     let is_behind =
         |test: &&Test| test.shortfall.is_some() && test.failures.is_empty() && test.runs + test.earlier_runs < FEW_RUNS;
-    let behind = summary.tests.iter().filter(is_behind).count();
+    let behind = summary.tests.iter().filter(|test| test.stub.is_none()).filter(is_behind).count();
     if behind > 0 {
         let seconds = summary.time_for_more.as_secs() + 1;
         let time = if seconds < 100 { format!("{seconds}s") } else { format!("{}min", seconds.div_ceil(60)) };
-        let bound = if summary.with(TestResult::Unfinished).next().is_some() { "more than" } else { "about" };
+        let bound = if summary.unfinished().next().is_some() { "more than" } else { "about" };
         let all = plural(summary.tests.len() as u64, "test");
         writeln!(
             out,
@@ -184,8 +203,10 @@ impl Report<'_> {
     }
 
     fn write_passed(&self, out: &mut dyn Write) -> io::Result<()> {
-        for test in self.summary.tests.iter().filter(|test| test.id.is_scenario()) {
-            writeln!(out, "scenarios: {} of Peerscope's own ran, and {} failed", test.runs, test.failed)?;
+        let scenarios = Vec::from_iter(self.summary.tests.iter().filter(|it| it.id.is_scenario() && it.stub.is_none()));
+        for test in &scenarios {
+            let name = if scenarios.len() > 1 { format!(" ({})", self.name(test)) } else { String::new() };
+            writeln!(out, "scenarios: {} of Peerscope's own ran, and {} failed{name}", test.runs, test.failed)?;
         }
         let (searched, fixed): (Vec<_>, Vec<_>) =
             self.summary.with(TestResult::Passed).partition(|test| test.has_choices);
@@ -220,12 +241,17 @@ impl Report<'_> {
     /// The tests about which the search says little.
     fn write_thin(&self, out: &mut dyn Write) -> io::Result<()> {
         let why = |test: &Test| Some(Escaped(clip(test.shortfall.as_ref()?, 300)).to_string());
-        let unfinished = self.summary.with(TestResult::Unfinished);
+        let had_no_turn = |test: &&Test| test.shortfall.as_deref() == Some(NO_TURN);
+        let waiting = self.summary.unfinished().filter(had_no_turn).count();
+        let unfinished = self.summary.unfinished().filter(|test| waiting <= MAX_LINES || !had_no_turn(test));
         list(
             out,
             "unfinished",
             unfinished.map(|test| format!("{}: {}", self.name(test), why(test).unwrap_or_default())),
         )?;
+        if waiting > MAX_LINES {
+            writeln!(out, "unfinished: {waiting} tests: the time was over before their turn (see --format json)")?;
+        }
         let mut few = Vec::from_iter(self.summary.with(TestResult::Passed).filter(|test| test.shortfall.is_some()));
         few.sort_by_key(|test| test.runs);
         let line = |test: &&Test| Some(format!("{} ({}): {}", self.name(test), plural(test.runs, "run"), why(test)?));
@@ -345,11 +371,12 @@ impl Report<'_> {
 /// The last line of the report.
 pub(super) fn total(summary: &Summary) -> String {
     use TestResult::*;
-    let counted = |result| summary.with(result).filter(|test| !test.is_known()).count();
+    let counted = |result| summary.with(result).filter(|test| !test.is_known() && test.stub.is_none()).count();
     let known = summary.tests.iter().filter(|test| test.is_known()).count();
     let counts = [(counted(Flaky), "flaky"), (counted(Fails), "failing"), (known, "with known failures")];
     let counts = counts.into_iter().chain([Undecided, Unfinished, Passed, Skipped].map(|it| (counted(it), it.name())));
-    let counts = counts.chain([(summary.errors.len(), "not searched after an error")]);
+    let stubs = summary.tests.iter().filter(|test| test.stub.is_some()).count();
+    let counts = counts.chain([(stubs, "not implemented"), (summary.errors.len(), "not searched after an error")]);
     let counts = Vec::from_iter(counts.filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")));
     let counts = if counts.is_empty() { "no tests".into() } else { counts.join(", ") };
     let runs = plural(summary.tests.iter().map(|test| test.runs).sum(), "run");

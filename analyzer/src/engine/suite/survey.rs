@@ -30,10 +30,14 @@ pub(super) struct Surveys {
 impl Suite<'_> {
     /// Returns a survey in place of the first run of the test at `index`, if that is worth it.
     pub(super) fn survey(&self, state: &mut State, index: usize, number: usize) -> Option<Job> {
+        // A survey would undo the order of first runs in a Rust lab.
+        if state.shares.tests[index].rank > 0 {
+            return None;
+        }
         let binary = state.tests[index].id.binary;
         let surveys = state.surveys.get_mut(&binary)?;
         let is_due = |test: &Searched| {
-            let is_new = test.runs() == 0 && !test.is_surveyed && test.real_time.is_none();
+            let is_new = test.runs() == 0 && !test.is_surveyed && test.real_time.is_none() && !test.id.is_scenario();
             test.id.binary == binary && test.role == Role::Test && !test.is_subtest() && is_new
         };
         let is_wanted = self.options.most_runs == u64::MAX && self.target.meeting() != Meeting::Never;

@@ -229,6 +229,12 @@ impl Searched {
         self.verdict().result
     }
 
+    /// Returns the line of a stub, if all its runs have failed by reaching one. A search then leaves it out.
+    pub(crate) fn stub(&self) -> Option<String> {
+        let line = self.provoker.stub()?;
+        (self.has_only_failed() && self.batched() == 0).then_some(line)
+    }
+
     fn has_only_failed(&self) -> bool {
         matches!(self.result(), TestResult::Fails | TestResult::Undecided)
     }
@@ -264,6 +270,7 @@ impl Searched {
         self.steps.is_empty()
             && !self.awaits_control()
             && match self.result() {
+                _ if self.stub().is_some() => false,
                 TestResult::Flaky => is_explained || self.runs() >= tuning::RUNS_TO_EXPLAIN,
                 TestResult::Fails if self.real_time.is_some() => self.runs() >= tuning::RUNS_BEFORE_OPINION,
                 TestResult::Fails => self.next_opinion().is_none(),
