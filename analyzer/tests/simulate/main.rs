@@ -4,6 +4,7 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
+mod adapters;
 mod panics;
 mod protocols;
 mod scenarios;

@@ -1,4 +1,4 @@
-//! Scenarios on the Raft of `samples/src/lab`.
+//! Scenarios on the Raft of `samples/src/lab`, and on a cluster that records nothing.
 
 use std::fs;
 
@@ -24,4 +24,9 @@ fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
     let bug = &[("LAB_BUG", "OnlyNewestApplied")];
     let done = run(search, bug).expect(1, &["fails in a scenario", "leads term", "gets a command every"]);
     run(done.line("replay: "), bug).expect(1, &["applies index"]);
+
+    fs::write(directory.path().join("lib.rs"), include_str!("scenarios/ideal.rs")).unwrap();
+    run(&search.replace("-n 4", "-n 20"), &[]).expect(0, &["scenarios: 20 of"]);
+    run(search, &[("IDEAL_BUG", "index")]).expect(1, &["has returned index 2 for command 1", "3 peers"]);
+    run(search, &[("IDEAL_BUG", "blocks")]).expect(1, &["peer 0 has blocked the test for 30s"]);
 }

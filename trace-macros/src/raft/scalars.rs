@@ -59,9 +59,9 @@ impl fmt::Debug for Scalars {
     }
 }
 
-impl<'a> Named<'a, Option<Scalars>> {
+impl<'a> Named<'a, Scalars> {
     /// Makes the event macros record a map. They would otherwise format this type as text.
-    pub(super) fn peerscope_arg(&self, _: fmt::Arguments<'_>) -> &'a Option<Scalars> {
+    pub(super) fn peerscope_arg(&self, _: fmt::Arguments<'_>) -> &'a Scalars {
         self.0
     }
 }

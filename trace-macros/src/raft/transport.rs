@@ -15,6 +15,16 @@ use crate::recording::context::scope::{self, Scope};
 use crate::tracking::task::reply::{self, Reply};
 use crate::{event, rpc, rpc_reply, rpc_return, rpc_send, term};
 
+/// Calls an event macro, with the further fields of a message if it has any.
+macro_rules! with_others {
+    ($others:expr, $event:ident!($($standard:tt)*)) => {
+        match $others {
+            Some(others) => $event!($($standard)*; "fields": others),
+            None => $event!($($standard)*),
+        }
+    };
+}
+
 /// The scope that sent a request, whichever thread sees the reply.
 #[derive(Debug)]
 struct Sender(Option<Arc<Scope>>);
@@ -59,9 +69,12 @@ pub fn send(method: &str, to: PeerId, sent: Fields, caller: &'static Location<'s
         term!(peer.called_from(caller), term);
     }
     let inner = rpc::call_with(Called::new(Sender(scope::current()), caller), |at, id| {
-        rpc_send!(at, id, method, to.as_id(), "msg_term": sent.term, "prev_index": sent.prev_index,
-            "prev_term": sent.prev_term, "count": sent.count, "leader_commit": sent.leader_commit,
-            "last_index": sent.last_index, "last_term": sent.last_term; "fields": sent.others_of_request());
+        with_others!(
+            sent.others_of_request(),
+            rpc_send!(at, id, method, to.as_id(), "msg_term": sent.term,
+                "prev_index": sent.prev_index, "prev_term": sent.prev_term, "count": sent.count,
+                "leader_commit": sent.leader_commit, "last_index": sent.last_index, "last_term": sent.last_term)
+        );
     });
     let (id, is_vote) = (inner.id(), method.contains("Vote"));
     let reply = peer.as_ref().zip(sent.term).map(|(peer, request_term)| Reply {
@@ -90,8 +103,10 @@ impl Call {
     pub fn returned(self, got: Fields) {
         let got = got.reply_to(self.kind);
         self.inner.returned_with(|at, id| {
-            rpc_return!(at, id, "ok", "msg_term": got.term, "granted": got.granted, "success": got.success;
-                "fields": got.others_of_reply());
+            with_others!(
+                got.others_of_reply(),
+                rpc_return!(at, id, "ok", "msg_term": got.term, "granted": got.granted, "success": got.success)
+            );
         });
         if let Some(reply) = self.reply {
             reply::set(Arc::new(reply));
@@ -133,8 +148,10 @@ impl Request {
     /// Records the handler's reply.
     pub fn replied(&self, sent: Fields, line: &'static Location<'static>) {
         let (at, sent) = (Current.called_from(line), sent.reply_to(self.kind));
-        rpc_reply!(at, self.id, "msg_term": sent.term, "granted": sent.granted, "success": sent.success;
-            "fields": sent.others_of_reply());
+        with_others!(
+            sent.others_of_reply(),
+            rpc_reply!(at, self.id, "msg_term": sent.term, "granted": sent.granted, "success": sent.success)
+        );
         self.finish();
     }
 

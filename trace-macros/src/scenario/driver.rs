@@ -90,6 +90,8 @@ pub(super) fn run_workload<C: Cluster + ?Sized>(cluster: &mut C, plan: &Plan, wo
     }
     let failure = driver.shared.lock().failure.clone().or(recovery.err());
     if let Some(failure) = failure {
+        // The report would otherwise list the wait of its thread.
+        drop(driver.watchdog);
         panic!("{failure}");
     }
     (0..size).for_each(|peer| driver.crash(peer));

@@ -9,4 +9,4 @@ mod server;
 pub use self::client::{Client, Rpc, RpcHooks};
 pub use self::error::{Error, Result};
 pub use self::network::{random_below, Network};
-pub use self::server::{RpcFuture, Server, ServerBuilder};
+pub use self::server::{Handler, HandlerFactory, RpcFuture, Server, ServerBuilder};

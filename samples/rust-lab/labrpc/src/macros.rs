@@ -12,15 +12,27 @@ macro_rules! service {
                 $(async fn $method(&self, args: $request) -> $crate::Result<$reply>;)+
             }
 
+            struct Factory<S>(S);
+
+            impl<S: Service> $crate::HandlerFactory for Factory<S> {
+                fn handler(&self, method: &'static str) -> Box<$crate::Handler> {
+                    let service = self.0.clone();
+                    Box::new(move |request| match method {
+                        $(stringify!($method) => {
+                            let args = labcodec::decode(request).map_err($crate::Error::Decode);
+                            Box::pin(async move {
+                                let mut bytes = Vec::new();
+                                labcodec::encode(&service.$method(args?).await?, &mut bytes).unwrap();
+                                Ok(bytes)
+                            })
+                        })+
+                        _ => Box::pin(async move { Err($crate::Error::Unimplemented(method.to_owned())) }),
+                    })
+                }
+            }
+
             pub fn add_service(service: impl Service, builder: &mut $crate::ServerBuilder) -> $crate::Result<()> {
-                $(
-                    let shared = service.clone();
-                    builder.add_method(concat!(stringify!($name), ".", stringify!($method)), move |args| {
-                        let own = shared.clone();
-                        Box::pin(async move { own.$method(args).await })
-                    })?;
-                )+
-                Ok(())
+                builder.add_service(stringify!($name), Box::new(Factory(service)))
             }
 
             #[derive(Clone)]

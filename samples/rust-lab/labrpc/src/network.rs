@@ -11,7 +11,8 @@ use futures::executor::ThreadPool;
 use futures::StreamExt;
 use futures_timer::Delay;
 
-use crate::{Client, Error, Result, Rpc, Server};
+use crate::client::Client;
+use crate::{Error, Result, Rpc, Server};
 
 /// A random number, without the cost of building `rand`.
 pub fn random_below(limit: u64) -> u64 {
@@ -36,6 +37,7 @@ struct Routes {
     targets: BTreeMap<String, String>,
     enabled: BTreeSet<String>,
     faults: Faults,
+    calls: usize,
 }
 
 #[derive(Clone)]
@@ -99,6 +101,10 @@ impl Network {
         self.routes.lock().unwrap().faults.late_timeouts = yes;
     }
 
+    pub fn total_count(&self) -> usize {
+        self.routes.lock().unwrap().calls
+    }
+
     pub fn spawn<F: Future<Output = ()> + Send + 'static>(&self, f: F) {
         self.worker.spawn_ok(f);
     }
@@ -125,7 +131,11 @@ impl Network {
     }
 
     async fn deliver(&self, rpc: &Rpc) -> Result<Vec<u8>> {
-        let faults = self.routes.lock().unwrap().faults;
+        let faults = {
+            let mut routes = self.routes.lock().unwrap();
+            routes.calls += 1;
+            routes.faults
+        };
         if faults.loss {
             cross_lossy_link().await?;
         }

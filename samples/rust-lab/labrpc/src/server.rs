@@ -4,39 +4,30 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures::future::{self, BoxFuture};
-use labcodec::Message;
 
 use crate::{Error, Result};
 
 pub type RpcFuture<T> = BoxFuture<'static, T>;
 
-type Method = Box<dyn Fn(&[u8]) -> RpcFuture<Result<Vec<u8>>> + Send + Sync>;
+pub type Handler = dyn FnOnce(&[u8]) -> RpcFuture<Result<Vec<u8>>>;
+
+pub trait HandlerFactory: Send + Sync + 'static {
+    fn handler(&self, method: &'static str) -> Box<Handler>;
+}
 
 pub struct ServerBuilder {
     pub(crate) name: String,
-    methods: BTreeMap<&'static str, Method>,
+    services: BTreeMap<&'static str, Box<dyn HandlerFactory>>,
 }
 
 impl ServerBuilder {
     pub fn new(name: String) -> ServerBuilder {
-        ServerBuilder { name, methods: BTreeMap::new() }
+        ServerBuilder { name, services: BTreeMap::new() }
     }
 
-    pub fn add_method<Req: Message, Rsp: Message + 'static>(
-        &mut self,
-        fq_name: &'static str,
-        handler: impl Fn(Req) -> RpcFuture<Result<Rsp>> + Send + Sync + 'static,
-    ) -> Result<()> {
-        let method: Method = Box::new(move |request| {
-            let reply = labcodec::decode(request).map(&handler).map_err(Error::Decode);
-            Box::pin(async move {
-                let mut bytes = Vec::new();
-                labcodec::encode(&reply?.await?, &mut bytes).unwrap();
-                Ok(bytes)
-            })
-        });
-        match self.methods.insert(fq_name, method) {
-            Some(_) => Err(Error::Other(format!("two handlers for {fq_name}"))),
+    pub fn add_service(&mut self, name: &'static str, factory: Box<dyn HandlerFactory>) -> Result<()> {
+        match self.services.insert(name, factory) {
+            Some(_) => Err(Error::Other(format!("two services are called {name}"))),
             None => Ok(()),
         }
     }
@@ -57,8 +48,9 @@ impl Server {
     }
 
     pub(crate) fn dispatch(&self, fq_name: &'static str, req: &[u8]) -> RpcFuture<Result<Vec<u8>>> {
-        match self.core.methods.get(fq_name) {
-            Some(method) => method(req),
+        let (service, method) = fq_name.split_once('.').unwrap_or_default();
+        match self.core.services.get(service) {
+            Some(factory) => factory.handler(method)(req),
             None => Box::pin(future::err(Error::Unimplemented(fq_name.to_owned()))),
         }
     }

@@ -1,0 +1,55 @@
+//! A cluster that records nothing itself. Peer 0 leads, and its log reaches the others at once. `IDEAL_BUG` adds a bug.
+
+use std::time::Duration;
+
+use peerscope::scenario::{self, Cluster, Fault, Service};
+
+#[derive(Default)]
+struct Ideal {
+    services: [Option<Service>; 5],
+    snapshots: [String; 5],
+    log: Vec<u64>,
+    bug: String,
+}
+
+impl Cluster for Ideal {
+    fn start(&mut self, peer: usize, service: Service) {
+        service.restore(None, self.snapshots[peer].as_bytes());
+        self.services[peer] = Some(service);
+    }
+
+    fn crash(&mut self, peer: usize) {
+        self.services[peer] = None;
+    }
+
+    fn partition(&mut self, _: &[usize]) {}
+
+    fn leader_term(&self, peer: usize) -> Option<u64> {
+        (peer == 0).then_some(1)
+    }
+
+    fn submit(&mut self, _: usize, command: u64) -> Option<u64> {
+        while self.bug == "blocks" {
+            std::thread::sleep(Duration::from_secs(1));
+        }
+        self.log.push(command);
+        for (service, snapshot) in self.services.iter().zip(&mut self.snapshots) {
+            let Some(service) = service else { continue };
+            for (command, index) in self.log.iter().zip(1..).skip(service.snapshot().parse().unwrap()) {
+                if service.apply(index, Some(*command)) {
+                    *snapshot = service.snapshot();
+                }
+            }
+        }
+        Some(self.log.len() as u64 + u64::from(self.bug == "index"))
+    }
+
+    fn set_fault(&mut self, _: Fault, _: bool) -> bool {
+        true
+    }
+}
+
+#[test]
+fn peerscope_scenario() {
+    scenario::run(|_| Ideal { bug: std::env::var("IDEAL_BUG").unwrap_or_default(), ..Ideal::default() });
+}
