@@ -352,15 +352,15 @@ func (m *stateMapping) roleValues() (values []*binding) {
 func (m *stateMapping) inferElection(fields []*binding) {
 	reported := m.usedBy(m.method("GetState"))
 	likely := append(reported.filter(fields), fields...)
-	m.bind("term", likely, isCounter, `\.(cur\w*)?term(id|num)?$`, `term$`, `epoch`)
-	m.bind("role", reported.filter(fields), isEnum, `(role|state|status|identity|type|mode)$`, `isleader$`)
+	m.bind("term", likely, isCounter, namesOf("term")...)
+	m.bind("role", reported.filter(fields), isEnum, namesOf("role")...)
 	if _, configured := m.p.Map["role"]; m.keys["role"] == nil && !configured {
 		m.bind("role", fields, isEnum, `(role|state|status|identity)$`)
 	}
 	if role := m.keys["role"]; role != nil {
 		values := m.roleValues()
-		m.bind("leader", values, isEnum, `leader"?$`, `^true$`, `^"?l"?$`, `^\d+$`, `lead|master`)
-		m.bind("candidate", values, isEnum, `^"?(state|role|raft)?candidate`, `c[ao]nd`, `^"?c"?$`)
+		m.bind("leader", values, isEnum, namesOf("leader")...)
+		m.bind("candidate", values, isEnum, namesOf("candidate")...)
 	}
 	// A GetState that reads no integer, such as one that asks another goroutine, is checked at run time only.
 	for _, key := range []string{"term", "role", "leader"} {
@@ -372,7 +372,7 @@ func (m *stateMapping) inferElection(fields []*binding) {
 	if m.keys["vote_call"] != nil {
 		return
 	}
-	m.bind("vote", fields, func(t types.Type) bool { return isVote(t) || m.isNode && isID(pointee(t)) }, `voted?(for|to|4)\w*$`, `\.voted(id|peer|candidate\w*|server)?$`, `\.(my|last|cur\w*)?vote(id|e)?$`)
+	m.bind("vote", fields, func(t types.Type) bool { return isVote(t) || m.isNode && isID(pointee(t)) }, namesOf("vote")...)
 }
 
 // inferProgress accepts one integer per peer, either directly or in a slice of structs.
@@ -389,9 +389,8 @@ func (m *stateMapping) inferProgress(fields []*binding) {
 			candidates = append(candidates, fieldsOf(m.p.Types, &binding{b.expr + "[peer]", elementOf(b.typ), b.path})...)
 		}
 	}
-	for _, name := range [][2]string{{"next", "tosend"}, {"match", "replicated|acked"}} {
-		key := name[0] + "_index"
-		m.bind(key, candidates, func(t types.Type) bool { return isPerPeer(t) || isCounter(t) }, name[0]+`\w*$`, name[1])
+	for _, key := range []string{"next_index", "match_index"} {
+		m.bind(key, candidates, func(t types.Type) bool { return isPerPeer(t) || isCounter(t) }, namesOf(key)...)
 		if b := m.keys[key]; b != nil && isPerPeer(b.typ) == strings.Contains(b.expr, "[peer]") {
 			m.reject(key, "expected rf.SLICE or rf.SLICE[peer].FIELD")
 		}
@@ -435,8 +434,8 @@ func (m *stateMapping) infer() {
 	if m.isNode {
 		m.inferIdentity(fields)
 	} else {
-		m.bind("snapshot_term", outsideApplyMessages(fields), isCounter, `last(includ|snap)\w*term$`, `(includ|snap|compact|base|offset|first|start).*term$|term0$`)
-		m.bind("last_applied", fields, isCounter, `lastappl(y|ied|yed)(index|idx)?$`, `\.appl(y|ied)(index|idx)?$`)
+		m.bind("snapshot_term", outsideApplyMessages(fields), isCounter, namesOf("snapshot_term")...)
+		m.bind("last_applied", fields, isCounter, namesOf("last_applied")...)
 	}
 	m.inferProgress(fields)
 	for _, need := range [][2]string{

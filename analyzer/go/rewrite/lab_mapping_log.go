@@ -14,7 +14,7 @@ func (m *stateMapping) inferLog(fields []*binding) {
 	// A map from which AppendEntries deletes nothing keeps old entries past the end of the log.
 	allowMap := m.p.Map["log"] != "" || m.usedBy(m.method("AppendEntries"))[types.Universe.Lookup("delete")]
 	suits := func(t types.Type) bool { return isLog(t) && (allowMap || !isMap(pointee(t))) }
-	patterns := []string{`\.(logs?|(log)?entries)$`, `log|entr`, "."}
+	patterns := namesOf("log")
 	if m.isNode {
 		patterns, suits = patterns[:1], func(t types.Type) bool {
 			entry := fieldsOf(m.p.Types, &binding{expr: "entry", typ: elementOf(pointee(t))})
@@ -33,7 +33,7 @@ func (m *stateMapping) inferLog(fields []*binding) {
 	}
 	if entryType != nil {
 		entry := fieldsOf(m.p.Types, &binding{expr: "entry", typ: entryType})
-		m.bind("entry_term", entry, isCounter, `\.term$`, `\.(command|log|entry)term$`, `term|epoch`)
+		m.bind("entry_term", entry, isCounter, namesOf("entry_term")...)
 		if _, configured := m.p.Map["entry_term"]; m.keys["entry_term"] == nil && !configured {
 			m.keys["entry_term"] = onlyNumber(entry)
 		}
@@ -42,16 +42,15 @@ func (m *stateMapping) inferLog(fields []*binding) {
 				return isID(t) || isBytes(t) || types.IsInterface(t) && (m.p.Map["entry_command"] != "" || !importsJSON(m.p))
 			}, `\.(command|cmd|data)$`)
 		} else {
-			m.bind("entry_command", entry, types.IsInterface, `command|cmd`, ".")
+			m.bind("entry_command", entry, types.IsInterface, namesOf("entry_command")...)
 		}
-		m.bind("entry_index", entry, isCounter, `\.(log|entry)?(index|idx)$`, `commandindex`, `index|idx`)
+		m.bind("entry_index", entry, isCounter, namesOf("entry_index")...)
 		if m.keys["append_call"] != nil && (m.keys["entry_term"] == nil || m.keys["entry_index"] == nil) {
 			m.reject("append_call", "its entries need an `entry_term` and an `entry_index`")
 		}
 	}
-	m.bind("snapshot_index", m.usedInCompaction(outsideApplyMessages(fields)), isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
-		`(base|offset)(index|idx)?$`, `(first|start|head)(log)?(index|idx)$|index0$|logstart$|lastincluded?$|\.x$`)
-	m.bind("commit", fields, isCounter, `\.commit+(ed)?(index|idx|id)?$`, `commit\w*(index|idx)$|lastcommit`)
+	m.bind("snapshot_index", m.usedInCompaction(outsideApplyMessages(fields)), isCounter, namesOf("snapshot_index")...)
+	m.bind("commit", fields, isCounter, namesOf("commit")...)
 	if !m.isNode && m.keys["log"] != nil && m.p.Map["snapshot_index"] == "" {
 		m.inferOffsetByUse(fields, fieldsOf(m.p.Types, &binding{expr: "entry", typ: entryType}))
 	}
