@@ -1,4 +1,4 @@
-//! Lists the sources that the `peerscope` binary embeds: everything under `go/` and `scheduler/` except tests.
+//! Lists the sources that the `peerscope` binary embeds: everything under `go/`, `lab/` and `scheduler/` except tests.
 //! Also finds the commit that `--version` prints.
 
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ fn main() -> io::Result<()> {
     }
     println!("cargo::rustc-env=PEERSCOPE_VERSION={}", version());
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("OUT_DIR is not set"))?);
-    for root in ["go", "scheduler"] {
+    for root in ["go", "lab", "scheduler"] {
         println!("cargo::rerun-if-changed={root}");
         let mut entries = Vec::new();
         list(root, "", &mut entries)?;

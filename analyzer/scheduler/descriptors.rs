@@ -11,6 +11,7 @@ use crate::baton::Baton;
 use crate::files::{FileType, file_type};
 use crate::kernel::{self, Arguments, EAGAIN, SOL_SOCKET, array, output};
 use crate::log::word;
+use crate::notes::Notes;
 use crate::protocol::{Awaited, Choice, Kind};
 use crate::queue::{NEVER, ThreadId};
 use crate::simulation::Simulation;
@@ -192,15 +193,17 @@ impl Baton {
         }
     }
 
-    /// Copies what a logger prints into the trace. The `peerscope` crate does that itself.
+    /// Copies what a logger or a lab prints into the trace. The `peerscope` crate does that itself.
     fn note_log_line(&mut self, text: &[u8]) {
         const MAX_BYTES: usize = 480;
         let (site, running, text) = (self.look(), self.running, &text[..text.len().min(MAX_BYTES)]);
-        if site.place.is_logging && self.recorder.is_none() && self.has_room() {
+        let is_of_lab = self.notes != Notes::None && site.place.is_printing && site.place.line != 0;
+        if (site.place.is_logging || is_of_lab) && self.recorder.is_none() && self.has_room() {
+            let continues = !site.place.is_logging && text.len() < MAX_BYTES && !text.ends_with(b"\n");
             for chunk in text.chunks(24) {
                 self.record_for(running, site.origin, Kind::Text, [0, 8, 16].map(|start| word(chunk, start)));
             }
-            self.record_for(running, site.origin, Kind::Print, [text.len() as u64, 0, 0]);
+            self.record_for(running, site.origin, Kind::Print, [text.len() as u64, continues.into(), 0]);
         }
     }
 

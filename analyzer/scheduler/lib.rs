@@ -39,6 +39,7 @@ mod kernel;
 mod locks;
 mod log;
 mod memory;
+mod notes;
 mod owners;
 mod paths;
 mod plan;

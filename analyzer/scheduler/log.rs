@@ -39,9 +39,14 @@ impl Log {
 
     /// In a full log, the record replaces the last one. That is the place of the one that ends the run.
     pub(crate) fn push(&mut self, record: &Record) {
+        self.push_words(&record.encode());
+    }
+
+    /// Fills the place of one record.
+    pub(crate) fn push_words(&mut self, words: &[u64]) {
         self.length = (self.length + 1).min(MAX_RECORDS);
         let place = &self.words[HEADER_WORDS + (self.length - 1) * RECORD_WORDS..];
-        place.iter().zip(record.encode()).for_each(|(word, value)| word.store(value, Relaxed));
+        place.iter().zip(words).for_each(|(word, value)| word.store(*value, Relaxed));
         self.set(Header::Records, self.length as u64);
     }
 }

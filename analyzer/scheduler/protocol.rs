@@ -268,7 +268,7 @@ numbered! {
         Conflict,
         /// 24 bytes of the next [`Kind::Print`].
         Text,
-        /// A logger prints a line: its length.
+        /// A logger prints a line: its length, and 1 if the line continues in the next such record.
         Print,
         /// The first write on a connection to the server that listens here.
         Stream,
@@ -279,6 +279,8 @@ numbered! {
         Access,
         /// A timer that is started under a watch rule: its length.
         Timer,
+        /// A note of a lab: the number of its words, which fill the next records. 0 says that no more notes fit.
+        Note,
         /// A [`Hang`].
         Stop,
         /// A [`Refusal`], and the number of the system call.
@@ -360,6 +362,8 @@ pub(crate) struct Place {
     pub(crate) is_drop: bool,
     /// Whether it handles an event of the `log` or `tracing` crate.
     pub(crate) is_logging: bool,
+    /// Whether it is in `print!` or `eprint!`.
+    pub(crate) is_printing: bool,
     /// Whether it is in a function of `std::env`.
     pub(crate) is_in_std_env: bool,
 }
@@ -376,6 +380,7 @@ impl Place {
             is_tracked: self.is_tracked || outer.is_tracked,
             is_drop: self.is_drop || outer.is_drop,
             is_logging: self.is_logging || outer.is_logging,
+            is_printing: self.is_printing || outer.is_printing,
             is_in_std_env: self.is_in_std_env || outer.is_in_std_env,
             ..outer
         }
@@ -387,6 +392,7 @@ impl Place {
             flags | (self.purpose as u64) << 4 | u64::from(self.is_tokio_seed) << 6 | u64::from(self.is_in_test) << 7;
         let flags = flags | u64::from(self.is_await) << 32 | u64::from(self.is_drop) << 33;
         let flags = flags | u64::from(self.is_logging) << 34 | u64::from(self.is_in_std_env) << 35;
+        let flags = flags | u64::from(self.is_printing) << 36;
         [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
     }
 
@@ -405,6 +411,7 @@ impl Place {
             is_drop: rest >> 33 & 1 != 0,
             is_logging: rest >> 34 & 1 != 0,
             is_in_std_env: rest >> 35 & 1 != 0,
+            is_printing: rest >> 36 & 1 != 0,
             is_quiet: rest & 1 != 0,
             is_tracked: rest & 2 != 0,
         }

@@ -14,6 +14,7 @@ use crate::files::Files;
 use crate::kernel;
 use crate::locks::{Call, Hold, Holds};
 use crate::log::Log;
+use crate::notes::{LAB_RECORDS, Notes};
 use crate::owners::Owners;
 use crate::plan::{Injection, Plan};
 use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED};
@@ -119,6 +120,7 @@ pub(crate) struct Simulation {
     pub(crate) unreported_phase: Option<Injection>,
     pub(crate) places: Places,
     pub(crate) log: Log,
+    pub(crate) notes: Notes,
     /// Returns [`Record::tasks`] for the calling thread. It only reads thread-local variables.
     pub(crate) recorder: Option<extern "C" fn() -> u64>,
     pub(crate) steps: u64,
@@ -156,6 +158,7 @@ impl Simulation {
             unreported_phase: None,
             places,
             log,
+            notes: Notes::None,
             recorder: None,
             steps: 0,
             changed_at: 0,
@@ -286,7 +289,8 @@ impl Simulation {
     /// Whether locks and waits are still recorded.
     pub(crate) fn has_room(&mut self) -> bool {
         let is_recorded = !self.tasks.is_helper(self.running);
-        let limit = DETAILED_RECORDS + self.plan.watch.map_or(0, |watch| watch.records);
+        let limit = if self.notes == Notes::None { DETAILED_RECORDS } else { LAB_RECORDS };
+        let limit = limit + self.plan.watch.map_or(0, |watch| watch.records);
         if self.log.len() >= limit && is_recorded && !core::mem::replace(&mut self.is_truncated, true) {
             self.record(Kind::Truncate, [0; 3]);
         }

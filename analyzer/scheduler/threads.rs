@@ -9,6 +9,7 @@ use core::cmp::Ordering;
 use core::ops::Range;
 
 use crate::baton::{Baton, Turn};
+use crate::notes::Notes;
 use crate::plan::Point;
 use crate::protocol::{Awaited, Choice, Hang, Header, Kind, MAX_RECORDS, Operation, Refusal};
 use crate::queue::{NEVER, START_UP, TIMER_SLACK, ThreadId, Timer};
@@ -181,7 +182,9 @@ impl Baton {
         }
         let (origin, values) = (self.me().site.origin, self.wait_values(running).unwrap_or_default());
         // The future of a `block_on` has its own wait.
-        let is_recorded = !self.is_in_executor(running);
+        // Most waits in a lab are those of the idle threads of its network.
+        let is_idle = self.notes != Notes::None && origin.caller == 0 && !self.is_leader();
+        let is_recorded = !self.is_in_executor(running) && !is_idle;
         if is_recorded {
             self.detail(running, origin, Kind::Block, values);
         }

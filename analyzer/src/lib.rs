@@ -71,6 +71,8 @@ pub mod explore;
 mod facade;
 #[cfg(feature = "cli")]
 mod runner;
+#[cfg(feature = "cli")]
+mod rust_lab;
 pub mod testing;
 
 use peerscope_detect::course;

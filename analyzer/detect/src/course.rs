@@ -1,6 +1,6 @@
 //! Knowledge about the test harnesses ("testers") of the Go labs in MIT's distributed systems course, 6.824 / 6.5840.
 //!
-//! It covers the editions of 2020-24, 2025 and 2026: which source files belong to the tester and not to the student,
+//! It covers the editions of 2020-24, 2025 and 2026, and the ports to Rust: which source files belong to the tester and not to the student,
 //! what its failure messages mean, and which of its assertions assume timing. Keeping this in one module lets all parts
 //! of the analyzer agree on it.
 
@@ -25,7 +25,8 @@ pub fn is_scenario(test: &str) -> bool {
 /// Folders that hold only the course's code.
 const FOLDERS: [&str; 7] = ["labrpc", "labgob", "tester1", "kvtest1", "models1", "sockrpc", "demux"];
 /// The course's files beside a solution. A trace names them relative to where the command ran, often without a folder.
-const FILES: [&str; 4] = ["config.go", "persister.go", "test.go", "proxy.go"];
+const FILES: [&str; 8] =
+    ["config.go", "persister.go", "test.go", "proxy.go", "config.rs", "persister.rs", "tester.rs", "tests.rs"];
 /// The folders in which `server.go` is the tester's, since 2025. In the others it is the student's.
 const WITH_TESTER_SERVER: [&str; 2] = ["raft1", "rsm"];
 
@@ -49,19 +50,18 @@ pub fn is_tester_file(src: &str) -> bool {
         || folder.into_iter().chain(parts).any(|folder| FOLDERS.contains(&folder))
 }
 
-/// Whether `trace` is of a Go program that uses the course's tester or its `labrpc`.
+/// Whether `trace` is of a rewritten program that uses the course's tester or its `labrpc`.
 ///
 /// This is cheap, except for a Go trace that has peers but no `lab` mark, which takes up to one full scan.
 pub fn is_lab(trace: &Trace) -> bool {
-    if !trace.sources().iter().any(Source::is_go) {
+    if !trace.sources().iter().any(Source::is_rewritten) {
         return false;
     }
-    let is_marked = |source: &Source| source.header.meta("lab") == Some(&true.into());
     // The MapReduce lab has neither `labrpc` nor peers.
     let is_map_reduce = |src| parts(src).next() == Some("mr_test.go");
     // Recognize a trace without the mark by its source files. Many other programs have a `config.go`.
     let is_provided = |src| parts(src).any(|part| part == "test_test.go" || FOLDERS.contains(&part));
-    trace.sources().iter().any(is_marked)
+    trace.sources().iter().any(Source::is_lab)
         || trace.events_of(&[Kind::TestBegin]).filter_map(|event| event.src()).any(is_map_reduce)
         || !trace.peers().is_empty() && trace.events().filter_map(|event| event.src()).any(is_provided)
 }

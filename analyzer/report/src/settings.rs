@@ -34,6 +34,7 @@ pub struct Settings {
     /// What identifies a Raft leader: a value for the metadata key [`LEADER_ID`].
     leader_id: Option<&'static str>,
     go_mapping: Vec<(String, String)>,
+    rust_mapping: Vec<(String, String)>,
     rules: Vec<Rule>,
 }
 
@@ -117,6 +118,12 @@ impl Settings {
         &self.go_mapping
     }
 
+    /// The `[rust]` table: pairs of a part of the Raft state and the path of its field.
+    #[doc(hidden, alias = "internal")]
+    pub fn rust_mapping(&self) -> &[(String, String)] {
+        &self.rust_mapping
+    }
+
     /// The `[[rule]]` tables that map log lines to events. The others are checked with [`Settings::options`].
     pub fn rules(&self) -> &[Rule] {
         &self.rules
@@ -178,10 +185,11 @@ fn parse(text: &str) -> Result<Settings, Wrong> {
             "deny" => options.deny = names(value, options, &[WARNING])?,
             "thresholds" => thresholds(value, options)?,
             "raft" => settings.leader_id = raft(value)?,
+            "rust" => settings.rust_mapping = rust(value)?,
             "go" => settings.go_mapping = go(value)?,
             "rule" => {}
             other => {
-                let known = "expected predict, skip, deny, [thresholds], [raft], [go] or [[rule]]";
+                let known = "expected predict, skip, deny, [thresholds], [raft], [go], [rust] or [[rule]]";
                 return wrong(key.span(), format!("unknown setting `{other}`: {known}"));
             }
         }
@@ -249,6 +257,16 @@ fn raft(value: &Spanned<DeValue<'_>>) -> Result<Option<&'static str>, Wrong> {
         };
     }
     Ok(leader_id)
+}
+
+/// The inference validates the keys and paths.
+fn rust(value: &Spanned<DeValue<'_>>) -> Result<Vec<(String, String)>, Wrong> {
+    let Some(all) = value.get_ref().as_table() else { return wrong(value.span(), "invalid `rust`: expected a table") };
+    let pairs = all.iter().map(|(key, value)| match value.get_ref().as_str() {
+        Some(path) => Ok((key.get_ref().to_string(), path.to_owned())),
+        None => wrong(value.span(), format!("invalid `{}` in [rust]: expected a quoted path of fields", key.get_ref())),
+    });
+    pairs.collect()
 }
 
 /// The Go rewriter validates the keys and expressions.
@@ -377,7 +395,7 @@ mod tests {
         for (text, expected) in [
             (
                 "\nskipp = []",
-                "2: unknown setting `skipp`: expected predict, skip, deny, [thresholds], [raft], [go] or [[rule]]",
+                "2: unknown setting `skipp`: expected predict, skip, deny, [thresholds], [raft], [go], [rust] or [[rule]]",
             ),
             ("skip = [\n\"busywait\"]", "2: unknown detector `busywait`; did you mean `busy-wait`?"),
             ("skip = \"busy-wait\"", "1: expected a list of names: [\"...\"]"),
@@ -393,6 +411,7 @@ mod tests {
             ("[raft]\nleader = 1", "2: unknown setting `leader` in [raft]: expected leader-id"),
             ("[rule]", "1: invalid `rule`: expected tables that each start with [[rule]]"),
             ("[go]\nrpc_values = \"yes\"", "2: invalid `rpc_values` in [go]: expected true or false"),
+            ("[rust]\nterm = 1", "2: invalid `term` in [rust]: expected a quoted path of fields"),
             ("[go]\nterm = 1", "2: invalid `term` in [go]: expected a quoted Go expression"),
         ] {
             assert_eq!(error(text), format!("{FILE}:{expected}"));

@@ -3,6 +3,10 @@
 //!
 //! It is no shell script, because some shells drop variables such as `CARGO_BIN_EXE_my-tool`.
 
+mod call;
+mod copy;
+mod edits;
+mod madsim;
 mod runner;
 mod tokio;
 mod wrapper;

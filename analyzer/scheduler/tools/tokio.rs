@@ -4,17 +4,7 @@
 use std::path::Path;
 use std::{fs, io};
 
-/// A change that must apply at least once. Its alternatives are for different versions of tokio.
-struct Edit {
-    files: &'static [&'static str],
-    anchors: &'static [&'static str],
-    /// `$0` is the anchor.
-    replacement: &'static str,
-}
-
-const fn edit(files: &'static [&'static str], anchors: &'static [&'static str], replacement: &'static str) -> Edit {
-    Edit { files, anchors, replacement }
-}
+use crate::edits::{self, Edit, edit};
 
 const CURRENT_THREAD: &str = "runtime/scheduler/current_thread/mod.rs";
 const SEMAPHORE: &[&str] = &["sync/batch_semaphore.rs"];
@@ -123,40 +113,10 @@ const OPTIONAL: &[Edit] = &[
 
 /// Writes the edited `source` to the directory `copy`. Fails if an edit does not fit.
 pub(crate) fn edit_copy(source: &Path, copy: &Path, hooks: &Path) -> io::Result<()> {
-    copy_directory(source, copy)?;
-    for edit in EDITS {
-        if !edit.apply(copy)? {
-            return Err(io::Error::other(format!("no `{}`", edit.anchors[0])));
-        }
-    }
-    OPTIONAL.iter().try_for_each(|edit| edit.apply(copy).map(drop))?;
+    edits::edit_copy(source, copy, EDITS, OPTIONAL)?;
     let root = fs::read_to_string(copy.join("lib.rs"))?;
     fs::write(
         copy.join("lib.rs"),
         format!("{root}\n#[allow(warnings, dead_code)] #[path = {hooks:?}] mod peerscope;\n"),
     )
-}
-
-impl Edit {
-    fn apply(&self, directory: &Path) -> io::Result<bool> {
-        let mut has_applied = false;
-        for path in self.files.iter().map(|file| directory.join(file)) {
-            let Ok(old) = fs::read_to_string(&path) else { continue };
-            let replace = |text: String, anchor: &&str| text.replace(anchor, &self.replacement.replace("$0", anchor));
-            let new = self.anchors.iter().fold(old.clone(), replace);
-            has_applied |= new != old;
-            fs::write(path, new)?;
-        }
-        Ok(has_applied)
-    }
-}
-
-fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let (path, copy) = entry.map(|entry| (entry.path(), to.join(entry.file_name())))?;
-        // The original may be read-only.
-        if path.is_dir() { copy_directory(&path, &copy) } else { fs::write(copy, fs::read(path)?) }?;
-    }
-    Ok(())
 }

@@ -3,54 +3,28 @@
 //! With `--target`, Cargo passes that option only for the program, and not for build scripts and procedural macros.
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io;
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::Path;
 use std::{env, fs};
+
+use crate::call::{Call, variable};
+use crate::{copy, madsim, tokio};
 
 const FLAGS: [&str; 5] =
     ["-Cforce-frame-pointers=yes", "-Cstrip=none", "-Csplit-debuginfo=off", "-l", "dylib=peerscope_scheduler"];
 
-/// A call of `rustc`.
-struct Call(Vec<OsString>);
-
-impl Call {
-    fn texts(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().map(|word| word.to_str().unwrap_or_default())
-    }
-
-    fn has(&self, wanted: &str) -> bool {
-        self.texts().any(|word| word == wanted)
-    }
-
-    fn values<'c>(&'c self, option: &'c str) -> impl Iterator<Item = &'c str> {
-        self.texts().zip(self.texts().skip(1)).filter(move |(name, _)| *name == option).map(|(_, value)| value)
-    }
-
-    /// The position of the crate's root file.
-    fn root(&self) -> Option<usize> {
-        self.texts().position(|word| word.ends_with(".rs"))
-    }
-
-    /// The directory of the outputs, and their name without an extension. A build script that tests the compiler has none.
-    fn output(&self) -> Option<(PathBuf, String)> {
-        let suffix = self.texts().find_map(|word| word.strip_prefix("extra-filename="))?;
-        Some((self.values("--out-dir").next()?.into(), variable("CARGO_CRATE_NAME") + suffix))
-    }
-
-    fn command(&self) -> Command {
-        let own_wrapper = env::var_os("PEERSCOPE_RUSTC_WRAPPER").filter(|it| !it.is_empty());
-        let mut words = own_wrapper.iter().chain(&self.0);
-        let mut command = Command::new(words.next().cloned().unwrap_or_default());
-        command.args(words);
-        command
-    }
-}
-
-fn variable(name: &str) -> String {
-    env::var(name).unwrap_or_default()
-}
+/// What a lab's network consists of. A search looks for no races in it, and its atomic operations would be most of a run.
+const LAB_NETWORK: [&str; 8] = [
+    "labrpc",
+    "futures_core",
+    "futures_cpupool",
+    "futures_executor",
+    "futures_task",
+    "futures_timer",
+    "madsim",
+    "naive_timer",
+];
 
 /// `directory` has the scheduler and its source.
 pub(crate) fn compile(directory: &Path, words: Vec<OsString>) -> io::Result<()> {
@@ -70,13 +44,20 @@ pub(crate) fn compile(directory: &Path, words: Vec<OsString>) -> io::Result<()> 
     if let Some((out, _)) = call.output().filter(|_| is_tokio) {
         // The scheduler notices if tokio is not edited. This file lets the report name its version.
         let note = out.join(format!("unedited-tokio-{}", variable("CARGO_PKG_VERSION")));
-        if compile_tokio(&call, directory).is_some() {
+        let hooks = directory.join("tools/tokio/hooks.rs");
+        if copy::compile_dependency(&call, |source, copy| tokio::edit_copy(source, copy, &hooks)).is_some() {
             let _ = fs::remove_file(note);
             return Ok(());
         }
         fs::write(note, "")?;
     }
-    Err(call.command().exec())
+    if variable("CARGO_CRATE_NAME") == "madsim" && env::var_os(copy::LAB).is_some() && is_library {
+        copy::link_lab(&mut call)?;
+        if copy::compile_dependency(&call, madsim::edit_copy).is_some() {
+            return Ok(());
+        }
+    }
+    copy::compile_member(&call).unwrap_or_else(|| Err(call.command().exec()))
 }
 
 /// Two flags of the user are undone: a static binary cannot load the scheduler, and remapped paths hide the user's lines.
@@ -100,7 +81,13 @@ fn add_flags(call: &mut Call, directory: &Path) -> io::Result<()> {
     if is_member && !expansion.is_empty() && needs_expansion(variable("CARGO_MANIFEST_DIR").as_ref()) {
         flags.push(expansion);
     }
-    flags.extend(variable("PEERSCOPE_RUSTFLAGS").split_whitespace().map(String::from));
+    if env::var_os(copy::LAB).is_some() && LAB_NETWORK.contains(&&*variable("CARGO_CRATE_NAME")) && !call.has("--test")
+    {
+        // At a lower level, other crates would reuse its generic code, and lose their instrumentation.
+        flags.extend(["-Copt-level=2", "-Cdebug-assertions=off", "-Ccodegen-units=1"].map(String::from));
+    } else {
+        flags.extend(variable("PEERSCOPE_RUSTFLAGS").split_whitespace().map(String::from));
+    }
     call.0.extend(flags.into_iter().map(OsString::from));
     Ok(())
 }
@@ -115,21 +102,4 @@ fn needs_expansion(directory: &Path) -> bool {
             false => name.ends_with(".rs") && fs::read_to_string(path).is_ok_and(has_operation),
         }
     })
-}
-
-/// Compiles an edited copy in place of tokio. Returns `None`, and prints nothing, if that does not work.
-fn compile_tokio(original: &Call, directory: &Path) -> Option<()> {
-    let (root, (out, name)) = (original.root()?, original.output()?);
-    let (source, copy) = (Path::new(&original.0[root]).parent()?, out.join(format!("{name}-edited")));
-    let mut call = Call(original.0.clone());
-    call.0[root] = copy.join("lib.rs").into();
-    call.0.push(format!("--remap-path-prefix={}={}", copy.display(), source.display()).into());
-    let edited = crate::tokio::edit_copy(source, &copy, &directory.join("tools/tokio/hooks.rs"));
-    let done = edited.and_then(|()| call.command().stdout(Stdio::inherit()).output());
-    let _ = fs::remove_dir_all(&copy);
-    let done = done.ok().filter(|done| done.status.success())?;
-    // Cargo must watch the original files.
-    let (list, escaped) = (out.join(format!("{name}.d")), |path: &Path| path.to_string_lossy().replace(' ', "\\ "));
-    fs::write(&list, fs::read_to_string(&list).ok()?.replace(&escaped(&copy), &escaped(source))).ok()?;
-    io::stderr().write_all(&done.stderr).ok()
 }

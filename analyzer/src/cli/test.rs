@@ -80,7 +80,7 @@ pub(super) struct Args {
     /// Kill the command if it takes longer than this, not counting its build
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     time_limit: Option<Duration>,
-    /// Print which Go fields are recorded as the Raft state, and exit without running CMD
+    /// Print which fields are recorded as the Raft state, and exit without running CMD
     #[arg(long)]
     print_mapping: bool,
     #[command(flatten)]
@@ -155,7 +155,13 @@ fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
     let repeated = [args.selection.words(), inside].concat();
     let mut settings = args.selection.settings()?;
     if args.print_mapping {
-        let lines = go::Project::of(&args.command).mapping(&settings, progress::STDERR)?;
+        if args.command.is_empty() && std::path::Path::new("Cargo.toml").is_file() {
+            args.command = vec!["cargo".into(), "test".into()];
+        }
+        let lines = match !args.command.is_empty() && crate::runner::cargo::command::is_test(&args.command) {
+            true => crate::runner::cargo::copies::mapping(&args.command, &settings)?,
+            false => go::Project::of(&args.command).mapping(&settings, progress::STDERR)?,
+        };
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
     let program = PathBuf::from(&args.command[0]);

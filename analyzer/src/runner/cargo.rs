@@ -5,8 +5,11 @@
 
 mod build_directory;
 pub(crate) mod command;
+pub(crate) mod copies;
+mod event;
 mod events;
 mod functions;
+mod lab;
 mod nextest;
 mod output;
 pub(crate) mod process;

@@ -40,7 +40,7 @@ impl Program {
             }
             None if !simulate => Ok(Program::Plain),
             None if cargo::command::runs_binaries(command) => {
-                Suite::build(command, runs_doc_tests, observer).map(Program::Simulated)
+                Suite::build(command, settings, runs_doc_tests, observer).map(Program::Simulated)
             }
             None => Err(Error::Other(CANNOT_SIMULATE.into())),
         }

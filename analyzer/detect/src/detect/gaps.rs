@@ -131,11 +131,11 @@ pub(crate) fn silent_but_for(facts: &Facts<'_>, kinds: &[Kind]) -> Option<Gap> {
         return None;
     }
     let speaks = |peer: PeerId| kinds.iter().any(|kind| facts.coverage().peer(peer).writes(*kind));
-    // In Go every Raft peer is instrumented, so a cluster without terms is another service.
-    let is_go = facts.trace().sources().iter().all(|source| source.is_go());
-    let with_terms = facts.trace().peers().ids().filter(|peer| is_go && facts.coverage().peer(*peer).has_terms);
+    // In a rewritten program every Raft peer is instrumented, so a cluster without terms is another service.
+    let is_rewritten = facts.trace().sources().iter().all(|source| source.is_rewritten());
+    let with_terms = facts.trace().peers().ids().filter(|peer| is_rewritten && facts.coverage().peer(*peer).has_terms);
     let clusters: FxHashSet<_> = with_terms.map(|peer| facts.trace().peers().scope(peer)).collect();
-    let may_be_raft = |peer: &PeerId| !is_go || clusters.contains(&facts.trace().peers().scope(*peer));
+    let may_be_raft = |peer: &PeerId| !is_rewritten || clusters.contains(&facts.trace().peers().scope(*peer));
     let peers = facts
         .trace()
         .peers()

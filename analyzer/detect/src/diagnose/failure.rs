@@ -41,7 +41,7 @@ impl<'f, 't> Failure<'f, 't> {
         peers: &'f [PeerId],
         states: &'f PeerStates<'t>,
     ) -> Self {
-        let is_lab = facts.trace().source(event.source()).is_go() && !peers.is_empty();
+        let is_lab = facts.trace().source(event.source()).is_rewritten() && !peers.is_empty();
         let has_service = || facts.coverage().writes(Kind::OpCall) || !facts.service().replicas.applied.is_empty();
         let symptom = match course::classify(message) {
             Symptom::Race => Symptom::Race,

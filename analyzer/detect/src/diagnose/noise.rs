@@ -16,7 +16,7 @@ use crate::model::{EventId, Source};
 /// Drops findings about the course's code, a killed peer's cleanup, and what a crashed process left behind.
 pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family) {
     let trace = facts.trace();
-    if raised.is_empty() || !trace.sources().iter().any(Source::is_go) {
+    if raised.is_empty() || !trace.sources().iter().any(Source::is_rewritten) {
         return;
     }
     let crashed: FxHashSet<_> = facts.panics().iter().map(|panic| panic.task).collect();
@@ -42,7 +42,7 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
     let is_course = |event| is_lab && trace.event(event).src().is_some_and(course::is_tester_file);
     raised.retain(|Raised { detector, finding }| {
         let event = trace.event(finding.key_event());
-        if *detector == TEST_FAILED || !trace.source(event.source()).is_go() {
+        if *detector == TEST_FAILED || !trace.source(event.source()).is_rewritten() {
             return true;
         }
         if *detector == TASK_PANICKED {

@@ -88,7 +88,7 @@ pub(super) fn complete(
     let mut report = check(&options)?;
     // The user cannot add fields to the scheduler's events.
     report.gaps.retain(|gap| !(is_scheduler_only && gap.advice.starts_with("record `")));
-    if trace.sources().iter().any(|source| source.is_go()) {
+    if trace.sources().iter().any(|source| source.is_rewritten()) {
         // Advice to add Rust macros does not apply.
         report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");
     }

@@ -42,8 +42,8 @@ impl Plumbing {
         if event.kind() != Some(Kind::Log) {
             return event.kind().is_none();
         }
-        let is_of_runtime =
-            event.trace().source(event.source()).is_go() && event.topic().is_some_and(|it| GO_NOTES.contains(&it));
+        let is_of_runtime = event.trace().source(event.source()).is_rewritten()
+            && event.topic().is_some_and(|it| GO_NOTES.contains(&it));
         let is_of_tester = self.is_lab && event.src().is_some_and(course::is_tester_file);
         !(is_of_runtime || is_of_tester || self.hides(event))
     }

@@ -10,13 +10,17 @@ use super::toolchain::TARGET;
 /// can share the directory.
 type Stamp = (String, BTreeMap<String, String>);
 
+pub(super) fn inside(target: &Path) -> io::Result<PathBuf> {
+    std::path::absolute(target.join("peerscope-simulate"))
+}
+
 /// Returns the directory in `target` for a workspace with these `members`, each with its manifest.
 pub(super) fn prepare<'m>(
     target: &Path,
     flags: String,
     members: impl Iterator<Item = (&'m str, &'m Path)>,
 ) -> io::Result<PathBuf> {
-    let directory = std::path::absolute(target.join("peerscope-simulate"))?;
+    let directory = inside(target)?;
     let path = directory.join("flags");
     let old_text = fs::read(&path).unwrap_or_default();
     let (old_flags, mut manifests): Stamp = serde_json::from_slice(&old_text).unwrap_or_default();

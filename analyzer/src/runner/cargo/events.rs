@@ -3,6 +3,7 @@
 //! If the program records itself, the primitives of the `peerscope` crate have their own events. These add the others.
 
 mod injections;
+mod notes;
 mod printed;
 mod tasks;
 
@@ -10,7 +11,9 @@ use std::collections::{BTreeMap, HashMap};
 
 use peerscope_format::value::Value;
 
+use super::event::{Event, warning};
 use super::functions;
+use super::lab::Lab;
 use super::output::Panic;
 use super::protocol::{Awaited, Kind, Operation, Origin, Record};
 use super::symbols::Symbols;
@@ -20,14 +23,6 @@ type Hold = (u64, &'static str, u64);
 
 /// The first ID of a task or object in a trace that also has those of the recorder.
 const FIRST_BESIDE_RECORDER: u64 = 1_000_000;
-
-#[derive(Clone)]
-pub(super) struct Event {
-    pub(super) ts: u64,
-    pub(super) task: Option<u64>,
-    pub(super) kind: &'static str,
-    pub(super) fields: Vec<(&'static str, Value)>,
-}
 
 /// A wait that has been recorded, and how it is to end.
 #[derive(Clone, Copy)]
@@ -99,8 +94,12 @@ pub(super) struct Translator<'a> {
     counts: HashMap<u64, u64>,
     /// By lock and thread.
     holds: BTreeMap<(u64, u32), Vec<Hold>>,
-    /// The start of a line that a logger prints.
+    /// The start of a write of a logger, and of its line.
     text: Vec<u8>,
+    line: Vec<u8>,
+    pub(super) lab: Lab,
+    /// The words of the lab's notes that are left.
+    pub(super) notes: &'a [u64],
     /// The record that is being translated.
     record: Record,
 }
@@ -115,9 +114,11 @@ impl<'a> Translator<'a> {
     ) -> Self {
         let has_recorder = records.iter().any(|record| record.tasks != [0; 2]);
         let first = if has_recorder { FIRST_BESIDE_RECORDER } else { u64::from(!has_harness) };
+        let is_lab = records.iter().any(|record| record.kind == Kind::Note);
         let mut threads = BTreeMap::<u32, Thread>::new();
         for Record { kind, thread, tasks: [own, current], origin, values, .. } in records {
-            let new = || Thread { id: first + u64::from(*thread), ..Thread::default() };
+            // The idle waits of a lab have no records.
+            let new = || Thread { id: first + u64::from(*thread), is_idle: is_lab, ..Thread::default() };
             let thread = threads.entry(*thread).or_insert_with(new);
             if *own != 0 && !thread.is_recorded {
                 (thread.id, thread.is_recorded) = (u64::from(*own), true);
@@ -145,7 +146,8 @@ impl<'a> Translator<'a> {
             let leader = threads.entry(*thread).or_default();
             (leader.name, leader.is_idle, leader.is_leader) = (Some((*name).into()), false, true);
         }
-        let (events, servers, objects, counts, holds, text, record) = Default::default();
+        let lab = Lab::new(threads.values().map(|thread| thread.id).max().unwrap_or(0));
+        let (events, servers, objects, counts, holds, text, line, notes, record) = Default::default();
         Translator {
             events,
             servers,
@@ -159,6 +161,9 @@ impl<'a> Translator<'a> {
             counts,
             holds,
             text,
+            line,
+            lab,
+            notes,
             record,
         }
     }
@@ -184,14 +189,16 @@ impl<'a> Translator<'a> {
     /// The task that the record's thread is running.
     fn task(&mut self) -> u64 {
         let [own, current] = self.record.tasks;
-        if current != 0 && current != own { current.into() } else { self.me().id }
+        let polled = self.lab.running(self.record.thread).1;
+        if current != 0 && current != own { current.into() } else { polled.unwrap_or(self.me().id) }
     }
 
     fn emit<const N: usize>(&mut self, kind: &'static str, fields: [(&'static str, Option<Value>); N]) {
         let (ts, task) = (self.record.stamp, Some(self.task()));
         let src = self.symbols.src(self.record.origin).map(|src| Value::from(&*src));
         let fields = fields.into_iter().chain([("src", src)]).filter_map(|(name, value)| Some((name, value?)));
-        self.events.push(Event { ts, task, kind, fields: fields.collect() });
+        let peer = self.lab.running(self.record.thread).0;
+        self.events.push(Event { peer, ..Event::new(ts, task, kind, fields.collect()) });
     }
 
     /// An event that rests on inference, and on a trace that lacks most of the program's synchronization.
@@ -241,7 +248,8 @@ impl<'a> Translator<'a> {
             Kind::Stream => self.servers.extend(self.symbols.src(record.origin).map(|src| src.to_string())),
             Kind::Conflict => self.conflict(Origin { caller: a as u32, callee: b as u32, ..Origin::default() }),
             Kind::Text => self.text.extend(record.values.into_iter().flat_map(u64::to_le_bytes)),
-            Kind::Print => self.print(a as usize),
+            Kind::Print => self.print(a as usize, b == 1),
+            Kind::Note => self.add_note(a as usize),
             Kind::TaskSpawn => self.spawn_task(a as u32),
             Kind::Poll => self.poll(),
             Kind::Pend => self.pend(Awaited::from_number(a), b),
@@ -319,6 +327,7 @@ impl<'a> Translator<'a> {
             return;
         };
         self.me().released = Some(lock);
+        self.note_release(lock);
         self.emit_inferred("lock.release", [("lock", some(lock)), ("mode", some(mode)), ("seq", some(seq))]);
         self.events.last_mut().into_iter().for_each(|event| event.task = Some(task));
         // Another thread can release the lock of one that is blocked. Any event ends a task's wait, so it begins again.
@@ -331,7 +340,9 @@ impl<'a> Translator<'a> {
     fn block(&mut self, on: Awaited, object: u64, limit: Option<u64>) {
         let Record { thread, origin, tasks: [own, current], .. } = self.record;
         // An async task that blocks keeps its thread from running others.
-        let blocked = (own != current).then_some(own.into()).or(self.id(thread).filter(|_| self.record.task != 0));
+        let is_polling = self.record.task != 0 || self.lab.running(thread).1.is_some();
+        let blocked = (own != current).then_some(own.into()).or(self.id(thread).filter(|_| is_polling));
+        self.note_wait();
         let (limit, blocked) = (limit.map(Value::from), blocked.map(Value::from));
         self.me().panic = None;
         let wait = match on {
@@ -429,11 +440,13 @@ impl<'a> Translator<'a> {
     /// Ends all holds and waits, which would otherwise seem to last forever.
     fn truncate(&mut self) {
         let Record { stamp, .. } = self.record;
-        self.events.push(warning(stamp, "locks and waits after the first 200,000, except those of a hang"));
+        if !self.lab.has_peers() {
+            self.events.push(warning(stamp, "locks and waits after the first 200,000, except those of a hang"));
+        }
         for ((lock, _), holds) in std::mem::take(&mut self.holds) {
             for (task, mode, seq) in holds {
                 let fields = vec![("lock", lock.into()), ("mode", mode.into()), ("seq", seq.into())];
-                self.events.push(Event { ts: stamp, task: Some(task), kind: "lock.release", fields });
+                self.events.push(Event::new(stamp, Some(task), "lock.release", fields));
             }
         }
         for thread in self.threads.values_mut() {
@@ -445,7 +458,7 @@ impl<'a> Translator<'a> {
                 // The end of the other thread ends a join.
                 Some(Wait::Join(_)) | None => continue,
             };
-            self.events.push(Event { ts: stamp, task: Some(thread.id), kind, fields });
+            self.events.push(Event::new(stamp, Some(thread.id), kind, fields));
         }
     }
 
@@ -473,10 +486,4 @@ impl<'a> Translator<'a> {
 
 fn some(value: impl Into<Value>) -> Option<Value> {
     Some(value.into())
-}
-
-/// An event that reports show as "not checked".
-pub(super) fn warning(ts: u64, text: &str) -> Event {
-    let fields = vec![("msg", text.into()), ("level", "warn".into()), ("topic", "coverage".into())];
-    Event { ts, task: None, kind: "log", fields }
 }

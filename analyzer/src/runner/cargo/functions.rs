@@ -6,7 +6,7 @@ use super::protocol::{Operation, Place, Purpose, WakerCall};
 const PLAIN: [&str; 7] = ["std", "core", "alloc", "test", "lock_api", "parking_lot", "parking_lot_core"];
 
 /// Code that a new line of logging calls, and bookkeeping that no bug depends on.
-const QUIET: [&str; 15] = [
+const QUIET: [&str; 16] = [
     "std::thread::current::current_os_id",
     "std::sys::thread::unix::current_os_id",
     "tokio::peerscope::held::",
@@ -22,6 +22,7 @@ const QUIET: [&str; 15] = [
     "peerscope::interop::",
     "peerscope::tracking::provoke::arrive",
     "peerscope_format::",
+    "peerscope_lab::reader::",
 ];
 
 /// The path of a function without generic arguments, traits and closures: `std::sync::Mutex::lock`.
@@ -87,7 +88,8 @@ pub(super) fn classify(path: &str) -> Place {
     let is_tokio_seed = owner == "tokio" && path.contains("::rand::");
     let (is_tracked, is_logging) = (owner == "peerscope", matches!(owner, "log" | "tracing_core"));
     let is_drop = path.starts_with("core::ptr::drop_");
-    let others = Place { is_in_std_env: path.starts_with("std::env::"), ..Place::default() };
+    let is_printing = matches!(path, "std::io::stdio::_print" | "std::io::stdio::_eprint");
+    let others = Place { is_printing, is_in_std_env: path.starts_with("std::env::"), ..Place::default() };
     Place { operation, waker, purpose, is_quiet, is_tokio_seed, is_tracked, is_drop, is_logging, ..others }
 }
 

@@ -96,6 +96,8 @@ impl Output {
                 };
                 let rest = std::iter::from_fn(|| lines.next_if(is_message)).take(MAX_MESSAGE_LINES);
                 let message = Vec::from_iter([start.to_owned()].into_iter().chain(rest)).join("\n");
+                // A scenario of a lab fails in our own code.
+                let src = src.filter(|src| !(src.contains("/lab-") && src.contains("scenario")));
                 let mut panic = Panic { src, message: clip(message.trim(), MAX_MESSAGE).to_string() };
                 output.panics.extend((output.panics.len() < MAX_PANICS).then(|| panic.clone()));
                 // Threads can share a name. Recent versions of Rust add an ID.

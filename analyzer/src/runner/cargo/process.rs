@@ -18,7 +18,9 @@ use super::suite::{Suite, Unit};
 use crate::parallel::lock;
 use crate::runner::os::{self, ProcessId};
 use crate::runner::private;
+use crate::runner::simulation::replay::MADSIM_SEED;
 use crate::runner::supervisor::{End, ns};
+use crate::rust_lab::Course;
 
 pub(crate) use super::protocol::MAX_TESTS;
 
@@ -47,6 +49,8 @@ pub(crate) enum Ending {
 pub(super) struct Log {
     /// Empty if the process was not simulated.
     pub(super) records: Vec<Record>,
+    /// The words of all records of the kind [`Kind::Note`].
+    notes: Vec<u64>,
     /// The virtual time that was added because the program never paused.
     pub(super) slowed_ns: u64,
     /// A bit for each of [`protocol::CHOICES`] that the test has made.
@@ -165,6 +169,9 @@ impl<'s> Process<'s> {
         command.env(protocol::VARIABLE, numbers.map(|number| format!("{number:11}")).concat());
         // The scheduler knows the states of the threads, which the recorder would look for in `/proc`.
         command.env("PEERSCOPE_CENSUS", "off");
+        if suite.course == Some(Course::MadRaft) && std::env::var_os(MADSIM_SEED).is_none() {
+            command.env(MADSIM_SEED, seed.to_string());
+        }
         process.connection = Some(Connection { questions, answers, lent: (log, asking, listening) });
         Ok(process)
     }
@@ -247,11 +254,20 @@ impl<'s> Process<'s> {
         let (header, mut file) = self.header()?;
         let count = (header[Header::Records as usize] as usize).min(MAX_RECORDS);
         let mut records = Vec::with_capacity(count);
+        let (mut notes, mut missing) = (Vec::new(), 0);
         for _ in 0..count {
-            records.extend(Record::decode(read_words(&mut file)?));
+            let words = read_words(&mut file)?;
+            if missing > 0 {
+                notes.extend(words.iter().take(missing));
+                missing = missing.saturating_sub(words.len());
+            } else if let Some(record) = Record::decode(words) {
+                missing = if record.kind == Kind::Note { record.values[0] as usize } else { 0 };
+                records.push(record);
+            }
         }
         Ok(Log {
             records,
+            notes,
             slowed_ns: header[Header::Slowed as usize],
             choices: header[Header::Choices as usize],
             running_test: header[Header::RunningTest as usize] as usize,

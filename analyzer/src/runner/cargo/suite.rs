@@ -9,6 +9,7 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::{env, fs};
 
+use super::copies::Copies;
 use super::symbols::Symbols;
 use super::toolchain::{self, TARGET, Toolchain};
 use super::workspace::Workspace;
@@ -19,6 +20,8 @@ use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::transcript::Transcript;
 use crate::runner::transcript::compiler;
 use crate::runner::{Error, Observer, cache, private};
+use crate::rust_lab::Course;
+use crate::settings::Settings;
 
 /// The options of the test harness that change what a test does. The others select tests or format results.
 const MODES: [&str; 4] = ["--ignored", "--include-ignored", "--bench", "--test"];
@@ -30,6 +33,8 @@ pub(crate) struct Binary {
     pub(super) path: PathBuf,
     pub(super) symbols: Arc<Symbols>,
     directory: PathBuf,
+    /// What the edited copy of its package does not record.
+    pub(super) gaps: Vec<String>,
 }
 
 impl Binary {
@@ -86,6 +91,8 @@ pub(crate) struct Suite {
     /// The compiler's messages, if the build failed.
     pub(crate) build_failure: Option<String>,
     pub(crate) graph: BuildGraph,
+    /// Of a lab that is built from an edited copy.
+    pub(crate) course: Option<Course>,
     /// Returns the Cargo command again, for its doc tests alone. Our wrapper writes to the given directory.
     /// The flag also builds the packages that seemed unused.
     pub(crate) with_doc_tests: Option<Box<CargoCall>>,
@@ -97,6 +104,7 @@ impl Suite {
     /// Builds `command`. Call it before signals are blocked, so that Ctrl-C ends a long build.
     pub(crate) fn build(
         command: &[OsString],
+        settings: &Settings,
         runs_doc_tests: bool,
         observer: &'static dyn Observer,
     ) -> Result<Suite, Error> {
@@ -119,12 +127,16 @@ impl Suite {
         // Cargo would take the builds of two versions of one package in one directory for each other.
         let is_copy = cache::directory(cache::COPIES)?.canonicalize().is_ok_and(|it| workspace.root.starts_with(it));
         let target = if is_copy { workspace.root.join("target") } else { target };
-        let flags = cache::key((&toolchain.directory, toolchain.has_atomics));
+        let builds = build_directory::inside(&target).map_err(Error::at(&target))?;
+        let mut copies = Copies::prepare(&workspace, (&toolchain, &builds), settings, observer)?;
+        let flags = cache::key((&toolchain.directory, toolchain.has_atomics, copies.course.is_some()));
         let members = workspace.packages.iter().map(|it| (&*it.name, &*it.manifest_path));
         let directory = build_directory::prepare(&target, flags, members).map_err(Error::at(&target))?;
+        let variables = std::mem::take(&mut copies.variables);
         let call = move |words: &[OsString], calls: &Path, unused: &[String]| {
             let mut cargo = Command::new(&words[0]);
             cargo.args(&words[1..]).env("CARGO_TARGET_DIR", &directory).env("CARGO_BUILD_BUILD_DIR", &directory);
+            cargo.envs(variables.iter().cloned());
             toolchain.apply(cargo.env("CARGO_TERM_COLOR", "never"), calls, unused);
             cargo
         };
@@ -144,7 +156,7 @@ impl Suite {
                 .note("nextest has no results for its JUnit file; `peerscope search --report junit=FILE` writes one");
         }
         let doc_tests = DocTests::read(calls.path());
-        let mut suite = Suite { root: workspace.root, doc_tests, graph, ..Suite::default() };
+        let mut suite = Suite { root: workspace.root, doc_tests, graph, course: copies.course, ..Suite::default() };
         if suite.doc_tests.output.starts_with("   Doc-tests") {
             // Otherwise an edit would make Cargo replace the test binaries that are being searched.
             let mut words = command.clone();
@@ -163,6 +175,8 @@ impl Suite {
         // Nextest makes its calls in parallel.
         all.sort_by_cached_key(|call| call.words.clone());
         all.into_iter().try_for_each(|call| suite.add(call, &command, &target))?;
+        let gaps = copies.gaps(observer);
+        suite.binaries.iter_mut().for_each(|it| it.gaps = gaps.get(&it.directory).cloned().unwrap_or_default());
         Ok(suite)
     }
 
@@ -171,7 +185,7 @@ impl Suite {
         let (path, arguments) = (directory.join(&words[0]), &words[1..]);
         if self.binaries.last().is_none_or(|last| last.path != path) {
             let symbols = Arc::new(Symbols::new(&path, &self.root, target));
-            self.binaries.push(Binary { path, symbols, directory });
+            self.binaries.push(Binary { path, symbols, directory, gaps: Vec::new() });
         }
         let binary = self.binaries.len() - 1;
         let test_threads = test_threads([arguments, command], &variables).filter(|_| command::is_test(command));

@@ -11,10 +11,15 @@ use crate::runner::{Error, Observer, cache, captured, private};
 
 /// The files of `analyzer/scheduler`, by relative path.
 const SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/scheduler_sources.rs"));
+/// Those of `analyzer/lab`.
+const LAB_SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/lab_sources.rs"));
 const LIBRARY: &str = "libpeerscope_scheduler.so";
 
 pub(super) const TARGET: &str =
     if cfg!(target_arch = "aarch64") { "aarch64-unknown-linux-gnu" } else { "x86_64-unknown-linux-gnu" };
+
+/// The minor version of the oldest Rust that compiles the runtime of labs.
+pub(super) const OLDEST_FOR_LABS: u32 = 88;
 
 /// Set to `off` to leave atomic operations as they are.
 const ATOMICS_VARIABLE: &str = "PEERSCOPE_ATOMICS";
@@ -37,22 +42,27 @@ pub(super) struct Toolchain {
     /// Whether atomic operations are points of the schedule.
     pub(super) has_atomics: bool,
     has_expansion: bool,
+    /// As rustup knows it, and as `rustc -vV` describes it.
+    name: Option<String>,
+    version: String,
+}
+
+fn compiler(name: Option<&str>) -> Command {
+    let mut command = Command::new(env::var_os("RUSTC").unwrap_or("rustc".into()));
+    command.envs(name.map(|name| ("RUSTUP_TOOLCHAIN", name))).stdin(Stdio::null());
+    command
 }
 
 impl Toolchain {
     /// `name` selects one of rustup's toolchains. Otherwise the working directory does.
     pub(super) fn prepare(name: Option<&str>, observer: &dyn Observer) -> Result<Toolchain, Error> {
-        let rustc = || {
-            let mut command = Command::new(env::var_os("RUSTC").unwrap_or("rustc".into()));
-            command.envs(name.map(|name| ("RUSTUP_TOOLCHAIN", name))).stdin(Stdio::null());
-            command
-        };
+        let rustc = || compiler(name);
         let version = rustc().arg("-vV").output();
         let version =
             version.map_err(|_| Error::Other("cannot run `rustc`; install Rust (https://rustup.rs)".into()))?;
         if !version.status.success() {
             return Err(Error::Other(format!(
-                "`rustc -vV` failed: {}",
+                "`rustc -vV` failed: {}\nif a `rust-toolchain` file asks for an old Rust, use `cargo +stable`",
                 String::from_utf8_lossy(&version.stderr).trim()
             )));
         }
@@ -81,7 +91,34 @@ impl Toolchain {
         let is_wanted = env::var_os(ATOMICS_VARIABLE).is_none_or(|value| value != "off");
         let has_atomics = is_wanted && works("atomics", "swap", &[]);
         let has_expansion = has_atomics && works("expansion", "fetch_max", &[EXPANSION]);
-        Ok(Toolchain { directory, has_atomics, has_expansion })
+        Ok(Toolchain { directory, has_atomics, has_expansion, name: name.map(String::from), version })
+    }
+
+    /// Builds the library that the copy of a lab calls, beside its source. Returns `None` if this Rust is too old for it.
+    pub(super) fn lab_runtime(&self, observer: &dyn Observer) -> Result<Option<PathBuf>, Error> {
+        let minor = self.version.split('.').nth(1).and_then(|minor| minor.parse::<u32>().ok());
+        if minor.is_some_and(|minor| minor < OLDEST_FOR_LABS) {
+            return Ok(None);
+        }
+        let key = cache::key((LAB_SOURCES, &self.version));
+        let (source, _lock) = (self.directory.join(format!("lab-{key}")), cache::lock(&self.directory)?);
+        let library = source.join(format!("libpeerscope_lab-{key}.rlib"));
+        if !library.is_file() {
+            observer.note("building the runtime for Rust labs (first use only)");
+            cache::unpack(&source, LAB_SOURCES)?;
+            let (mut rustc, partial) = (compiler(self.name.as_deref()), source.join("partial.rlib"));
+            rustc.args(["--edition=2024", "--cap-lints=allow", "--crate-type=rlib", "--crate-name=peerscope_lab"]);
+            // At level 1, the user's crates would share this one's generic code, whose atomics are not instrumented.
+            rustc.args(["-Copt-level=2", "-Ccodegen-units=1", "-Cforce-frame-pointers=yes"]);
+            let done = rustc.arg("-o").arg(&partial).arg(source.join("lib.rs")).output().map_err(Error::at(&source))?;
+            if !done.status.success() {
+                let messages = String::from_utf8_lossy(&done.stderr);
+                let first = messages.lines().next().unwrap_or_default();
+                return Err(Error::Other(format!("cannot build the runtime for Rust labs: {first}")));
+            }
+            fs::rename(partial, &library).map_err(|error| cache::unwritable(&library, &error))?;
+        }
+        Ok(Some(library))
     }
 
     /// Makes a Cargo command compile with the scheduler, and save its calls of binaries in the directory `calls`.

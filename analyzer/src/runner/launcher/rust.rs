@@ -160,6 +160,8 @@ impl Target for RustTarget {
 
     fn meeting(&self) -> Meeting {
         match self.suite.units.iter().find(|unit| unit.has_harness) {
+            // The runtime of a lab knows one network.
+            Some(_) if self.suite.course.is_some() => Meeting::Never,
             Some(_) if cargo::command::is_nextest(&self.session.command) => Meeting::Never,
             Some(unit) if unit.is_serial => Meeting::InOrder,
             Some(_) => Meeting::AtOnce,

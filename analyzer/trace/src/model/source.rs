@@ -31,6 +31,19 @@ impl Source {
         self.header.meta("language") == Some(&"go".into())
     }
 
+    /// Whether it is marked as a lab of the course.
+    #[doc(hidden, alias = "internal")]
+    pub fn is_lab(&self) -> bool {
+        self.header.meta("lab") == Some(&true.into())
+    }
+
+    /// Whether its source was edited for it, as for Go and for Rust labs. Each write to Raft's state is then recorded
+    /// before another task can see it.
+    #[doc(hidden, alias = "internal")]
+    pub fn is_rewritten(&self) -> bool {
+        self.is_go() || self.is_lab()
+    }
+
     /// Whether the process has handed a callback to untracked code, which may run it at any time.
     #[doc(hidden, alias = "internal")]
     pub fn expects_callbacks(&self) -> bool {

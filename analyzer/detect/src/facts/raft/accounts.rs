@@ -68,8 +68,8 @@ impl Accounts {
                 *since = Since::default();
             }
         }
-        // The Go runtime buffers nothing, so a process that the tester killed has recorded all that it did.
-        let may_buffer = coverage.killed.iter().any(|source| !trace.source(*source).is_go());
+        // A rewritten program buffers nothing, so a process that the tester killed has recorded all that it did.
+        let may_buffer = coverage.killed.iter().any(|source| !trace.source(*source).is_rewritten());
         Accounts { since, files: files(trace), cut_off: coverage.ends_early || coverage.cut_off && may_buffer }
     }
 

@@ -6,9 +6,12 @@ use super::{Translator, some};
 use crate::runner::simulation::compare::PRINTED_TOPIC;
 
 impl Translator<'_> {
-    pub(super) fn print(&mut self, length: usize) {
-        let mut bytes = std::mem::take(&mut self.text);
-        bytes.truncate(length);
+    pub(super) fn print(&mut self, length: usize, continues: bool) {
+        self.line.extend(self.text.drain(..).take(length));
+        if continues {
+            return;
+        }
+        let bytes = std::mem::take(&mut self.line);
         let text = String::from_utf8_lossy(&bytes);
         let text = strip_escapes(&text);
         let (level, text) = split_level(text.trim());

@@ -8,7 +8,7 @@ use std::fs;
 use std::io::{self, BufWriter, Write};
 
 use peerscope_format::header::{MONOTONIC_START, StopReason, Stopped, TraceHeader};
-use peerscope_format::value::Value;
+use peerscope_format::value::{Term, Value};
 use peerscope_format::wire::{Context, EventHead, ImageBuilder};
 
 use super::verdicts::{self, Verdict};
@@ -16,7 +16,8 @@ use super::{Log, Process};
 use crate::model::{self, Trace};
 use crate::read;
 use crate::report::instrumentation::{SCHEDULER_ONLY, UNORDERED_TASKS};
-use crate::runner::cargo::events::{self, Blame, Event, Translator};
+use crate::runner::cargo::event::{Event, warning};
+use crate::runner::cargo::events::{Blame, Translator};
 use crate::runner::cargo::output::Output;
 use crate::runner::cargo::protocol::{self, Hang, Unordered};
 use crate::runner::cargo::suite::crate_name;
@@ -33,7 +34,7 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     let recorded = recorded.map(|(trace, _)| trace);
     let (unit, binary) = (process.unit, &process.suite.binaries[process.unit.binary]);
     let (tests, own_threads) = (process.tests(), process.own_threads());
-    let (leaders, verdicts) =
+    let (leaders, mut verdicts) =
         (log.leaders(own_threads.len(), unit.has_harness), verdicts::of(process, log, end, output));
     let named = Vec::from_iter(leaders.iter().zip(&own_threads).filter_map(|(thread, name)| Some(((*thread)?, *name))));
     let mut translator = Translator::new(&log.records, &binary.symbols, (unit.has_harness, &named), &output.panics);
@@ -43,7 +44,11 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
         _ => Blame::All,
     };
     translator.blames = own_threads.iter().enumerate().map(blame).collect();
+    translator.notes = &log.notes;
     log.records.iter().for_each(|record| translator.add(record));
+    if let Some((reason, verdict)) = translator.lab.abort.take().zip(verdicts.first_mut()) {
+        *verdict = Verdict::Failed(reason);
+    }
     let last_recorded = recorded.as_ref().and_then(|trace| trace.times().max());
     let now = match process.seed {
         Some(_) => log.records.last().map_or(0, |last| last.stamp).max(last_recorded.unwrap_or(0)),
@@ -54,6 +59,7 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
         let made = protocol::CHOICES.iter().enumerate().filter(|(bit, _)| log.choices >> bit & 1 == 1);
         header.meta.push(("choices".into(), Vec::from_iter(made.map(|(_, name)| *name)).join(" ").into()));
     }
+    header.meta.extend(translator.lab.has_peers().then(|| ("lab".into(), true.into())));
     if !translator.servers.is_empty() {
         header.meta.push(("stream_servers".into(), translator.servers.join("\t").into()));
     }
@@ -85,10 +91,12 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     let has_recorded_end = recorded.iter().any(|trace| trace.events_of(&[Kind::ProcessEnd]).next().is_some());
     if let (End::Status(status @ ..128), false) = (end, has_recorded_end) {
         let fields = vec![("how", format!("exit {status}").into())];
-        events.push(Event { ts: now, task: None, kind: "process.end", fields });
+        events.push(Event::new(now + u64::from(translator.lab.has_peers()), None, "process.end", fields));
     }
+    events.extend(binary.gaps.iter().map(|gap| warning(0, gap)));
+    let peers = translator.lab.finish(&mut events);
     events.sort_by_key(|event| event.ts);
-    let mut image = merge(header, &events, recorded.as_ref(), (&tests, &owners))?.finish();
+    let mut image = merge(header, (&events, &peers), recorded.as_ref(), (&tests, &owners))?.finish();
     image.lost_events = recorded.iter().flat_map(|trace| trace.sources()).map(|source| source.lost_events).sum();
     match end {
         End::Status(_) => {}
@@ -179,7 +187,7 @@ fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>, test: &Test<'_>, verdi
     if !has_own_tests {
         let begin = log.records.iter().find(|it| it.kind == protocol::Kind::Begin && Some(it.thread) == thread);
         let ts = begin.map_or(if index == 0 { 0 } else { now }, |begin| begin.stamp);
-        events.push(Event { ts, task, kind: "test.begin", fields: vec![("name", name.into())] });
+        events.push(Event::new(ts, task, "test.begin", vec![("name", name.into())]));
     }
     // The end of the test precedes that of its thread.
     let last = events.iter().rposition(|event| event.task == task && event.kind == "task.end");
@@ -192,7 +200,7 @@ fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>, test: &Test<'_>, verdi
             fields.extend(src.map(|src| ("src", src.into())));
             if log.was_slowed() {
                 let text = "was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate";
-                let mut warning = events::warning(ts, &format!("{name} {text}"));
+                let mut warning = warning(ts, &format!("{name} {text}"));
                 warning.fields.push(("slowed", log.slowed_ns.into()));
                 events.push(warning);
             }
@@ -201,14 +209,14 @@ fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>, test: &Test<'_>, verdi
         Verdict::Ignored | Verdict::Aborted if !has_own_tests => fields.push(("verdict", "skip".into())),
         _ => return,
     }
-    events.insert(last.unwrap_or(events.len()), Event { ts, task, kind: "test.end", fields });
+    events.insert(last.unwrap_or(events.len()), Event::new(ts, task, "test.end", fields));
 }
 
 /// Interleaves the two kinds of events by time. Ours belong to the test that owns their task. If the program records
 /// tests of its own within that, they belong to the one that it has begun last.
 fn merge(
     header: TraceHeader,
-    ours: &[Event],
+    (ours, peers): (&[Event], &[Context]),
     recorded: Option<&Trace>,
     (tests, owners): (&[&str], &Owners),
 ) -> io::Result<ImageBuilder> {
@@ -231,21 +239,21 @@ fn merge(
             let fields = Vec::from_iter(event.record().fields().map(|(name, _, value)| (name, value.to_value())));
             builder.simulated(event.sim());
             builder.event(&head, event.kind_name(), &fields)
-        } else if let Some(Event { ts, task, kind, fields }) = ours.next() {
+        } else if let Some(Event { ts, task, peer, term, kind, fields }) = ours.next() {
             let test = match (*kind, task) {
                 ("process.end", _) => None,
                 // A test that never began has no task.
                 ("test.begin" | "test.end", None) if tests.len() > 1 => fields.first().map(|(_, name)| name.clone()),
                 _ => current.get(&owners.of(*task)).cloned(),
             };
-            let context = Context { test, task: task.map(Value::U64), ..Context::default() };
+            let context = Context { test, task: task.map(Value::U64), ..peers.get(*peer).cloned().unwrap_or_default() };
             // The builder stores a text once if it is in its table.
             for (_, value) in fields.iter().filter(|(name, _)| !matches!(*name, "why" | "how")) {
                 if let Value::Text(text) = value {
                     builder.text(text);
                 }
             }
-            builder.event(&EventHead { ts: *ts, context, term: None }, kind, fields)
+            builder.event(&EventHead { ts: *ts, context, term: term.map(Term) }, kind, fields)
         } else {
             return Ok(builder);
         };

@@ -11,10 +11,10 @@ use crate::facts::{Advance, Facts, Mark};
 
 /// Whether the service can have received `from` before the entry `to`.
 ///
-/// Two tasks may send on the apply channel with no order between them. The Go runtime records them as they send.
+/// Two tasks may send on the apply channel with no order between them. A rewritten program records them as they send.
 pub(super) fn is_delivered_before(facts: &Facts<'_>, from: Mark, to: Mark) -> bool {
     let trace = facts.trace();
-    trace.source(trace.event(to.event).source()).is_go() || facts.precedes(from.event, to.event)
+    trace.source(trace.event(to.event).source()).is_rewritten() || facts.precedes(from.event, to.event)
 }
 
 /// Reports each peer's first violation, with their count. `violated` returns the bound that an advance violates and

@@ -95,7 +95,7 @@ fn unwritten(facts: &Facts<'_>, kind: Kind) -> Option<Gap> {
     if !coverage.writes(kind) {
         return None;
     }
-    if trace.sources().len() < 2 || trace.sources().iter().all(|source| source.is_go()) {
+    if trace.sources().len() < 2 || trace.sources().iter().all(|source| source.is_rewritten()) {
         let peers = had_reason(facts, kind);
         return gaps::of_peers(facts, peers, |one| gaps::never(facts, one, &format!("`{}`", kind.name())));
     }

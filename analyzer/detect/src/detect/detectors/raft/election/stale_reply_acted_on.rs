@@ -294,7 +294,7 @@ fn uses_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let trace = facts.trace();
     let uses = trace.events_of(&[Kind::ReplyUsed]);
     let instrumented: FxHashSet<SourceId> = uses.map(|event| event.source()).collect();
-    if !instrumented.is_empty() && trace.sources().iter().all(|source| source.is_go()) {
+    if !instrumented.is_empty() && trace.sources().iter().all(|source| source.is_rewritten()) {
         return None;
     }
     let mut answered = vec![false; trace.peers().len()];

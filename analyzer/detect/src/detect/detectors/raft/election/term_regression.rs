@@ -233,8 +233,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let is_change = changes::is_change(event);
         let starts = event.kind() == Some(Kind::PeerStart);
         let is_plain = !is_change && !starts && !event.restored();
-        // The Go runtime records every write of the term.
-        if is_plain && (is_in_order || trace.source(event.source()).is_go()) || is_recorded_late(event) {
+        // A rewritten program records every write of the term.
+        if is_plain && (is_in_order || trace.source(event.source()).is_rewritten()) || is_recorded_late(event) {
             continue;
         }
         let (Some(peer), Some(term)) = (event.peer(), event.term()) else { continue };

@@ -124,7 +124,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(single.chain(rows).collect(), gaps);
     // Many Go lab solutions do this and pass, and the Go runtime records their timers automatically.
     outcome.findings.retain(|finding| {
-        !facts.trace().source(facts.trace().event(finding.key_event()).source()).is_go()
+        !facts.trace().source(facts.trace().event(finding.key_event()).source()).is_rewritten()
             || stalls::test_failed(facts, finding.key_event())
     });
     outcome.gaps.extend(gaps::of_peers(facts, walk.unrecorded, |one| {

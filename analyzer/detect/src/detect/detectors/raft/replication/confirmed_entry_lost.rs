@@ -79,14 +79,14 @@ fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding
     }
     // Other detectors report a peer that ignores a higher term, or that has made the entry up.
     let request = handled_rpc(facts, run.first).and_then(|rpc| facts.rpcs().get(rpc).msg_term);
-    let is_go = facts.trace().source(facts.trace().event(run.first).source()).is_go();
+    let is_rewritten = facts.trace().source(facts.trace().event(run.first).source()).is_rewritten();
     let records_log =
         |peer: &_| facts.roles().claim(*peer, term).is_some() && facts.coverage().peer(*peer).writes(Kind::LogAppend);
     let is_own = || {
         facts.cluster_of(run.peer).iter().any(records_log)
             && facts.logs().copies(&had).all(|copy| copy.peer == run.peer)
     };
-    if is_go && (request > Some(term) || is_own()) {
+    if is_rewritten && (request > Some(term) || is_own()) {
         return None;
     }
     if !facts.precedes(had.event, run.first) {

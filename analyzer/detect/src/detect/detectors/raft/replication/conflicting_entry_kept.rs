@@ -215,7 +215,7 @@ fn has_effect(facts: &Facts<'_>, round: &Round) -> bool {
     let mut next = std::iter::successors(trace.next_in_line(round.returned), |event| trace.next_in_line(*event))
         .take(MAX_COMPARED);
     !is_empty
-        || !trace.source(trace.event(round.returned).source()).is_go()
+        || !trace.source(trace.event(round.returned).source()).is_rewritten()
         || next.any(|event| matches!(trace.event(event).kind(), Some(Kind::Progress | Kind::Commit)))
 }
 

@@ -298,10 +298,10 @@ impl Walk<'_, '_> {
             persistent_state(trace, read.term, read.vote.unwrap_or(Voted::Unrecorded), self.last_restored(peer, read));
         for (title, persist, objects) in lost {
             let fix = "restore currentTerm, votedFor and the log before handling requests (Figure 2, State)";
-            // Go records the restored term and vote at the lines that have assigned them last.
-            let is_go = trace.source(trace.event(persist).source()).is_go();
-            let vote = read.vote_event.filter(|_| is_go && matches!(objects[..], [Object::Ballot(..)]));
-            let term = read.term_event.filter(|_| is_go && matches!(objects[..], [Object::Term(..), ..]));
+            // A rewritten program records the restored term and vote at the lines that have assigned them last.
+            let is_rewritten = trace.source(trace.event(persist).source()).is_rewritten();
+            let vote = read.vote_event.filter(|_| is_rewritten && matches!(objects[..], [Object::Ballot(..)]));
+            let term = read.term_event.filter(|_| is_rewritten && matches!(objects[..], [Object::Term(..), ..]));
             let line = vote.or(term).unwrap_or(read.end);
             let mut finding = Finding::new(Class::Happened, Nature::Violation, line, title, fix);
             if vote.is_some() {

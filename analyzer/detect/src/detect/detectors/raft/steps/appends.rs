@@ -114,7 +114,7 @@ pub(super) fn entries_not_stored(cx: &Context<'_, '_>, step: &Step<'_>) -> Optio
     // A reply may say how far the log goes, and a request may carry a placeholder. The leader's use of it decides.
     let belief = match_after_reply(cx, step, input).filter(|(_, index)| *index > end && *index <= last);
     let is_known =
-        cx.is_go(input.event) && leader.is_some_and(|it| cx.facts.coverage().peer(it).writes(Kind::Progress));
+        cx.is_rewritten(input.event) && leader.is_some_and(|it| cx.facts.coverage().peer(it).writes(Kind::Progress));
     let is_placeholder = || last == prev + 1 && cx.leader_log(input).is_some_and(|log| log.slot(last) == Slot::Absent);
     if matches == Some(false) || belief.is_none() && (is_known || matches.is_none()) || is_placeholder() {
         return None;
@@ -161,7 +161,7 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
         let title = format!("{peer} extends its log to index {end} for a request whose entries end at index {last}");
         let is_invented =
             after.reaches().is_some_and(|it| cx.facts.logs().copies(&it).all(|copy| copy.peer == step.peer));
-        let is_proven = is_invented && cx.is_go(append) && cx.leader_log(input).is_some();
+        let is_proven = is_invented && cx.is_rewritten(append) && cx.leader_log(input).is_some();
         return Some(Deviation { harm: if is_proven { Harm::Proven } else { Harm::Unsafe }, ..report(append, title) });
     }
     let leader = cx.leader_log(input)?;

@@ -55,10 +55,10 @@ impl<'f, 't> Context<'f, 't> {
         self.facts.trace().peers().scope(peer)
     }
 
-    /// Whether the Go runtime recorded `event`. It records every assignment to the state before others can see it.
-    pub(super) fn is_go(&self, event: EventId) -> bool {
+    /// Whether a rewritten program recorded `event`. It records every assignment to the state before others can see it.
+    pub(super) fn is_rewritten(&self, event: EventId) -> bool {
         let trace = self.facts.trace();
-        trace.source(trace.event(event).source()).is_go()
+        trace.source(trace.event(event).source()).is_rewritten()
     }
 
     pub(super) fn term_at(&self, event: EventId) -> Option<Term> {
@@ -72,11 +72,11 @@ impl<'f, 't> Context<'f, 't> {
     }
 
     pub(super) fn verdict(&self, event: EventId) -> Verdict {
-        let is_go_test = || self.facts.trace().event(event).test().is_some() && self.is_go(event);
+        let is_rewritten_test = || self.facts.trace().event(event).test().is_some() && self.is_rewritten(event);
         match self.test_end(event) {
             Some((end, passed)) if passed || end < event => Verdict::Passed,
             Some(_) => Verdict::Failed,
-            None if is_go_test() || !self.facts.panics().is_empty() => Verdict::Failed,
+            None if is_rewritten_test() || !self.facts.panics().is_empty() => Verdict::Failed,
             None => Verdict::Unknown,
         }
     }

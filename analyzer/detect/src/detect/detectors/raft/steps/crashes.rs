@@ -112,7 +112,7 @@ fn next_index(
     for event in earlier.iter().filter(|event| event.id() > role.begin) {
         let Some(body) = event.typed::<Progress<'_>>() else { continue };
         // The Go runtime omits a negative nextIndex.
-        let is_negative = body.next.is_none() && body.matched.is_none() && trace.source(event.source()).is_go();
+        let is_negative = body.next.is_none() && body.matched.is_none() && trace.source(event.source()).is_rewritten();
         if let Some(follower) =
             body.of.and_then(|id| trace.peer_of(*event, id)).filter(|_| is_negative || body.next.is_some())
         {
@@ -141,5 +141,5 @@ fn may_be_first_use(cx: &Context<'_, '_>, write: EventId, follower: PeerId, pani
     let has_sent = sends.filter(|it| (write..panic.id()).contains(&it.id())).any(is_to_follower);
     // Handlers and appliers have assertions of their own.
     let has_other_job = trace.events_of(&[Kind::RpcRecv, Kind::Apply]).any(|it| it.task() == panic.task());
-    cx.is_go(write) && !has_sent && !has_other_job
+    cx.is_rewritten(write) && !has_sent && !has_other_job
 }

@@ -171,7 +171,8 @@ pub(super) fn entries_not_in_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Optio
     // A leader may send entries before it stores them. Its receiver then has the same entries as it will have.
     let mut pairs = (prev + 1..=end).filter_map(|index| after.slot(index).entry().zip(log.slot(index).entry()));
     let shifted = pairs.find(|(stored, own)| stored.differs(own));
-    let is_invented = || cx.is_go(sent.event) && cx.facts.logs().copies(&extra).all(|copy| copy.peer != sent.peer);
+    let is_invented =
+        || cx.is_rewritten(sent.event) && cx.facts.logs().copies(&extra).all(|copy| copy.peer != sent.peer);
     if shifted.is_none() && !is_invented() {
         return None;
     }

@@ -76,7 +76,7 @@ fn entry_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviati
         }
         None => {
             let is_closed = || matches!(last_of_section(facts, entry.event, &[]), Section::Closed(_));
-            facts.coverage().is_whole() || cx.is_go(first) && is_closed()
+            facts.coverage().is_whole() || cx.is_rewritten(first) && is_closed()
         }
     };
     let (peer, scope) = (cx.name(step.peer), cx.scope(step.peer));
@@ -100,7 +100,7 @@ fn vote_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviatio
     let has_voted = |peer: &_| ballots.of(*peer, term).iter().any(|it| it.candidate == candidate && *peer != candidate);
     let is_counted = || cx.leads(candidate, term) && !cx.facts.cluster_of(step.peer).iter().any(has_voted);
     let is_stored = ballots.of(step.peer, own).iter().any(|it| it.candidate == candidate);
-    if term <= own || !cx.is_go(vote) || !is_stored || !is_second() && !is_counted() {
+    if term <= own || !cx.is_rewritten(vote) || !is_stored || !is_second() && !is_counted() {
         return None;
     }
     let title = format!("{} grants its vote for term {term}, but stays in term {own}", cx.name(step.peer));
@@ -187,7 +187,7 @@ pub(super) fn vote_not_remembered(cx: &Context<'_, '_>, step: &Step<'_>) -> Opti
     let mut handler =
         trace.line_events(trace.event(reply).line()?).before(reply).iter().rev().take_while(|at| *at > step.begin);
     let persist = handler.find(|at| trace.event(*at).kind() == Some(Kind::Persist));
-    if !cx.is_go(reply) && Voted::of(trace.event(persist?)) != Voted::Nobody {
+    if !cx.is_rewritten(reply) && Voted::of(trace.event(persist?)) != Voted::Nobody {
         return None;
     }
     let harm = if cx.leads(candidate, term) { Harm::Unsafe } else { Harm::Possible };

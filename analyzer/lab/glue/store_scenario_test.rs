@@ -1,0 +1,6 @@
+// Is included in the tests of the lab. In a file of its own, it has no line of the student.
+
+#[test]
+fn peerscope_scenario() {
+    crate::PeerscopeLab::store_scenario();
+}

@@ -1,0 +1,124 @@
+//! Knows for which peer and async task a thread runs. A new thread or task belongs to the peer of the code that spawns it.
+
+use std::cell::Cell;
+use std::pin::Pin;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::task::{self, Poll};
+
+use crate::notes::note;
+use crate::protocol::Kind;
+use crate::sites::{self, Site};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Context {
+    pub(crate) peer: usize,
+    pub(crate) task: usize,
+}
+
+thread_local! {
+    static CONTEXT: Cell<Context> = const { Cell::new(Context { peer: 0, task: 0 }) };
+}
+
+#[inline(never)]
+pub(crate) fn current() -> Context {
+    CONTEXT.get()
+}
+
+/// Returns the previous context.
+fn switch(new: Context) -> Context {
+    let old = CONTEXT.replace(new);
+    if old != new {
+        note(Kind::Enter, &[new.peer as i64, new.task as i64], &[]);
+    }
+    old
+}
+
+/// Leaves a peer when it is dropped.
+pub struct Entered(Context);
+
+pub(crate) fn enter(peer: usize) -> Entered {
+    Entered(switch(Context { peer, ..current() }))
+}
+
+impl Drop for Entered {
+    fn drop(&mut self) {
+        // Another task may drop the future that has entered the peer.
+        if current().task == self.0.task {
+            switch(self.0);
+        }
+    }
+}
+
+/// Wraps the function of a new thread.
+pub fn thread<R>(run: impl FnOnce() -> R) -> impl FnOnce() -> R {
+    let peer = current().peer;
+    move || {
+        let _entered = enter(peer);
+        run()
+    }
+}
+
+/// Wraps the future of a new task.
+pub fn task<F: Future>(future: F) -> impl Future<Output = F::Output> + Unpin {
+    Task::spawn().wrap(future)
+}
+
+/// An async task. During a poll, it has the context and the sites of the code that polls it.
+pub struct Task {
+    context: Context,
+    sites: Vec<Site>,
+}
+
+impl Task {
+    pub(crate) fn of(peer: usize) -> Task {
+        static COUNT: AtomicUsize = AtomicUsize::new(0);
+        Task { context: Context { peer, task: COUNT.fetch_add(1, Relaxed) + 1 }, sites: Vec::new() }
+    }
+
+    pub fn spawn() -> Task {
+        let task = Task::of(current().peer);
+        note(Kind::Spawn, &[task.context.task as i64], &[&sites::blamed()]);
+        task
+    }
+
+    pub fn wrap<F: Future>(self, future: F) -> impl Future<Output = F::Output> + Unpin {
+        Tracked(Box::pin(future), self)
+    }
+
+    /// Runs one poll.
+    pub fn run<R>(&mut self, poll: impl FnOnce() -> R) -> R {
+        self.swap();
+        let _polling = Polling(self);
+        poll()
+    }
+
+    fn swap(&mut self) {
+        self.context = switch(self.context);
+        sites::swap(&mut self.sites);
+    }
+}
+
+impl Drop for Task {
+    fn drop(&mut self) {
+        note(Kind::End, &[self.context.task as i64], &[]);
+    }
+}
+
+struct Polling<'t>(&'t mut Task);
+
+impl Drop for Polling<'_> {
+    fn drop(&mut self) {
+        self.0.swap();
+    }
+}
+
+struct Tracked<F>(Pin<Box<F>>, Task);
+
+impl<F: Future> Future for Tracked<F> {
+    type Output = F::Output;
+
+    fn poll(self: Pin<&mut Self>, context: &mut task::Context<'_>) -> Poll<F::Output> {
+        let Tracked(future, task) = self.get_mut();
+        task.run(|| future.as_mut().poll(context))
+    }
+}

@@ -1,0 +1,39 @@
+//! Passes the notes of a lab on, together with what only the scheduler knows: the locks and waits of their threads.
+
+use super::Translator;
+use crate::runner::cargo::lab::Actor;
+use crate::rust_lab::protocol::Note;
+
+impl Translator<'_> {
+    fn lab_actor(&mut self) -> Actor {
+        let (ts, thread, holder) = (self.record.stamp, self.record.thread, self.actor());
+        self.holds.retain(|_, holds| !holds.is_empty());
+        // The tester holds a lock of its own while it calls a peer.
+        let held = self.holds.keys().filter(|(_, own)| [thread, holder].contains(own));
+        let lock = held.map(|(lock, _)| *lock).max();
+        Actor { ts, task: self.task(), peer: self.lab.running(thread).0, lock }
+    }
+
+    pub(super) fn add_note(&mut self, length: usize) {
+        let actor = self.lab_actor();
+        match self.notes.split_off(..length).and_then(Note::decode) {
+            Some(note) => self.lab.add(self.record.thread, actor, &note),
+            None => self.lab.overflows(actor),
+        }
+    }
+
+    pub(super) fn note_release(&mut self, lock: u64) {
+        if self.lab.has_peers() {
+            let actor = self.lab_actor();
+            self.lab.releases(actor, lock);
+        }
+    }
+
+    pub(super) fn note_wait(&mut self) {
+        if self.lab.has_peers()
+            && let actor @ Actor { lock: None, .. } = self.lab_actor()
+        {
+            self.lab.waits(actor);
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Edits a copy of a Rust lab, so that it records itself without a change to the student's files.
+//!
+//! Every line keeps its number. The copy calls the crate in `analyzer/lab`, and `docs/design/rust-labs.md` explains the
+//! design. Nothing here touches a file.
+
+mod course;
+mod declared;
+mod effects;
+mod mapping;
+mod probes;
+#[path = "../lab/protocol.rs"]
+#[rustfmt::skip]
+pub(crate) mod protocol;
+mod solution;
+mod source;
+#[cfg(test)]
+mod tests;
+mod types;
+mod watches;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use self::mapping::Mapping;
+use self::source::File;
+use self::types::Types;
+
+/// The texts of a package, by their paths in the workspace.
+pub(crate) type Sources = BTreeMap<String, String>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Course {
+    TalentPlan,
+    MadRaft,
+}
+
+#[derive(Default)]
+pub(crate) struct Rewritten {
+    /// The files that have changed.
+    pub(crate) sources: Sources,
+    /// What is not recorded, each with its remedy.
+    pub(crate) gaps: Vec<String>,
+    /// The state mapping, as lines of `peerscope.toml`.
+    pub(crate) mapping: Vec<String>,
+}
+
+/// Whether a package has the tester of a Raft lab, and does not record its state with the `peerscope` crate.
+pub(crate) fn is_plain_solution(sources: &Sources) -> bool {
+    let has_adapter = |text: &String| {
+        text.contains("peerscope")
+            && ["talent_plan_scenarios!", "persisted", "Tracker"].iter().any(|it| text.contains(it))
+    };
+    sources.keys().any(|path| course::raft_folder(path).is_some()) && !sources.values().any(has_adapter)
+}
+
+/// Edits a solution. `overrides` are the keys under `[rust]`, and `glue` is the folder of the files that the copy includes.
+pub(crate) fn solution(sources: &Sources, course: Course, overrides: &[(String, String)], glue: &Path) -> Rewritten {
+    let files = File::parse_all(sources);
+    let folder = sources.keys().find_map(|path| course::raft_folder(path)).unwrap_or_default();
+    let types = Types::of(&files, sources, folder);
+    let overrides = BTreeMap::from_iter(declared::overrides(&files).into_iter().chain(overrides.iter().cloned()));
+    let mapping = Mapping::infer(&types, &overrides);
+    let probed = probes::generate(&types, &mapping);
+    solution::instrument(&files, &effects::Names::of(&files, &types, course), &probed, folder);
+    let gaps = [course::hook_solution(&files, course, glue, &probed), mapping.gaps.clone()].concat();
+    Rewritten { gaps, mapping: mapping.lines(), sources: File::edited(&files) }
+}
+
+/// Edits talent-plan's network.
+pub(crate) fn network(sources: &Sources, glue: &Path) -> Rewritten {
+    let files = File::parse_all(sources);
+    course::hook_network(&files, glue);
+    Rewritten { sources: File::edited(&files), ..Rewritten::default() }
+}
+
+/// Edits a package that has `raft_state!`, so that each change has the line of its assignment.
+pub(crate) fn with_declaration(sources: &Sources) -> Rewritten {
+    let files = File::parse_all(sources);
+    declared::mark_writes(&files);
+    Rewritten { sources: File::edited(&files), ..Rewritten::default() }
+}

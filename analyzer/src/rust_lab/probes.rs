@@ -1,0 +1,181 @@
+//! Generates the code that reads the mapped fields. Each type on a path gets a method of its own, because its fields may be
+//! private. In that code, `x` is a reference to the value so far, and `r` is the reader.
+
+use std::collections::BTreeSet;
+
+use super::mapping::{Mapping, is_follower, rank};
+use super::protocol::{Key, role};
+use super::types::{Leaf, Path, Step, Types};
+
+const READER: &str = "r: &mut ::peerscope_lab::Reader";
+
+/// What implements `Probe`.
+#[derive(Default)]
+pub(super) struct Probed {
+    /// The type of the state, and those that hold it.
+    pub(super) holders: BTreeSet<String>,
+    pub(super) has_apply_message: bool,
+}
+
+pub(super) fn generate(types: &Types<'_>, mapping: &Mapping) -> Probed {
+    let mut generator = Generator { types, methods: 0 };
+    let mut probed = Probed { has_apply_message: generator.apply_message().is_some(), ..Probed::default() };
+    let Some((root, _)) = mapping.root else { return probed };
+    let entry = String::from_iter(mapping.paths.range(Key::EntryTerm..).map(|(key, path)| generator.value(*key, path)));
+    let mut state = String::from_iter(mapping.paths.range(..Key::Log).map(|(key, path)| generator.value(*key, path)));
+    if let Some((collection, steps)) = mapping.paths.get(&Key::Log).and_then(|log| log.steps.split_last()) {
+        let slices = if *collection == Step::Deque { "x.as_slices()" } else { "(&x[..], &[])" };
+        state += &generator.walk(steps, &Ends::with(format!("r.log({slices}, |x, r| {{ {entry} }});")));
+    }
+    generator.implement(root, &state);
+    for (index, holder) in types.all.iter().enumerate().filter(|(_, it)| it.is_of_raft && it.home.is_some()) {
+        let paths = types.paths(index);
+        let Some(path) = paths.iter().find(|it| it.leaf == Leaf::Type(root) && it.collections() == 0) else { continue };
+        probed.holders.insert(holder.name.clone());
+        if index != root {
+            let ends = Ends { is_shared: true, ..Ends::with("::peerscope_lab::Probe::read(x, r);".into()) };
+            let code = generator.walk(&path.steps[..path.steps.len() - 1], &ends);
+            generator.implement(index, &code);
+        }
+    }
+    probed
+}
+
+/// The code for the end of a path, and for a value that has no such part.
+struct Ends {
+    found: String,
+    absent: String,
+    /// Whether the end may have a cell inside.
+    is_shared: bool,
+}
+
+impl Ends {
+    fn with(found: String) -> Ends {
+        Ends { found, absent: String::new(), is_shared: false }
+    }
+}
+
+struct Generator<'a> {
+    types: &'a Types<'a>,
+    methods: usize,
+}
+
+impl Generator<'_> {
+    fn add_item(&self, beside: usize, code: &str) {
+        self.types.all[beside].home.inspect(|(file, offset)| file.insert(*offset, code));
+    }
+
+    fn implement(&self, index: usize, code: &str) {
+        let method = format!("fn read(&self, {READER}) {{ let x = self; {code} }}");
+        self.add_item(
+            index,
+            &format!(" impl ::peerscope_lab::Probe for {} {{ {method} }}", self.types.all[index].name),
+        );
+    }
+
+    fn value(&mut self, key: Key, path: &Path) -> String {
+        let name = format!("::peerscope_lab::Key::{key:?}");
+        let position = if path.collections() > 0 { "i" } else { "0" };
+        let put = |value: &str| format!("r.put({name}, {position}, {value});");
+        let found = match path.leaf {
+            Leaf::Bytes => format!("r.bytes({name}, &x[..]);"),
+            Leaf::Flag if key == Key::Role => {
+                put(&format!("if *x {{ {} }} else {{ {} }}", role::LEADER, role::NOT_LEADER))
+            }
+            Leaf::Number | Leaf::Flag => put("*x as i64"),
+            Leaf::Type(index) => put(&role_of(&self.types.all[index].variants)),
+        };
+        let absent = if key == Key::Role { put(&role::NOT_LEADER.to_string()) } else { format!("r.absent({name});") };
+        self.walk(&path.steps, &Ends { found, absent, is_shared: false })
+    }
+
+    fn walk(&mut self, steps: &[Step], ends: &Ends) -> String {
+        self.walk_from(steps, 0, ends)
+    }
+
+    fn walk_from(&mut self, steps: &[Step], position: usize, ends: &Ends) -> String {
+        let Some(step) = steps.get(position) else { return ends.found.clone() };
+        let rest = self.walk_from(steps, position + 1, ends);
+        let is_in_collection = steps[..position].iter().any(Step::is_collection);
+        let (absent, i) = if is_in_collection { ("", "i") } else { (ends.absent.as_str(), "0") };
+        let can_change = ends.is_shared || steps[position..].contains(&Step::Cell);
+        match step {
+            Step::Type(index) if self.types.all[*index].home.is_some() => {
+                self.methods += 1;
+                let (owner, name) = (&self.types.all[*index].name, format!("peerscope_{}", self.methods));
+                let method = format!("pub(crate) fn {name}(&self, {READER}, i: usize) {{ let x = self; {rest} }}");
+                self.add_item(*index, &format!(" impl {owner} {{ {method} }}"));
+                format!("x.{name}(r, {i});")
+            }
+            Step::Type(_) => rest,
+            Step::Field { variant: None, name } => format!("{{ let x = &x.{name}; {rest} }}"),
+            Step::Field { variant: Some(variant), name } => {
+                format!("if let Self::{variant} {{ {name}: x, .. }} = x {{ {rest} }} else {{ {absent} }}")
+            }
+            Step::Arc if can_change && !is_in_collection => format!("r.shared(x, |x, r| {{ {rest} }});"),
+            Step::Arc | Step::Pointer => format!("{{ let x = &**x; {rest} }}"),
+            Step::Cell => {
+                format!(
+                    "{{ let x = ::peerscope_lab::content(unsafe {{ ::peerscope_lab::peek(x) }}.get_mut()); {rest} }}"
+                )
+            }
+            Step::Option => format!("if let Some(x) = x {{ {rest} }} else {{ {absent} }}"),
+            Step::Slice | Step::Deque => {
+                format!("{{ {absent} let mut i = 0; while i < x.len() {{ let x = &x[i]; {rest} i += 1; }} }}")
+            }
+            Step::Map => format!("{absent} for (i, x) in x.iter() {{ let i = *i as usize; {rest} }}"),
+        }
+    }
+
+    /// Implements `Probe` for `ApplyMsg`, and adds the function that recognizes one among the values that are sent.
+    fn apply_message(&mut self) -> Option<()> {
+        let index = self.types.find("ApplyMsg", None)?;
+        let paths = self.types.paths(index);
+        let find = |leaf, of_snapshot: bool, word: &str| {
+            paths.iter().filter(|path| path.leaf == leaf && path.collections() == 0).find(|path| {
+                let name = path.name().to_lowercase();
+                name.contains(word) && (name.contains("snap") || name.contains("includ")) == of_snapshot
+            })
+        };
+        let parts = [
+            (Key::EntryIndex, Some(find(Leaf::Number, false, "index")?)),
+            (Key::EntryCommand, Some(find(Leaf::Bytes, false, "")?)),
+            (Key::IsCommand, find(Leaf::Flag, false, "valid")),
+            (Key::IsSnapshot, find(Leaf::Flag, true, "")),
+            (Key::SnapshotIndex, find(Leaf::Number, true, "index")),
+            (Key::SnapshotTerm, find(Leaf::Number, true, "term")),
+            (Key::SnapshotData, find(Leaf::Bytes, true, "")),
+        ];
+        let code = String::from_iter(parts.into_iter().filter_map(|(key, path)| Some(self.value(key, path?))));
+        self.implement(index, &code);
+        self.add_item(
+            index,
+            " impl crate::PeerscopeLab { pub(crate) fn sends<T>(value: T) -> T {
+                if ::std::any::type_name::<T>() == ::std::any::type_name::<ApplyMsg>() {
+                    ::peerscope_lab::delivers(unsafe { &*(&value as *const T as *const ApplyMsg) });
+                }
+                value
+            } }",
+        );
+        Some(())
+    }
+}
+
+/// An expression for the role in `x`. A struct is the state of a leader.
+fn role_of(variants: &[String]) -> String {
+    if variants.is_empty() {
+        return role::LEADER.to_string();
+    }
+    let best = |key| variants.iter().filter_map(|it| Some((rank(key, it)?, it))).min_by_key(|it| it.0).map(|it| it.1);
+    let follower = if best("candidate").is_some() { role::FOLLOWER } else { role::NOT_LEADER };
+    let arm = |variant: &String| {
+        let value = match Some(variant) {
+            own if own == best("leader") => role::LEADER,
+            own if own == best("candidate") => role::CANDIDATE,
+            _ if is_follower(variant) => follower,
+            _ => role::OTHER,
+        };
+        format!("Self::{variant} {{ .. }} => {value},")
+    };
+    format!("match x {{ {} }}", String::from_iter(variants.iter().map(arm)))
+}
