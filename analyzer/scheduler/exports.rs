@@ -263,3 +263,11 @@ extern "C" fn peerscope_scheduler_attach(tasks: extern "C" fn() -> u64) -> Optio
     (baton.recorder, baton.plan.ignores_tests) = (Some(tasks), true);
     Some(stamp)
 }
+
+/// A scenario calls this with the end of its faults, because it then expects progress.
+#[no_mangle]
+extern "C" fn peerscope_scheduler_end_delays() {
+    if let Some(mut baton) = Baton::take() {
+        baton.plan.delays_have_ended = true;
+    }
+}

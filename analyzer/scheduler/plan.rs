@@ -161,6 +161,8 @@ pub(crate) struct Chosen {
 pub(crate) struct Plan {
     /// False in a run without a plan.
     pub(crate) is_given: bool,
+    /// Whether a scenario has reached its quiet end.
+    pub(crate) delays_have_ended: bool,
     seed: u64,
     /// By [`Class::at`] and arrival, either with 0 for any. A shrinking plan has thousands of rules for single arrivals.
     rules: BTreeMap<(u64, u64), Vec<Rule>>,
@@ -284,7 +286,7 @@ impl Plan {
     }
 
     pub(crate) fn delay(&mut self, arrival: Arrival, point: Point) -> Option<Injection> {
-        self.delay_in(Class::Delay(point as usize), arrival)
+        if self.delays_have_ended { None } else { self.delay_in(Class::Delay(point as usize), arrival) }
     }
 
     /// The fault of a write, at this position in [`FAULTS`].

@@ -1,3 +1,8 @@
-//! Records the phases of a scenario. Other modules of this crate record its peers, faults and operations.
+//! Records the phases of a scenario, and ends its injected delays. Other modules record its peers, faults and operations.
 
 pub(super) use crate::notes::phase;
+
+unsafe extern "C" {
+    #[link_name = "peerscope_scheduler_end_delays"]
+    pub(super) safe fn end_delays();
+}

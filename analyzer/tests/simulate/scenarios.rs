@@ -29,4 +29,11 @@ fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
     run(&search.replace("-n 4", "-n 20"), &[]).expect(0, &["scenarios: 20 of"]);
     run(search, &[("IDEAL_BUG", "index")]).expect(1, &["has returned index 2 for command 1", "3 peers"]);
     run(search, &[("IDEAL_BUG", "blocks")]).expect(1, &["peer 0 has blocked the test for 30s"]);
+
+    // Our own delays end before they can fail a correct cluster.
+    let plan = "peerscope-plan 1 1\npoint=lock\tfor=1000000000\neffect=step\taction=commands\twho=0\tamount=1\tfor=0\n";
+    fs::write(directory.path().join("plan"), plan).unwrap();
+    let delayed =
+        "PEERSCOPE_PLAN=$PWD/plan peerscope run -o $OUT --simulate --seed 1 -- cargo test && peerscope log $OUT";
+    run(delayed, &[("IDEAL_BUG", "locks")]).expect(0, &["what=delay", "1 passed"]);
 }

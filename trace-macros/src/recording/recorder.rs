@@ -43,6 +43,8 @@ use self::definitions::{Definitions, Target};
 use self::file::{CHUNK_SIZE, TraceFile};
 pub(crate) use self::hold::{Hold, HoldCell};
 use self::os::RecorderClock;
+#[cfg(feature = "scenario")]
+pub(crate) use self::os::simulator::end_simulated_delays;
 pub(crate) use self::os::{has_threads_at_most, monotonic_ns};
 #[cfg(feature = "tracing")]
 pub(crate) use self::reserved::Reserved;

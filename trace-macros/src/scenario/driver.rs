@@ -355,6 +355,7 @@ impl<C: Cluster + ?Sized> Driver<'_, C> {
     /// Also waits for the messages that are still late.
     fn end_faults(&mut self) {
         record::phase("all faults end", None);
+        record::end_delays();
         self.next_command = None;
         self.shared.lock().machines.iter_mut().for_each(|machine| machine.changes_until_crash = 0);
         self.crash_doomed();

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use super::record;
 use super::service::Shared;
 
 const CALL_TIME: Duration = Duration::from_secs(30);
@@ -69,8 +70,9 @@ fn watch(status: &Mutex<Status>, shared: &Shared) {
                 _ = std::panic::catch_unwind(|| panic!("{failure}"));
                 std::process::exit(101);
             }
-            // A correct peer may wait for its service.
+            // A correct peer may wait for its service, or for a task that the search delays.
             Status::Calling { since, .. } if since.elapsed() >= CALL_TIME / 3 => {
+                record::end_delays();
                 shared.lock().machines.iter_mut().for_each(|machine| machine.slowness = Duration::ZERO);
             }
             _ => {}

@@ -27,6 +27,12 @@ const VARIABLE: &str = "PEERSCOPE_PLAN";
 /// Cleared once the environment is known to name no plan.
 static MAY_HAVE_PLAN: AtomicBool = AtomicBool::new(true);
 
+/// Ignores the plan from now on.
+#[cfg(feature = "scenario")]
+pub(crate) fn end() {
+    MAY_HAVE_PLAN.store(false, Ordering::Relaxed);
+}
+
 /// Puts the thread to sleep if the plan says so. An operation that is awaited uses a [`Pause`] instead.
 #[inline]
 pub(crate) fn delay(seen: Option<Seen>, point: Point) {

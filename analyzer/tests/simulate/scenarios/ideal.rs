@@ -1,4 +1,4 @@
-//! A cluster that records nothing itself. Peer 0 leads, and its log reaches the others at once. `IDEAL_BUG` adds a bug.
+//! A cluster that records nothing itself. Peer 0 leads, and its log reaches the others at once. `IDEAL_BUG` varies it.
 
 use std::time::Duration;
 
@@ -31,6 +31,11 @@ impl Cluster for Ideal {
     fn submit(&mut self, _: usize, command: u64) -> Option<u64> {
         while self.bug == "blocks" {
             std::thread::sleep(Duration::from_secs(1));
+        }
+        if self.bug == "locks" {
+            // This is correct, but slow as long as each lock is delayed.
+            let lock = std::sync::Mutex::new(());
+            std::thread::spawn(move || (0..100).for_each(|_| drop(lock.lock()))).join().unwrap();
         }
         self.log.push(command);
         for (service, snapshot) in self.services.iter().zip(&mut self.snapshots) {

@@ -3,7 +3,7 @@
 //! Each function has a correct fallback on platforms that lack the feature it uses. Signal handling is in `holes.rs`.
 
 mod machine;
-mod simulator;
+pub(super) mod simulator;
 
 use std::fmt;
 use std::fs::File;

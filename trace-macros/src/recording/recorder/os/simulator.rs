@@ -25,3 +25,19 @@ pub(super) fn attach() -> Option<extern "C" fn() -> u64> {
 pub(super) fn attach() -> Option<extern "C" fn() -> u64> {
     None
 }
+
+/// Makes the scheduler inject no more delays. Returns false if there is no scheduler.
+#[cfg(feature = "scenario")]
+pub(crate) fn end_simulated_delays() -> bool {
+    #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
+    {
+        // SAFETY: as in `attach`.
+        let end: Option<extern "C" fn()> =
+            unsafe { std::mem::transmute(libc::dlsym(libc::RTLD_DEFAULT, c"peerscope_scheduler_end_delays".as_ptr())) };
+        if let Some(end) = end {
+            end();
+            return true;
+        }
+    }
+    false
+}
