@@ -7,6 +7,7 @@
 mod adapters;
 mod panics;
 mod protocols;
+mod rust_labs;
 mod scenarios;
 mod setups;
 mod tasks;

@@ -20,12 +20,22 @@ fn test_basic_3a() {
 }
 
 #[test]
-fn test_unreliable_3a() {
+fn test_unreliable_one_key_3a() {
     let cfg = Config::new(3, true, None);
     let clerk = cfg.make_client(&cfg.all());
     let letters = "abcdefghijklmnopqrst";
     append_letters(&clerk, letters);
     assert_eq!(clerk.get("k".into()), letters);
+}
+
+#[test]
+fn test_snapshot_rpc_3b() {
+    let cfg = Config::new(3, false, Some(200));
+    let clerk = cfg.make_client(&cfg.all());
+    cfg.partition(&[0, 1], &[2]);
+    append_letters(&clerk, "abcde");
+    cfg.partition(&[0, 2], &[1]);
+    assert_eq!(clerk.get("k".into()), "abcde");
 }
 
 #[test]

@@ -1,4 +1,6 @@
 //! The tester of Raft: it starts, crashes and disconnects peers, and compares what they apply.
+//!
+//! Its failure messages follow the course's, because Peerscope reads them.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -100,12 +102,14 @@ impl Config {
         let (storage, peer) = (self.storage.clone(), node.clone());
         let mut last = 0;
         let apply = apply_ch.for_each(move |message: raft::ApplyMsg| {
+            // A failed assertion poisons the lock, which ends the test.
+            let mut storage = storage.lock().unwrap();
             match message {
                 raft::ApplyMsg::Command { data, index } => {
-                    assert_eq!(index, last + 1, "peer {i} applies out of order");
+                    assert!(index == last + 1, "server {} apply out of order {}", i, index);
                     let entry: Entry = labcodec::decode(&data).unwrap();
-                    let first = storage.lock().unwrap().commands.entry(index).or_insert(entry.clone()).clone();
-                    assert_eq!(entry, first, "peer {i} applies another command at {index}");
+                    let first = storage.commands.entry(index).or_insert(entry.clone()).clone();
+                    assert!(entry == first, "commit index={} server={} {:?} != {:?}", index, i, entry, first);
                     last = index;
                     if snapshot && index.is_multiple_of(SNAPSHOT_INTERVAL) {
                         peer.snapshot(index, &data);
@@ -117,7 +121,7 @@ impl Config {
                     }
                 }
             }
-            storage.lock().unwrap().applied.insert(i, last);
+            storage.applied.insert(i, last);
             future::ready(())
         });
         self.net.spawn_poller(apply);
@@ -171,7 +175,7 @@ impl Config {
             }
             leaders.into_values().next_back()
         };
-        poll(250, newest).expect("no leader was elected")
+        poll(250, newest).expect("expected one leader, got none")
     }
 
     /// How many peers have applied an index, and its command.
@@ -182,7 +186,7 @@ impl Config {
 
     /// Submits a command until `servers` peers have applied it.
     pub fn one(&self, cmd: Entry, servers: usize) {
-        for _ in 0..10 {
+        for _ in 0..4 {
             let Ok((index, _)) = self.node(self.check_one_leader()).start(&cmd) else { continue };
             let agreed = poll(50, || match self.n_committed(index) {
                 (count, entry) if count >= servers => entry,
@@ -192,7 +196,7 @@ impl Config {
                 return;
             }
         }
-        panic!("no agreement on {:?}", cmd);
+        panic!("one({:?}) failed to reach agreement", cmd);
     }
 }
 
