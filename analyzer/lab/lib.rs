@@ -29,4 +29,4 @@ pub use self::protocol::Key;
 pub use self::reader::{Probe, Reader, content, peek};
 pub use self::sites::{after, at};
 pub use self::state::{adopt, loads, makes_reply, next_step, persists, watch};
-pub use self::tasks::{Task, task, thread};
+pub use self::tasks::{Task, makes_request, task, thread};

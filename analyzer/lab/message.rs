@@ -11,7 +11,7 @@ pub fn fields(message: &dyn Debug) -> String {
     let mut summary = Summary::default();
     let _ = write!(summary, "{message:?}");
     summary.end_field();
-    summary.fields.join(ITEM_SEPARATOR)
+    summary.fields.join(&ITEM_SEPARATOR.to_string())
 }
 
 #[derive(Default)]

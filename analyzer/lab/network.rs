@@ -11,7 +11,7 @@ use crate::pace::{self, Retries};
 use crate::protocol::Kind;
 use crate::scenario::{Leg, Service};
 use crate::sites;
-use crate::tasks::{self, Entered, Task};
+use crate::tasks::{self, Context, Entered, Task};
 
 /// Turns the bytes of a reply into its [`fields`].
 pub type Decode = fn(&[u8]) -> Option<String>;
@@ -153,7 +153,10 @@ pub struct Call {
 impl Call {
     /// Notes a request to `server`.
     pub fn send(server: &str, method: &'static str, reply_type: &str, content: &str) -> Call {
-        let (mut network, caller, site) = (network(), tasks::current().peer, sites::blamed());
+        let (mut network, Context { peer: caller, request, .. }) = (network(), tasks::current());
+        // A wrong argument comes from the line that has built the request.
+        let built = request.filter(|[name, _]| caller != 0 && content.starts_with(name));
+        let site = built.map_or_else(sites::blamed, |[_, line]| line.into());
         network.calls += 1;
         let number = network.calls as i64;
         note(Kind::Send, &[number], &[&site, server, method, reply_type, content]);

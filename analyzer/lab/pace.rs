@@ -18,7 +18,7 @@ const LONGEST_ROUND: u64 = 8;
 
 /// A correct Raft of the labs needs a few hundred requests in this time, and a loop of retries is slowed down to 250.
 const STORM_NS: u64 = 1_000_000_000;
-const STORM_REQUESTS: usize = 5_000;
+const STORM_REQUESTS: usize = 3_000;
 
 #[derive(Default)]
 pub(crate) struct Retries {

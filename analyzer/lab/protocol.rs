@@ -5,9 +5,9 @@
 
 #![allow(dead_code, unreachable_pub, reason = "each side uses its half")]
 
-pub const TEXT_SEPARATOR: &str = "\x1f";
+const TEXT_SEPARATOR: char = '\x1f';
 /// Separates the lines of a site, and the fields of a message.
-pub const ITEM_SEPARATOR: &str = "\t";
+pub const ITEM_SEPARATOR: char = '\t';
 
 /// The expression at a site may change the state.
 pub const WRITES: u8 = 1;
@@ -119,7 +119,7 @@ numbered! {
 
 /// Appends a note to `words`.
 pub fn encode(words: &mut Vec<u64>, kind: Kind, numbers: &[i64], texts: &[&str]) {
-    let text = texts.join(TEXT_SEPARATOR);
+    let text = texts.join(&TEXT_SEPARATOR.to_string());
     words.push(kind as u64 | (numbers.len() as u64) << 8 | (text.len() as u64) << 32);
     words.extend(numbers.iter().map(|number| *number as u64));
     for chunk in text.as_bytes().chunks(8) {
@@ -140,11 +140,12 @@ impl Note {
     pub fn decode(words: &[u64]) -> Option<Note> {
         let (head, rest) = words.split_first()?;
         let (numbers, text) = rest.split_at_checked((*head as u32 >> 8) as usize)?;
-        let bytes = Vec::from_iter(text.iter().flat_map(|word| word.to_le_bytes()));
+        let mut bytes = Vec::from_iter(text.iter().map(|word| word.to_le_bytes())).into_flattened();
+        bytes.truncate((head >> 32) as usize);
         Some(Note {
             kind: *Kind::ALL.get(usize::from(*head as u8))?,
             numbers: numbers.iter().map(|number| *number as i64).collect(),
-            text: String::from_utf8_lossy(bytes.get(..(head >> 32) as usize)?).into(),
+            text: String::from_utf8(bytes).ok()?,
         })
     }
 

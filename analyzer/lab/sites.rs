@@ -28,7 +28,7 @@ pub(crate) fn blamed() -> String {
         let first = stack.iter().rposition(|(_, flags)| flags & RELAYS == 0).unwrap_or(0);
         let mut lines = Vec::from_iter(stack[first..].iter().map(|(line, _)| *line));
         lines.dedup();
-        lines.join(ITEM_SEPARATOR)
+        lines.join(&ITEM_SEPARATOR.to_string())
     })
 }
 

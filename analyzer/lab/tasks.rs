@@ -9,14 +9,16 @@ use crate::notes::note;
 use crate::protocol::Kind;
 use crate::sites::{self, Site};
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub(crate) struct Context {
     pub(crate) peer: usize,
     pub(crate) task: usize,
+    /// The type and the line of the request that the task, or the code that spawned it, has built last.
+    pub(crate) request: Option<[&'static str; 2]>,
 }
 
 thread_local! {
-    static CONTEXT: Cell<Context> = const { Cell::new(Context { peer: 0, task: 0 }) };
+    static CONTEXT: Cell<Context> = const { Cell::new(Context { peer: 0, task: 0, request: None }) };
 }
 
 #[inline(never)]
@@ -27,7 +29,7 @@ pub(crate) fn current() -> Context {
 /// Returns the previous context.
 fn switch(new: Context) -> Context {
     let old = CONTEXT.replace(new);
-    if old != new {
+    if (old.peer, old.task) != (new.peer, new.task) {
         note(Kind::Enter, &[new.peer as i64, new.task as i64], &[]);
     }
     old
@@ -49,11 +51,17 @@ impl Drop for Entered {
     }
 }
 
+/// Precedes an expression that builds a request.
+pub fn makes_request(line: &'static str, name: &'static str) -> sites::Evaluation {
+    CONTEXT.set(Context { request: Some([name, line]), ..current() });
+    sites::at(line, 0)
+}
+
 /// Wraps the function of a new thread.
 pub fn thread<R>(run: impl FnOnce() -> R) -> impl FnOnce() -> R {
-    let peer = current().peer;
+    let context = Context { task: 0, ..current() };
     move || {
-        let _entered = enter(peer);
+        let _entered = Entered(switch(context));
         run()
     }
 }
@@ -72,7 +80,7 @@ pub struct Task {
 impl Task {
     pub(crate) fn of(peer: usize) -> Task {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
-        Task { context: Context { peer, task: COUNT.fetch_add(1, Relaxed) + 1 }, sites: Vec::new() }
+        Task { context: Context { peer, task: COUNT.fetch_add(1, Relaxed) + 1, ..current() }, sites: Vec::new() }
     }
 
     pub fn spawn() -> Task {

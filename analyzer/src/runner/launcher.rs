@@ -180,7 +180,8 @@ impl Launcher {
             Launcher::Command(target) if self.session().is_go() && run.seed.is_some() => {
                 target.detailed(place, run, outcome, when)
             }
-            _ if self.session().is_go() => Detailed::of_end(outcome, self.session().checks()),
+            // The loops of a lab's tester explain nothing.
+            _ if self.session().is_go() || outcome.is_lab => Detailed::of_end(outcome, self.session().checks()),
             _ => Detailed::of_loops(outcome, self.session().checks())
                 .or_else(|| Detailed::of_end(outcome, self.session().checks())),
         }

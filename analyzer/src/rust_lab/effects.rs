@@ -49,6 +49,7 @@ pub(super) struct Names {
     /// The methods that take `self` by value.
     pub(super) consumers: BTreeSet<String>,
     rpcs: BTreeSet<String>,
+    pub(super) requests: BTreeSet<String>,
     pub(super) replies: BTreeSet<String>,
     /// The flags of those, such as `success`.
     pub(super) verdicts: BTreeSet<String>,
@@ -56,7 +57,7 @@ pub(super) struct Names {
 
 impl Names {
     pub(super) fn of(files: &[File<'_>], types: &Types<'_>, course: Course) -> Names {
-        let [mut functions, mut consumers, mut rpcs, mut replies, mut verdicts]: [BTreeSet<String>; 5] =
+        let [mut functions, mut consumers, mut rpcs, mut requests, mut replies, mut verdicts]: [BTreeSet<String>; 6] =
             Default::default();
         for file in files.iter().filter(|file| !is_tester_file(file.path)) {
             for function in file.functions() {
@@ -70,8 +71,9 @@ impl Names {
         }
         for file in files.iter().filter(|file| file.text.contains("service!")) {
             for window in Vec::from_iter(words(file.text)).windows(5) {
-                if let ["rpc", method, _, "returns", reply] = window {
+                if let ["rpc", method, request, "returns", reply] = window {
                     rpcs.insert((*method).into());
+                    requests.insert((*request).into());
                     replies.insert((*reply).into());
                 }
             }
@@ -80,13 +82,16 @@ impl Names {
             if rpcs.is_empty() && ["Reply", "Response", "Resp"].iter().any(|end| definition.name.ends_with(end)) {
                 replies.insert(definition.name.clone());
             }
+            if rpcs.is_empty() && ["Args", "Request"].iter().any(|end| definition.name.ends_with(end)) {
+                requests.insert(definition.name.clone());
+            }
             if replies.contains(&definition.name) {
                 verdicts.extend(types.paths(index).iter().filter(|it| it.leaf == Leaf::Flag).map(|it| it.name()));
             }
         }
         // Calls of other types' functions with these names are much more common.
         functions.retain(|name| !["new", "default", "from", "into", "clone", "len", "fmt"].contains(&name.as_str()));
-        Names { course, functions, consumers, rpcs, replies, verdicts }
+        Names { course, functions, consumers, rpcs, requests, replies, verdicts }
     }
 
     /// Whether an event inside a call of this function needs the line of the call.

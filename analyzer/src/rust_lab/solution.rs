@@ -15,6 +15,8 @@ use crate::course::is_tester_file;
 
 /// A longer function is more than a setter.
 const MAX_SETTER_STATEMENTS: usize = 8;
+/// A method of a part of the state is a setter even with a condition or a loop, if it is this short.
+const MAX_GUARDED_STATEMENTS: usize = 2;
 /// A reply has the line of its `if` when that is at most this far above it.
 const MAX_DECISION_LINES: usize = 10;
 
@@ -84,7 +86,8 @@ impl Visitor<'_> {
         let parameters = self.function.parameters();
         let passes_on = is_part || values.iter().all(|value| effects::is_given(value, &parameters));
         let saves = !writes && ["persist", "save"].iter().any(|word| name.contains(word));
-        let relays = saves || passes_on && !self.has_decided;
+        let is_short = self.function.body.stmts.len() <= MAX_GUARDED_STATEMENTS;
+        let relays = saves || passes_on && (!self.has_decided || is_part && is_short);
         (if writes && self.is_of_raft { WRITES } else { 0 }) | (if relays { RELAYS } else { 0 })
     }
 
@@ -100,7 +103,7 @@ impl Visitor<'_> {
         format!("::peerscope_lab::after(::peerscope_lab::makes_reply({site}, {flags}, {reply:?}), ")
     }
 
-    /// What precedes an expression that builds a reply, the state or a handle of that.
+    /// What precedes an expression that builds a message, the state or a handle of that.
     fn construction(&self, expression: &Expr) -> Option<String> {
         let (path, is_literal) = match expression {
             Expr::Struct(literal) => (&literal.path, true),
@@ -114,6 +117,10 @@ impl Visitor<'_> {
         let name = if name == "Self" { &self.function.owner } else { &name };
         if self.names.replies.contains(name) {
             return Some(self.reply_at(expression, name));
+        }
+        if self.names.requests.contains(name) && *name != self.function.owner {
+            let site = self.file.site(expression);
+            return Some(format!("::peerscope_lab::after(::peerscope_lab::makes_request({site}, {name:?}), "));
         }
         let is_state = is_literal && self.is_of_raft && self.probed.holders.contains(name);
         is_state.then(|| format!("::peerscope_lab::adopt({}, ", self.file.site(expression)))

@@ -44,9 +44,5 @@ fn needs_story(test: &Test, found: &Found) -> bool {
             is_unexplained || report.findings[index].is_of_service() && !test.id.is_scenario()
         });
     let is_script = test.id.name.is_none();
-    // Rust has no values, and the loops of its tester explain nothing.
-    if test.is_lab && test.id.name.as_ref().is_some_and(|name| name.contains("::")) {
-        return false;
-    }
     lacks_line && (test.is_lab || is_script || test.result == TestResult::Fails && verdict.deciding.is_none())
 }

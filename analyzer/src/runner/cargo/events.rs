@@ -65,6 +65,7 @@ struct Thread {
     preemption: usize,
     /// The message of a panic after which it has not waited again.
     panic: Option<String>,
+    has_panicked: bool,
     polls: tasks::Polls,
 }
 
@@ -471,8 +472,9 @@ impl<'a> Translator<'a> {
             return;
         }
         // A test can make other threads panic on purpose, and then fail for another reason.
-        let (level, topic) =
-            if self.me().is_leader || blame == Blame::All { ("error", "panic") } else { ("warn", "thread") };
+        let is_error = if self.lab.has_peers() { self.is_first_panic_of_peer(panic) } else { blame == Blame::All };
+        let (level, topic) = if self.me().is_leader || is_error { ("error", "panic") } else { ("warn", "thread") };
+        self.me().has_panicked = true;
         self.me().panic = (topic == "panic").then(|| panic.message.clone());
         let message = Value::Map(vec![("message".into(), panic.message.as_str().into())]);
         let own = panic.src.as_deref().filter(|_| self.record.origin.caller == 0).map(Value::from);

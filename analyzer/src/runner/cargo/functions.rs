@@ -86,7 +86,9 @@ pub(super) fn classify(path: &str) -> Place {
     };
     let is_quiet = QUIET.iter().any(|start| path.starts_with(start));
     let is_tokio_seed = owner == "tokio" && path.contains("::rand::");
-    let (is_tracked, is_logging) = (owner == "peerscope", matches!(owner, "log" | "tracing_core"));
+    // In a lab, madsim sleeps only to move our clock.
+    let is_tracked = owner == "peerscope" || path == "madsim::time::TimeRuntime::advance";
+    let is_logging = matches!(owner, "log" | "tracing_core");
     let is_drop = path.starts_with("core::ptr::drop_");
     let is_printing = matches!(path, "std::io::stdio::_print" | "std::io::stdio::_eprint");
     let others = Place { is_printing, is_in_std_env: path.starts_with("std::env::"), ..Place::default() };

@@ -96,6 +96,10 @@ impl Lab {
         self.running.get(&thread).copied().unwrap_or_default()
     }
 
+    pub(super) fn has_crashed(&self, thread: u32) -> bool {
+        matches!(self.running(thread), (peer @ 1.., _) if self.peers[peer].is_stopped)
+    }
+
     pub(super) fn waits(&mut self, actor: Actor) {
         self.peers[actor.peer].steps.end(actor.task);
     }

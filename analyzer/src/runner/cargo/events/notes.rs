@@ -2,6 +2,7 @@
 
 use super::Translator;
 use crate::runner::cargo::lab::Actor;
+use crate::runner::cargo::output::Panic;
 use crate::rust_lab::protocol::Note;
 
 impl Translator<'_> {
@@ -20,6 +21,12 @@ impl Translator<'_> {
             Some(note) => self.lab.add(self.record.thread, actor, &note),
             None => self.lab.overflows(actor),
         }
+    }
+
+    /// Many solutions panic once they are killed, or when they find a lock poisoned.
+    pub(super) fn is_first_panic_of_peer(&self, panic: &Panic) -> bool {
+        let has_failed = self.threads.values().any(|thread| thread.is_leader && thread.has_panicked);
+        !has_failed && !panic.passes_on_another() && !self.lab.has_crashed(self.record.thread)
     }
 
     pub(super) fn note_release(&mut self, lock: u64) {

@@ -25,7 +25,9 @@ impl Translator<'_> {
 /// The level in a line's prefix, and what follows it. The event has its own time.
 fn split_level(line: &str) -> (String, &str) {
     const MAX_PREFIX: usize = 48;
-    let find = |level: &'static str| Some((line.find(level).filter(|at| *at < MAX_PREFIX)?, level));
+    let capitals = || line.bytes().take(MAX_PREFIX).enumerate().filter(|(_, byte)| byte.is_ascii_uppercase());
+    let find =
+        |level: &'static str| capitals().find(|(at, _)| line[*at..].starts_with(level)).map(|(at, _)| (at, level));
     match ["ERROR", "WARN", "INFO", "DEBUG", "TRACE"].into_iter().filter_map(find).min() {
         Some((at, level)) if line[at + level.len()..].starts_with(' ') => {
             // The brackets of env_logger's prefix also enclose the module.

@@ -12,7 +12,7 @@ use crate::rust_lab::protocol::ITEM_SEPARATOR;
 use crate::vocabulary::{Common, Kind};
 
 /// The fields whose values depend on how a solution numbers its log.
-pub(super) const INDEXES: [&str; 3] = ["prev_index", "last_index", "leader_commit"];
+pub(super) const INDEXES: [&str; 4] = ["prev_index", "prev_term", "last_index", "leader_commit"];
 const ENVELOPE: [&str; 9] = ["ts", "kind", "peer", "term", "task", "test", "cluster", "inc", "via"];
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -34,13 +34,15 @@ impl Names {
     pub(super) fn read(&mut self, content: &str, purpose: Purpose, is_reply: bool) -> Vec<Field> {
         let (known, mut fields) = (self.0.entry((purpose, is_reply)).or_default(), Vec::<Field>::new());
         for part in content.split(ITEM_SEPARATOR).filter(|part| !part.is_empty()) {
-            let (name, text) = match part.split_once(": ") {
-                Some((name, text)) if name.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'_') => (name, text),
+            let (name, text) = match part.split_once(':') {
+                Some((name, text)) if name.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'_') => {
+                    (name, text.trim_start())
+                }
                 _ if part.contains('(') => ("value", part),
                 _ => continue,
             };
             let (value, is_list) = value_of(text);
-            let standard = |name: &str| standard_name(name, &value, is_list, purpose, is_reply);
+            let standard = |name: &str| standard_name((name, content), &value, is_list, purpose, is_reply);
             let names = known.get(name).copied().unwrap_or_else(|| {
                 let names = [standard(name).unwrap_or(own_name(name)), own_name(name)];
                 // A `None` does not show its type.
@@ -76,10 +78,18 @@ fn value_of(text: &str) -> (Value, bool) {
     (value, false)
 }
 
-fn standard_name(name: &str, value: &Value, is_list: bool, purpose: Purpose, is_reply: bool) -> Option<&'static str> {
+/// `content` is the whole message.
+fn standard_name(
+    (name, content): (&str, &str),
+    value: &Value,
+    is_list: bool,
+    purpose: Purpose,
+    is_reply: bool,
+) -> Option<&'static str> {
     let has = |words: &[&str]| words.iter().any(|word| name.contains(word));
     let is_index = has(&["index", "idx"]);
-    let is_previous = name.starts_with("pre") || has(&["prev"]);
+    // Beside entries, any index may be that of the entry before them. The run checks that.
+    let is_previous = name.starts_with("pre") || has(&["prev"]) || !content.contains("pre") && content.contains('[');
     Some(match (value, purpose) {
         (_, Purpose::Service) => return None,
         (Value::Bool(_), _) if !is_reply || !has(&["grant", "succ", "accept", "vote", "reject"]) && name != "ok" => {

@@ -97,7 +97,7 @@ pub(super) struct Layout {
     pub(super) gaps: Vec<String>,
 }
 
-/// Splits a peer's steps into those that set up or restore its state, and the rest.
+/// The number of a peer's steps that set up or restore its state.
 pub(super) fn startup(peer: &Peer, calls: &Calls) -> usize {
     let is_own = |actor: &super::Actor| actor.peer == peer.start.peer;
     let ends = calls.all.iter().flat_map(|call| [Some(call.sent), call.replied]).flatten();
@@ -132,7 +132,7 @@ impl Layout {
         peers.iter().for_each(|peer| evidence.add_peer(peer, calls, peers));
         let Evidence { trials, keys, messages, .. } = evidence;
         let best = trials.into_iter().min_by_key(|trial| Reverse(trial.score)).unwrap_or_default();
-        (layout.start, layout.has_standard_messages) = (best.start, !messages.fails());
+        (layout.start, layout.has_standard_messages) = (best.start, !messages.into_iter().any(Tally::fails));
         let fails = |key: Key| keys[key as usize].fails();
         let log = [Key::Log, Key::Commit, Key::Applied, Key::Next, Key::Match];
         let (all, of_log) = (format!("{WRONG_MAPPING}:"), format!("{WRONG_MAPPING} for the log:"));
@@ -191,7 +191,9 @@ impl Layout {
         }
         if !layout.has_standard_messages {
             layout.wrong.extend([Key::Next, Key::Match]);
-            layout.gaps.push("the indexes in messages, because they are not 0 for an empty log".into());
+            layout
+                .gaps
+                .push(format!("{of_log} requests have no `prev_log_index` and `last_log_index` that count from 1"));
         }
         layout
     }
@@ -203,7 +205,8 @@ struct Evidence<'a> {
     /// The more usual ones come first.
     trials: Vec<Trial>,
     keys: [Tally; KEYS],
-    messages: Tally,
+    /// Of the indexes in requests, with an empty log and with entries.
+    messages: [Tally; 2],
 }
 
 impl<'a> Evidence<'a> {
@@ -229,7 +232,7 @@ impl<'a> Evidence<'a> {
             has_placeholder: it,
         }));
         let trials = starts.into_iter().map(|start| Trial { start, ..Trial::default() }).collect();
-        Evidence { initial, snapshots, trials, keys: Default::default(), messages: Tally::default() }
+        Evidence { initial, snapshots, trials, keys: Default::default(), messages: Default::default() }
     }
 
     fn add_peer(&mut self, peer: &Peer, calls: &Calls, peers: &[Peer]) {
@@ -282,7 +285,12 @@ impl<'a> Evidence<'a> {
         }
         let is_empty = fields.has(Key::Log) && fields.log == self.initial.log && fields.get(Key::Commit) <= 0;
         if let Some(index) = previous.or(call.argument("last_index")).filter(|_| is_empty && peer.incarnation == 0) {
-            self.messages.add(index == 0);
+            self.messages[0].add(index == 0);
+        }
+        let is_whole = self.trials.iter().all(|trial| trial.bounds.base == 0);
+        if count > 0 && is_whole && fields.has(Key::Log) {
+            let last = fields.log.len() as i64 - self.initial.log.len() as i64;
+            self.messages[1].add(previous.is_some_and(|previous| previous <= last - count));
         }
     }
 
