@@ -1,7 +1,7 @@
 //! Notes what passes between Raft and its service, and the operations of the service's clients.
 
 use crate::notes::note;
-use crate::protocol::{Key, Kind};
+use crate::protocol::{Key, Kind, snapshot};
 use crate::reader::{Probe, Reader};
 use crate::{pace, sites, state};
 
@@ -40,7 +40,7 @@ pub fn delivers(message: &dyn Probe) {
             state::note_in_step(Kind::Apply, &[index as i64, digest], &[&sites::blamed()]);
         }
         Delivery::Snapshot { index, .. } => {
-            state::note_in_step(Kind::Snapshot, &[index as i64, 1], &[&sites::blamed()])
+            state::note_in_step(Kind::Snapshot, &[index as i64, snapshot::SENT], &[&sites::blamed()])
         }
         Delivery::Other => {}
     }
@@ -48,7 +48,13 @@ pub fn delivers(message: &dyn Probe) {
 
 /// Begins the method with which a service gives Raft a snapshot.
 pub fn offers_snapshot(index: i64) {
-    note(Kind::Snapshot, &[index, 0], &[]);
+    note(Kind::Snapshot, &[index, snapshot::TAKEN], &[]);
+}
+
+/// Ends `cond_install_snapshot`.
+pub fn decides_on_snapshot(line: &str, index: i64, is_accepted: bool) {
+    let stage = if is_accepted { snapshot::ACCEPTED } else { snapshot::REFUSED };
+    state::note_in_step(Kind::Snapshot, &[index, stage], &[line]);
 }
 
 /// An operation of a clerk. One that panics has no result.

@@ -23,7 +23,7 @@ mod sites;
 mod state;
 mod tasks;
 
-pub use self::clients::{Delivery, Operation, delivers, offers_snapshot};
+pub use self::clients::{Delivery, Operation, decides_on_snapshot, delivers, offers_snapshot};
 pub use self::notes::follow_clock;
 pub use self::protocol::Key;
 pub use self::reader::{Probe, Reader, content, peek};

@@ -24,6 +24,15 @@ pub mod role {
     pub const OTHER: i64 = 4;
 }
 
+/// What happens to a snapshot.
+pub mod snapshot {
+    pub const TAKEN: i64 = 0;
+    /// It goes to the service, which asks `cond_install_snapshot` whether to install it.
+    pub const SENT: i64 = 1;
+    pub const ACCEPTED: i64 = 2;
+    pub const REFUSED: i64 = 3;
+}
+
 macro_rules! numbered {
     ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident,)* }) => {
         $(#[$doc])*
@@ -104,7 +113,7 @@ numbered! {
         NextStep,
         /// The index and the digest of a command for the service; the site.
         Apply,
-        /// The index of a snapshot, and 1 if it goes to the service; the site.
+        /// The index of a snapshot, and one of [`snapshot`]; the site.
         Snapshot,
         /// A client begins an operation: its site, name, key and argument.
         Operation,

@@ -96,6 +96,10 @@ impl Cluster for Tester {
         accepted.ok().map(|(index, _term)| index as u64)
     }
 
+    fn sent_requests(&self) -> u64 {
+        self.config.net.total_count() as u64
+    }
+
     fn set_fault(&mut self, fault: Fault, is_active: bool) -> bool {
         set_fault(&self.config.net, fault, is_active)
     }

@@ -117,7 +117,10 @@ impl<'t> Suite<'t> {
             ))
         });
         // The first run of doc tests costs no time of the search, so it must not wait for long first runs.
-        tests.sort_by_key(|id| (!id.is_doc_tests(), id.is_scenario(), !scenarios::is_key(id)));
+        // MadRaft has its services in the same binary, and their tests take much longer.
+        tests.sort_by_key(|id| {
+            (!id.is_doc_tests(), id.is_scenario(), !scenarios::is_key(id), id.module() != "raft::tests")
+        });
         let suite = Suite {
             target,
             saved,

@@ -309,13 +309,16 @@ pub fn fired(trace: &Trace) -> Vec<Fired> {
             }
             (None, _) => (event.field("before")?, Effect::Preempt { rank: event.field("rank") }),
         };
+        // The scheduler of a Rust lab counts the arrivals of all peers together.
+        let source = trace.source(event.source());
+        let owner = (source.is_go() || !source.is_lab()).then_some(event);
         let rule = Rule {
             at: Some(event.src()?.to_owned()),
             point: Point::from_name(point)?,
             test: test_name(event),
-            cluster: event.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),
-            peer: event.peer().map(|peer| trace.peers().id(peer).to_string()),
-            incarnation: event.peer().map(|_| event.incarnation()),
+            cluster: owner.and_then(Event::cluster).map(|cluster| trace.clusters().id(cluster).to_string()),
+            peer: owner.and_then(Event::peer).map(|peer| trace.peers().id(peer).to_string()),
+            incarnation: owner.and_then(Event::peer).map(|_| event.incarnation()),
             nth: event.field("nth"),
             duration_ns: event.field("for").unwrap_or(0),
             ..Rule::default()

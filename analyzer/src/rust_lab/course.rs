@@ -53,6 +53,7 @@ pub(super) fn hook_solution(files: &[File<'_>], course: Course, glue: &Path, pro
     for file in files {
         file.functions().iter().for_each(|function| hook(file, function, course));
     }
+    hook_install(files);
     if !probed.has_apply_message {
         gaps.push("applied entries and scenarios, because `ApplyMsg` has no `index` and no bytes of a command".into());
     } else if course == Course::TalentPlan {
@@ -95,12 +96,36 @@ fn hook_operation(file: &File<'_>, function: &Function<'_>) {
         ReturnType::Type(_, returned) if file.text_of(returned) == "String" => ("String", "Some(&result)"),
         ReturnType::Type(..) => return,
     };
-    let (opening, closing) =
-        if function.signature.asyncness.is_some() { ("async {", "}.await") } else { ("(|| {", "})()") };
     let (site, arguments) = (file.site(&function.signature.ident), function.parameters().join(", &"));
     let begin = format!("::peerscope_lab::Operation::begin({site}, {:?}, &[&{arguments}])", function.name);
-    file.begin_block(function.body, &format!(" let peerscope_operation = {begin}; let result: {returned} = {opening}"));
-    file.end_block(function.body, &format!("{closing}; peerscope_operation.end({result}); result"));
+    wrap_body(file, function, &begin, returned, &format!("peerscope_before.end({result})"));
+}
+
+/// Hooks the `cond_install_snapshot` that does the work. The others only pass the call on.
+fn hook_install(files: &[File<'_>]) {
+    let all = files.iter().flat_map(|file| file.functions().into_iter().map(move |function| (file, function)));
+    let named = all.filter(|(file, it)| {
+        it.name.starts_with("cond_install") && file.text_of(&it.signature.output).ends_with("bool")
+    });
+    let work = |(file, function): &(&File<'_>, Function<'_>)| {
+        let code = function.body.stmts.iter().map(|statement| file.text_of(statement));
+        (code.clone().flat_map(words).any(|word| word == "if"), code.map(str::len).sum::<usize>())
+    };
+    if let Some((file, function)) = named.max_by_key(work)
+        && let Some(index) = function.parameters().iter().find(|name| name.contains("index"))
+    {
+        let site = file.site(&function.signature.ident);
+        let after = format!("::peerscope_lab::decides_on_snapshot({site}, peerscope_before, result)");
+        wrap_body(file, &function, &format!("{index} as i64"), "bool", &after);
+    }
+}
+
+/// Evaluates `before` first. However the function returns, `after` can then use `peerscope_before` and `result`.
+fn wrap_body(file: &File<'_>, function: &Function<'_>, before: &str, returned: &str, after: &str) {
+    let is_async = function.signature.asyncness.is_some();
+    let (opening, closing) = if is_async { ("async {", "}.await") } else { ("(|| {", "})()") };
+    file.begin_block(function.body, &format!(" let peerscope_before = {before}; let result: {returned} = {opening}"));
+    file.end_block(function.body, &format!("{closing}; {after}; result"));
 }
 
 /// Returns what the scenarios leave out.

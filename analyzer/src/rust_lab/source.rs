@@ -13,8 +13,8 @@ pub(super) struct File<'s> {
     pub(super) path: &'s str,
     pub(super) text: &'s str,
     pub(super) syntax: syn::File,
-    /// Those at one offset stay in their order.
-    insertions: RefCell<Vec<(usize, String)>>,
+    /// At one offset, what begins a block comes first. Otherwise they stay in their order.
+    insertions: RefCell<Vec<(usize, bool, String)>>,
 }
 
 pub(super) struct Function<'f> {
@@ -42,8 +42,8 @@ impl<'s> File<'s> {
 
     fn finish(&self) -> String {
         let (mut insertions, mut result, mut done) = (self.insertions.take(), String::new(), 0);
-        insertions.sort_by_key(|(offset, _)| *offset);
-        for (offset, text) in insertions {
+        insertions.sort_by_key(|(offset, begins_block, _)| (*offset, !begins_block));
+        for (offset, _, text) in insertions {
             result.extend([&self.text[done..offset], &text]);
             done = offset;
         }
@@ -51,11 +51,12 @@ impl<'s> File<'s> {
     }
 
     pub(super) fn insert(&self, offset: usize, text: &str) {
-        self.insertions.borrow_mut().push((offset, text.replace('\n', " ")));
+        self.insertions.borrow_mut().push((offset, false, text.replace('\n', " ")));
     }
 
     pub(super) fn begin_block(&self, block: &Block, text: &str) {
-        self.insert(block.brace_token.span.open().byte_range().end, text);
+        let offset = block.brace_token.span.open().byte_range().end;
+        self.insertions.borrow_mut().push((offset, true, text.replace('\n', " ")));
     }
 
     pub(super) fn end_block(&self, block: &Block, text: &str) {

@@ -70,6 +70,7 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
         Some(Kind::Progress) => "updates nextIndex or matchIndex".into(),
         Some(Kind::Persist) => "persists its state".into(),
         Some(Kind::PeerStart) => "starts".into(),
+        Some(Kind::Vote) if event.field::<peerscope_format::value::Id<'_>>("for").is_none() => "clears its vote".into(),
         Some(Kind::Vote) => "votes".into(),
         Some(Kind::Role) => "changes its role".into(),
         Some(Kind::Snapshot) => "saves a snapshot".into(),

@@ -50,6 +50,9 @@ fn raft_text(event: Event<'_>) -> Option<String> {
     Some(match event.body() {
         Body::Role(body) => format!("becomes {}{}", name(body.role?), in_term(event)),
         Body::TermChange(_) => format!("moves to term {}", event.term()?),
+        Body::Vote(body) if body.candidate.is_none() && !event.restored() => {
+            format!("clears its vote{}", in_term(event))
+        }
         Body::Vote(body) => format!("votes for {}{}", named_peer(event, body.candidate), in_term(event)),
         Body::LogAppend(body) => match (body.first, body.entries.map(|entries| entries.len() as u64)) {
             (_, Some(0)) => "appends no entries".into(),

@@ -22,7 +22,7 @@ use self::layout::Layout;
 use self::links::Links;
 use self::steps::{Item, Steps};
 use super::event::{Event, Field, warning};
-use crate::rust_lab::protocol::{ITEM_SEPARATOR, Kind, Note};
+use crate::rust_lab::protocol::{ITEM_SEPARATOR, Kind, Note, snapshot};
 
 /// Who does something, and when.
 #[derive(Clone, Copy, Default)]
@@ -161,7 +161,7 @@ impl Lab {
                 }
             }
             Kind::NextStep => self.waits(actor),
-            Kind::Snapshot if note.number(1) == 0 => _ = self.snapshots.insert(first),
+            Kind::Snapshot if note.number(1) == snapshot::TAKEN => _ = self.snapshots.insert(first),
             Kind::Set | Kind::Log | Kind::Load | Kind::Persist | Kind::Apply | Kind::Snapshot => {
                 let peer = &mut self.peers[actor.peer];
                 if !peer.is_stopped {

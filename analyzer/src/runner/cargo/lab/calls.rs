@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 use super::fields::{self, INDEXES, Names, Purpose};
 use super::layout::Layout;
 use super::{Actor, Event, Field, Peer};
-use crate::rust_lab::protocol::{Kind, Note};
+use crate::rust_lab::protocol::{Key, Kind, Note};
 
 /// A reply that goes through a channel is used within this time, even by a loop that polls.
 const HANDOVER_NS: u64 = 15_000_000;
@@ -162,9 +162,11 @@ impl Calls {
     }
 
     pub(super) fn write(&self, peers: &[Peer], layout: &Layout, events: &mut Vec<Event>) {
-        let rename = |(name, value): &Field| match INDEXES.contains(name) && !layout.has_standard_messages {
-            true => (fields::own_name(name), value.clone()),
-            false => (*name, value.clone()),
+        let rename = |(name, value): &Field| match (*name, value) {
+            _ if !layout.has_standard_messages && INDEXES.contains(name) => (fields::own_name(name), value.clone()),
+            ("leader_commit", _) if !layout.has(Key::Commit) => (fields::own_name(name), value.clone()),
+            ("leader_commit", Value::U64(index)) => (*name, layout.index(Key::Commit, (*index as i64).max(0)).into()),
+            _ => (*name, value.clone()),
         };
         for call in self.all.iter().filter(|call| call.id != 0) {
             let from = (call.purpose != Purpose::Service).then_some(peers[call.sent.peer].position);

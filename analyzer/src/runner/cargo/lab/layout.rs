@@ -118,6 +118,12 @@ impl Layout {
         self.initial.has(key) && !self.wrong.contains(&key)
     }
 
+    /// Converts the value of a `commitIndex`, `lastApplied` or `matchIndex`. Some are the first index that is left out.
+    pub(super) fn index(&self, key: Key, value: i64) -> i64 {
+        let initial = self.initial.get(if key == Key::Applied { key } else { Key::Commit });
+        (value - i64::from(initial == 1)).max(0)
+    }
+
     pub(super) fn bounds(&self, fields: &Fields) -> Bounds {
         self.start.bounds(&self.initial, fields)
     }
@@ -136,7 +142,7 @@ impl Layout {
         let fails = |key: Key| keys[key as usize].fails();
         let log = [Key::Log, Key::Commit, Key::Applied, Key::Next, Key::Match];
         let (all, of_log) = (format!("{WRONG_MAPPING}:"), format!("{WRONG_MAPPING} for the log:"));
-        let has_other_commit = layout.initial.get(Key::Commit) != 0 || fails(Key::Commit);
+        let has_other_commit = layout.initial.get(Key::Commit) > 1 || fails(Key::Commit);
         let checks: [(bool, &[Key], &str, &str, &str); 8] = [
             (fails(Key::Term), Key::ALL, "term", &all, "requests carry another term"),
             (
@@ -258,7 +264,7 @@ impl<'a> Evidence<'a> {
         }
         own.iter().for_each(|(_, call)| self.add_call(&fields, call, peer, peers));
         if applied > 0 {
-            self.keys[Key::Commit as usize].add(committed >= applied);
+            self.keys[Key::Commit as usize].add(committed - self.initial.get(Key::Commit).max(0) >= applied);
         }
     }
 
@@ -283,7 +289,9 @@ impl<'a> Evidence<'a> {
         {
             add(Key::Next, [0, count].contains(&(next - 1).wrapping_sub(previous)));
         }
-        let is_empty = fields.has(Key::Log) && fields.log == self.initial.log && fields.get(Key::Commit) <= 0;
+        let is_empty = fields.has(Key::Log)
+            && fields.log == self.initial.log
+            && fields.get(Key::Commit) == self.initial.get(Key::Commit);
         if let Some(index) = previous.or(call.argument("last_index")).filter(|_| is_empty && peer.incarnation == 0) {
             self.messages[0].add(index == 0);
         }

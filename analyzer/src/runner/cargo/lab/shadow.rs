@@ -2,7 +2,7 @@
 
 mod log;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use peerscope_format::value::Value;
 
@@ -55,6 +55,8 @@ struct State {
     /// The latest indexes that were sent to the service as an entry, and as a snapshot.
     delivered: i64,
     offered: i64,
+    /// By index, the snapshots on their way to the service, and whether each follows a later entry.
+    is_stale: BTreeMap<i64, VecDeque<bool>>,
     is_newly_elected: bool,
     /// The solution's own values, at the end of the previous batch.
     own_commit: i64,
@@ -289,7 +291,7 @@ impl<'a> Shadow<'a> {
         let is_first = std::mem::take(&mut self.state.is_newly_elected);
         for follower in (0..self.peer.members).filter(|follower| *follower != self.peer.position) {
             let read = |key| self.fields.of(key, follower).filter(|index| self.layout.has(key) && *index >= 0);
-            let [next, matched] = [Key::Next, Key::Match].map(read);
+            let (next, matched) = (read(Key::Next), read(Key::Match).map(|index| self.layout.index(Key::Match, index)));
             let [next_site, match_site] =
                 [Key::Next, Key::Match].map(|key| writes.progress.get(&(key, follower)).copied());
             let old = self.state.progress.insert(follower, [next, matched]).filter(|_| !is_first);

@@ -3,7 +3,7 @@
 use peerscope_format::value::Value;
 
 use super::{Bounds, Entry, Field, Shadow, Writes};
-use crate::rust_lab::protocol::{Key, Kind, OFFSETS};
+use crate::rust_lab::protocol::{Key, Kind, OFFSETS, snapshot};
 
 fn restored() -> Field {
     ("restored", true.into())
@@ -35,7 +35,8 @@ impl Shadow<'_> {
         let (bounds, site) = (self.layout.bounds(&self.fields), |key| writes.site(key).unwrap_or_default());
         let state = &mut self.state;
         [state.base, state.commit, state.covered, state.delivered] = [bounds.base; 4];
-        [state.own_commit, state.own_applied] = [Key::Commit, Key::Applied].map(|key| self.fields.get(key));
+        [state.own_commit, state.own_applied] =
+            [Key::Commit, Key::Applied].map(|key| self.layout.index(key, self.fields.get(key)));
         if bounds.base > 0 {
             let fields = vec![("last_index", bounds.base.into()), ("how", "installed".into()), restored()];
             self.emit("snapshot", site(Key::Log), fields);
@@ -121,16 +122,18 @@ impl Shadow<'_> {
     }
 
     pub(super) fn record_indexes(&mut self, writes: &Writes<'_>) {
-        let written = |key| writes.site(key).filter(|_| self.layout.has(key)).zip(Some(self.fields.get(key)));
+        let written = |key| {
+            writes.site(key).filter(|_| self.layout.has(key)).zip(Some(self.layout.index(key, self.fields.get(key))))
+        };
         let [commit, applied] = [Key::Commit, Key::Applied].map(written);
-        if let Some((site, index @ 0..)) = commit {
+        if let Some((site, index)) = commit {
             // A snapshot commits its entries, even if the solution's own index catches up later.
             if index < std::mem::replace(&mut self.state.own_commit, index) || index > self.state.commit {
                 self.state.commit = index;
                 self.emit("commit", site, vec![("index", index.into())]);
             }
         }
-        if let Some((site, index @ 0..)) = applied {
+        if let Some((site, index)) = applied {
             let before = std::mem::replace(&mut self.state.own_applied, index);
             if index < before {
                 let message = format!("lowers lastApplied from {before} to {index}");
@@ -139,12 +142,27 @@ impl Shadow<'_> {
         }
     }
 
+    /// A snapshot takes the service back if later entries were sent before it, and if Raft then lets it be installed.
+    fn record_offer(&mut self, index: i64, stage: i64, site: &str) {
+        if stage == snapshot::SENT {
+            self.state.offered = index;
+            self.state.is_stale.entry(index).or_default().push_back(index < self.state.delivered);
+            return;
+        }
+        let is_stale = self.state.is_stale.get_mut(&index).and_then(|offers| offers.pop_front());
+        if stage == snapshot::ACCEPTED && is_stale == Some(true) && index < self.state.commit {
+            self.emit("snapshot", site, vec![("last_index", index.into()), ("how", "installed".into())]);
+            self.emit("commit", site, vec![("index", self.state.commit.into()), restored()]);
+            [self.state.covered, self.state.delivered] = [index; 2];
+        }
+    }
+
     pub(super) fn record_deliveries(&mut self, writes: &Writes<'_>) {
         for delivery in writes.deliveries.iter().filter(|_| self.layout.has(Key::Log)) {
             // A log may begin with a placeholder.
             let [index @ (1..), digest] = delivery.numbers[..] else { continue };
             if delivery.kind == Kind::Snapshot {
-                self.state.offered = index;
+                self.record_offer(index, digest, &delivery.site);
                 continue;
             }
             if index - 1 == self.state.offered {
