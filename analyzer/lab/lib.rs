@@ -28,5 +28,5 @@ pub use self::notes::follow_clock;
 pub use self::protocol::Key;
 pub use self::reader::{Probe, Reader, content, peek};
 pub use self::sites::{after, at};
-pub use self::state::{adopt, loads, makes_reply, next_step, persists, watch};
+pub use self::state::{adopt, loads, look_at, makes_reply, next_step, persists, watch};
 pub use self::tasks::{Task, makes_request, task, thread};

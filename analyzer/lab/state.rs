@@ -129,9 +129,13 @@ impl Drop for Watch {
 
 /// Wraps an expression that builds the state, or a handle of it.
 pub fn adopt<T: Probe + 'static>(line: &'static str, state: T) -> T {
-    // SAFETY: it is dropped at once.
-    drop(unsafe { watch(&state, line, true) });
+    look_at(line, &state);
     state
+}
+
+pub fn look_at(line: &'static str, state: &(dyn Probe + 'static)) {
+    // SAFETY: it is dropped at once.
+    drop(unsafe { watch(state, line, true) });
 }
 
 /// Notes something that belongs to the current step of a peer.

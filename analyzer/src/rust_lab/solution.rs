@@ -13,6 +13,8 @@ use super::source::{File, Function, branches, last_name, range, words};
 use super::{Course, watches};
 use crate::course::is_tester_file;
 
+const ADOPT: &str = "::peerscope_lab::adopt";
+
 /// A longer function is more than a setter.
 const MAX_SETTER_STATEMENTS: usize = 8;
 /// A method of a part of the state is a setter even with a condition or a loop, if it is this short.
@@ -28,7 +30,8 @@ pub(super) fn instrument(files: &[File<'_>], names: &Names, probed: &Probed, raf
                 watches::insert(file, function, probed, names);
             }
             let has_decided = function.body.stmts.len() > MAX_SETTER_STATEMENTS;
-            let mut visitor = Visitor { file, function, names, probed, is_of_raft, has_decided, condition: None };
+            let mut visitor =
+                Visitor { file, function, names, probed, is_of_raft, has_decided, condition: None, new_state: None };
             if function.name.starts_with("poll") && file.text_of(&function.signature.output).contains("Poll") {
                 visitor.begin_step(function.body);
             }
@@ -47,6 +50,8 @@ struct Visitor<'a> {
     has_decided: bool,
     /// The `if` whose block this is.
     condition: Option<proc_macro2::Span>,
+    /// The variable in which the function has built the state.
+    new_state: Option<String>,
 }
 
 impl Visitor<'_> {
@@ -123,7 +128,7 @@ impl Visitor<'_> {
             return Some(format!("::peerscope_lab::after(::peerscope_lab::makes_request({site}, {name:?}), "));
         }
         let is_state = is_literal && self.is_of_raft && self.probed.holders.contains(name);
-        is_state.then(|| format!("::peerscope_lab::adopt({}, ", self.file.site(expression)))
+        is_state.then(|| format!("{ADOPT}({}, ", self.file.site(expression)))
     }
 
     /// What precedes an assignment or a chain of calls.
@@ -238,6 +243,22 @@ impl Visit<'_> for Visitor<'_> {
             Stmt::Local(local) if matches!(local.pat, syn::Pat::Wild(_)) => local.init.as_ref().map(|it| &*it.expr),
             _ => None,
         };
+        if let Stmt::Local(local) = statement
+            && let (syn::Pat::Ident(name), Some(syn::LocalInit { expr, .. })) = (&local.pat, &local.init)
+        {
+            let is_state = self.construction(expr).is_some_and(|opening| opening.starts_with(ADOPT));
+            self.new_state.take_if(|old| name.ident == old);
+            self.new_state = is_state.then(|| name.ident.to_string()).or(self.new_state.take());
+        }
+        // A constructor has the state in a variable, which no function watches.
+        if let Some((write, name)) = discarded.zip(self.new_state.clone())
+            && effects::assignment(write).is_some()
+            && self.file.text_of(write).starts_with(&format!("{name}."))
+        {
+            visit::visit_stmt(self, statement);
+            let look = format!(" ::peerscope_lab::look_at({}, &{name});", self.file.site(write));
+            return self.file.insert(range(statement).end, &look);
+        }
         // These finish their work when their result is dropped.
         if let Some(expression @ Expr::MethodCall(call)) = discarded
             && (call.method == "drain" || call.method == "splice")

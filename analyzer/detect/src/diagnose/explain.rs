@@ -93,7 +93,8 @@ pub(super) fn failed_tests(
         if let Some(crash) = crash.filter(|crash| !causes[place].contains(crash)) {
             // A panic ends a Go process. In Rust it ends one thread, which the test may never hear from.
             let is_verdict = trace.event(recorded.event).kind() == Some(Kind::TestEnd) && message == recorded.message;
-            match trace.source(event.source()).is_go() || is_verdict || facts.precedes(event.id(), recorded.event) {
+            let is_fatal = trace.source(event.source()).is_go() || silences_peer(event, recorded.message);
+            match is_fatal || is_verdict || facts.precedes(event.id(), recorded.event) {
                 true => causes[place].push(crash),
                 false => guesses.push((place, crash)),
             }
@@ -107,6 +108,17 @@ pub(super) fn failed_tests(
         }
     }
     guesses
+}
+
+/// Whether a lab's test has lacked progress after a peer fell silent with this `panic`.
+fn silences_peer(panic: crate::model::Event<'_>, message: &str) -> bool {
+    let trace = panic.trace();
+    let lacks_progress = matches!(course::classify(message), Symptom::NoLeader | Symptom::NoAgreement | Symptom::Hang);
+    let mut changes = trace.events_of(&[Kind::TermChange, Kind::LogAppend, Kind::Commit]);
+    trace.source(panic.source()).is_lab()
+        && panic.peer().is_some()
+        && lacks_progress
+        && !changes.any(|change| change.peer() == panic.peer() && change.id() > panic.id())
 }
 
 /// Makes the best-fitting `suspects` the causes of `target`, the index of the finding that reports the failure.

@@ -81,7 +81,8 @@ pub(super) fn complete(
         let is_skipped = |it: &&Detector| matches!(it.family(), "locks" | "signaling") && !OF_HANGS.contains(&it.name);
         options.skip.extend(DETECTORS.iter().filter(is_skipped).map(|detector| detector.name.to_owned()));
         if trace.count_of(&[Kind::LockAcquire]) > 0 {
-            let (why, advice) = (inferred::WHY.into(), inferred::ADVICE);
+            let (why, advice) =
+                (inferred::WHY.into(), if crate::course::is_lab(trace) { "" } else { inferred::ADVICE });
             gaps.push(GapNote { detector: INSTRUMENTATION, why, advice, peers: Vec::new(), traces: Vec::new() });
         }
     }

@@ -468,7 +468,7 @@ impl<'a> Translator<'a> {
         self.panics = rest;
         let blame = self.blames.get(usize::from(self.record.test)).copied().unwrap_or(Blame::None);
         // The recorder has its own event, unless it starts later.
-        if blame == Blame::None || self.record.tasks != [0; 2] {
+        if blame == Blame::None || self.record.tasks != [0; 2] || self.aborts_test(panic) {
             return;
         }
         // A test can make other threads panic on purpose, and then fail for another reason.

@@ -61,6 +61,13 @@ struct Peer {
     steps: Steps,
 }
 
+/// A failure that the test's own thread does not see. The trace ends there.
+pub(super) struct Abort {
+    pub(super) ts: u64,
+    pub(super) why: String,
+    pub(super) src: Option<String>,
+}
+
 pub(super) struct Lab {
     events: Vec<Event>,
     /// The first stands for no peer.
@@ -76,8 +83,7 @@ pub(super) struct Lab {
     links: Links,
     /// The indexes at which services have taken snapshots.
     snapshots: BTreeSet<i64>,
-    /// The reason and the line for which the run was stopped.
-    pub(super) abort: Option<(String, Option<String>)>,
+    pub(super) abort: Option<Abort>,
 }
 
 impl Lab {
@@ -187,7 +193,10 @@ impl Lab {
                     texts.chain(["who", "amount", "for", "rule"].into_iter().zip(numbers)).collect(),
                 );
             }
-            Kind::Abort => self.abort = Some((note.text(1).into(), site.split(ITEM_SEPARATOR).next().map(Into::into))),
+            Kind::Abort => {
+                let src = site.split(ITEM_SEPARATOR).next().map(Into::into);
+                self.abort.get_or_insert(Abort { ts: actor.ts, why: note.text(1).into(), src });
+            }
         }
     }
 

@@ -1,7 +1,8 @@
 //! Passes the notes of a lab on, together with what only the scheduler knows: the locks and waits of their threads.
 
 use super::Translator;
-use crate::runner::cargo::lab::Actor;
+use crate::course;
+use crate::runner::cargo::lab::{Abort, Actor};
 use crate::runner::cargo::output::Panic;
 use crate::rust_lab::protocol::Note;
 
@@ -21,6 +22,16 @@ impl Translator<'_> {
             Some(note) => self.lab.add(self.record.thread, actor, &note),
             None => self.lab.overflows(actor),
         }
+    }
+
+    /// The tester checks applied entries and clients' values on threads of their own, whose panics only make the test fail later.
+    pub(super) fn aborts_test(&mut self, panic: &Panic) -> bool {
+        // It also unwraps the handle of a peer that has just crashed.
+        let is_check = panic.src.as_deref().is_some_and(course::is_tester_file) && !panic.message.contains("unwrap()");
+        if is_check && self.lab.has_peers() && !self.me().is_leader && self.is_first_panic_of_peer(panic) {
+            self.lab.abort = Some(Abort { ts: self.record.stamp, why: panic.message.clone(), src: panic.src.clone() });
+        }
+        self.lab.abort.is_some()
     }
 
     /// Many solutions panic once they are killed, or when they find a lock poisoned.

@@ -145,20 +145,20 @@ impl Calls {
         self.all.get(*self.handled.get(&task)?).filter(|call| call.received.is_some_and(|it| it.task == task))
     }
 
-    /// The reply on which `user` acts, among those that `fits` selects, and whether that is a guess.
+    /// The reply on which `user` acts, among those that `fits` selects.
     ///
     /// Of several, the one of the newest term counts, so that a stale reply is not blamed for the effect of a current one.
-    pub(super) fn reply_for(&self, user: Actor, fits: impl Fn(&Call) -> bool) -> Option<(&Call, bool)> {
+    pub(super) fn reply_for(&self, user: Actor, fits: impl Fn(&Call) -> bool) -> Option<&Call> {
         /// The task that has got the reply may wait long for a lock.
         const MAX_LATER_REPLIES: usize = 64;
         let all = self.replies.get(&user.peer)?;
         let earlier = all[..all.partition_point(|(actor, _)| actor.ts < user.ts)].iter().rev().take(MAX_LATER_REPLIES);
         let earlier = earlier.map(|(actor, position)| (actor, &self.all[*position]));
         if let Some((_, own)) = earlier.clone().find(|(actor, _)| actor.task == user.task).filter(|(_, it)| fits(it)) {
-            return Some((own, false));
+            return Some(own);
         }
         let recent = earlier.filter(|(actor, call)| actor.ts + HANDOVER_NS > user.ts && fits(call));
-        recent.max_by_key(|(actor, call)| (call.argument("msg_term"), actor.ts)).map(|(_, call)| (call, true))
+        recent.max_by_key(|(actor, call)| (call.argument("msg_term"), actor.ts)).map(|(_, call)| call)
     }
 
     pub(super) fn write(&self, peers: &[Peer], layout: &Layout, events: &mut Vec<Event>) {

@@ -38,7 +38,7 @@ impl Bounds {
         self.first + position
     }
 
-    /// This may be the placeholder.
+    /// At `base`, this is the placeholder if there is one.
     pub(super) fn entry(self, fields: &Fields, index: i64) -> Option<Entry> {
         fields.log.get(usize::try_from(index - self.first).ok()?).copied()
     }
@@ -100,14 +100,16 @@ pub(super) struct Layout {
 /// The number of a peer's steps that set up or restore its state.
 pub(super) fn startup(peer: &Peer, calls: &Calls) -> usize {
     let is_own = |actor: &super::Actor| actor.peer == peer.start.peer;
-    let ends = calls.all.iter().flat_map(|call| [Some(call.sent), call.replied]).flatten();
-    let first_message = ends.filter(is_own).map(|actor| actor.ts).min().unwrap_or(u64::MAX);
+    let first = |of: fn(&Call) -> Option<super::Actor>| {
+        calls.all.iter().filter_map(of).filter(is_own).map(|actor| actor.ts).min().unwrap_or(u64::MAX)
+    };
+    let first_message = first(|call| Some(call.sent)).min(first(|call| call.replied));
+    let end = first(|call| call.received).min(peer.start.ts + STARTUP_NS);
     let is_startup = |step: &&Step| {
         let mut items = step.batches.iter().flat_map(|batch| &batch.items);
         let campaigns =
             items.clone().any(|it| it.kind == Kind::Set && it.numbers == [Key::Role as i64, role::CANDIDATE]);
-        let handles = step.handler.is_some() || calls.handled_by(step.begin.task).is_some();
-        let is_early = step.begin.ts < peer.start.ts + STARTUP_NS && !campaigns && !handles;
+        let is_early = step.begin.ts < end && !campaigns;
         step.begin.ts < first_message && (is_early || items.any(|item| item.kind == Kind::Load))
     };
     peer.steps.all.iter().take_while(is_startup).count().max(1).min(peer.steps.all.len())

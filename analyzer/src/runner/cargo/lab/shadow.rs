@@ -228,11 +228,9 @@ impl<'a> Shadow<'a> {
         self.record_deliveries(&writes);
     }
 
-    fn use_reply(&mut self, reply: Option<(&Call, bool)>, site: &str, purpose: &str) {
-        if let Some((call, is_guess)) = reply {
-            let mut fields = vec![("rpc", call.id.into()), ("purpose", purpose.into())];
-            fields.extend(is_guess.then(|| ("inferred", true.into())));
-            self.emit("reply.used", site, fields);
+    fn use_reply(&mut self, reply: Option<&Call>, site: &str, purpose: &str) {
+        if let Some(call) = reply {
+            self.emit("reply.used", site, vec![("rpc", call.id.into()), ("purpose", purpose.into())]);
         }
     }
 

@@ -18,6 +18,7 @@ use crate::read;
 use crate::report::instrumentation::{SCHEDULER_ONLY, UNORDERED_TASKS};
 use crate::runner::cargo::event::{Event, warning};
 use crate::runner::cargo::events::{Blame, Translator};
+use crate::runner::cargo::lab::Abort;
 use crate::runner::cargo::output::Output;
 use crate::runner::cargo::protocol::{self, Hang, Unordered};
 use crate::runner::cargo::suite::crate_name;
@@ -45,12 +46,16 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     };
     translator.blames = own_threads.iter().enumerate().map(blame).collect();
     translator.notes = &log.notes;
-    log.records.iter().for_each(|record| translator.add(record));
-    if let Some((reason, verdict)) = translator.lab.abort.take().zip(verdicts.first_mut()) {
-        *verdict = Verdict::Failed(reason);
+    for record in &log.records {
+        translator.add(record);
+        if let Some((Abort { why, src, .. }, verdict)) = translator.lab.abort.as_ref().zip(verdicts.first_mut()) {
+            *verdict = Verdict::Failed((why.clone(), src.clone()));
+            break;
+        }
     }
     let last_recorded = recorded.as_ref().and_then(|trace| trace.times().max());
     let now = match process.seed {
+        Some(_) if let Some(abort) = &translator.lab.abort => abort.ts,
         Some(_) => log.records.last().map_or(0, |last| last.stamp).max(last_recorded.unwrap_or(0)),
         None => ns(process.begin.elapsed()),
     };

@@ -64,7 +64,7 @@ impl Shadow<'_> {
         let mut first = writes.first_position.map_or(0, |position| bounds.index(position));
         if bounds.base != self.state.base {
             self.move_base(bounds, cut);
-            self.check_snapshot_term(writes);
+            self.check_snapshot_term(writes, bounds);
             first = 0;
         }
         let content = |entry: Option<Entry>| entry.map(|entry| (entry.term, entry.digest));
@@ -103,9 +103,13 @@ impl Shadow<'_> {
         self.emit("snapshot", site, fields);
     }
 
-    fn check_snapshot_term(&mut self, writes: &Writes<'_>) {
-        let (base, stored) = (self.state.base, self.fields.get(Key::SnapshotTerm));
-        if let Some((site, term)) = writes.site(Key::SnapshotTerm).zip(self.snapshot_term(base))
+    fn check_snapshot_term(&mut self, writes: &Writes<'_>, bounds: Bounds) {
+        let base = bounds.base;
+        let written = match self.layout.has(Key::SnapshotTerm) {
+            true => writes.site(Key::SnapshotTerm).zip(Some(self.fields.get(Key::SnapshotTerm))),
+            false => writes.site(Key::Log).zip(bounds.entry(&self.fields, base).map(|entry| entry.term)),
+        };
+        if let Some(((site, stored), term)) = written.zip(self.snapshot_term(base))
             && stored != term
         {
             let message = format!("stores term {stored} for its snapshot, which ends with entry {base} of term {term}");
