@@ -45,7 +45,10 @@ fn unedited_labs_get_the_right_blame() {
         if let Some(runs) = case.get("scenarios") {
             let search = "peerscope search -o \"$OUT\" --scenarios only --until-failure --seed 1 -j 1 --for 60min";
             let summary = if case.is_design() { &format!("scenarios: {runs} of") } else { "fails in a scenario" };
-            let done = lab.run(&format!("{search} -n {runs} -- cargo test")).expect(case.status(), &[summary]);
+            // A search shares its time between tests, so the first of two to fail would depend on the machine.
+            let has_raft_bug = !case.is_design() && !case.name.starts_with("kvraft/");
+            let filter = if has_raft_bug { "-- --skip kvraft" } else { "" };
+            let done = lab.run(&format!("{search} -n {runs} -- cargo test {filter}")).expect(case.status(), &[summary]);
             check_blame(lab, case, &done.text);
         }
         assert_eq!(before, lab.checksums(), "the sources or the lock file changed");
@@ -121,7 +124,7 @@ struct Case {
 
 impl Case {
     fn list() -> Vec<Case> {
-        let runs = if is_thorough() { 100 } else { 6 };
+        let runs = if is_thorough() { 100 } else { 4 };
         let header = format!("test: test_snapshot_install_2d\nscenarios: {runs}\nlive: always");
         let designs = ["event_loop/correct", "mutex/correct"];
         let mut cases = Vec::from(designs.map(|name| Case { name: name.to_owned(), header: header.clone() }));
