@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Debug, Write};
 
-use crate::protocol::ITEM_SEPARATOR;
+use super::protocol::ITEM_SEPARATOR;
 
 const MAX_VALUE: usize = 80;
 

@@ -1,1 +1,163 @@
-//! Tests.
+//! Feeds the notes of short runs to a [`Lab`].
+
+use super::*;
+use crate::rust_lab::protocol::{self, Key};
+
+/// Three peers. Notes are of the first, unless `actor` is changed.
+struct Run {
+    lab: Lab,
+    actor: Actor,
+}
+
+impl Run {
+    fn new(has_dummy: bool, offset: i64) -> Run {
+        let mut run = Run { lab: Lab::new(0), actor: Actor { task: 1, ..Actor::default() } };
+        for position in 0..3 {
+            run.note(Kind::Start, &[position], &["", &position.to_string(), "0", "1", "2"]);
+        }
+        run.actor.peer = 1;
+        for (key, value) in [(Key::Term, 0), (Key::Role, 0), (Key::Vote, -1), (Key::Commit, 0), (Key::Offset1, offset)] {
+            run.set(key, value, "new");
+        }
+        run.log(0, if has_dummy { &[0] } else { &[] });
+        run.next_step();
+        run
+    }
+
+    fn note(&mut self, kind: Kind, numbers: &[i64], texts: &[&str]) {
+        let mut words = Vec::new();
+        protocol::encode(&mut words, kind, numbers, texts);
+        self.actor.ts += 1;
+        self.lab.add(1, self.actor, &Note::decode(&words).unwrap());
+    }
+
+    fn next_step(&mut self) {
+        self.note(Kind::NextStep, &[], &[]);
+        self.actor.ts += 10_000_000;
+    }
+
+    fn set(&mut self, key: Key, value: i64, site: &str) {
+        self.note(Kind::Set, &[key as i64, value], &[site]);
+    }
+
+    fn log(&mut self, from: i64, digests: &[i64]) {
+        let entries = digests.iter().flat_map(|digest| [1, -1, *digest]);
+        self.note(Kind::Log, &Vec::from_iter([from].into_iter().chain(entries)), &["log"]);
+    }
+
+    /// The task, kind and fields of the events of these kinds.
+    fn events(self, kinds: &[&str]) -> Vec<String> {
+        let mut events = Vec::new();
+        self.lab.finish(&mut events);
+        let line = |event: &Event| {
+            let fields = event.fields.iter().map(|(name, value)| match value {
+                Value::Text(text) => format!(" {name}={text}"),
+                other => format!(" {name}={other:?}").replace("U64", "").replace("Bool", "").replace(['(', ')'], ""),
+            });
+            format!("{} {}{}", event.task.unwrap_or(0), event.kind, String::from_iter(fields))
+        };
+        events.iter().filter(|event| kinds.contains(&event.kind)).map(line).collect()
+    }
+}
+
+/// Commits three entries, and compacts two of them.
+fn compacted(has_dummy: bool, [before, after]: [i64; 2], rest: &[i64]) -> Run {
+    let mut run = Run::new(has_dummy, before);
+    run.log(has_dummy.into(), &[11, 12, 13]);
+    run.set(Key::Commit, 3, "commit");
+    run.note(Kind::Apply, &[3, 13], &["apply"]);
+    run.next_step();
+    run.note(Kind::Snapshot, &[2, snapshot::TAKEN], &[]);
+    run.log(0, rest);
+    run.set(Key::Offset1, after, "offset");
+    run.next_step();
+    run
+}
+
+#[test]
+fn each_numbering_of_a_log_gives_the_same_events() {
+    let designs: [(bool, _, &[i64]); 5] =
+        [(true, [0, 2], &[0, 13]), (false, [0, 2], &[13]), (false, [1, 3], &[13]), (true, [0, 3], &[13]), (false, [-1, 1], &[13])];
+    for (has_dummy, offsets, rest) in designs {
+        let events = compacted(has_dummy, offsets, rest).events(&["snapshot", "log.truncate", "log"]);
+        assert_eq!(events, ["1 snapshot last_index=2 last_term=1 how=taken src=log"], "{offsets:?}");
+    }
+}
+
+#[test]
+fn a_compaction_that_no_field_explains_is_a_gap_and_no_truncation() {
+    let events = compacted(false, [0, 0], &[13]).events(&["log.truncate", "commit", "log"]);
+    assert!(matches!(&events[..], [gap] if gap.contains("add `snapshot_index = ")), "{events:?}");
+}
+
+#[test]
+fn an_old_snapshot_is_blamed_where_it_is_accepted() {
+    for (stage, last) in [(snapshot::ACCEPTED, "how=installed src=decision"), (snapshot::REFUSED, "how=taken src=log")] {
+        let mut run = compacted(false, [0, 2], &[13]);
+        run.note(Kind::Snapshot, &[2, snapshot::SENT], &["send"]);
+        run.note(Kind::Snapshot, &[2, stage], &["decision"]);
+        assert!(run.events(&["snapshot"]).pop().unwrap().ends_with(last));
+    }
+}
+
+#[test]
+fn only_the_result_of_a_step_counts_but_a_save_has_the_values_of_its_time() {
+    let mut run = Run::new(false, 0);
+    run.set(Key::Commit, 9, "first");
+    run.set(Key::Commit, 0, "second");
+    run.set(Key::Term, 1, "term");
+    run.note(Kind::Persist, &[], &["save"]);
+    run.set(Key::Vote, 2, "grant");
+    run.next_step();
+    run.set(Key::Vote, -1, "clear");
+    assert_eq!(
+        run.events(&["commit", "vote", "persist"]),
+        ["1 vote for=2 src=grant", "1 persist durable_term=1 vote=Null last_index=0 src=save", "1 vote for=Null src=clear"]
+    );
+}
+
+#[test]
+fn an_event_loop_works_for_the_only_waiting_handler() {
+    for (waiting, task) in [(1, 11), (2, 1)] {
+        let mut run = Run::new(false, 0);
+        for call in 1..=waiting {
+            run.actor.peer = 2;
+            run.note(Kind::Send, &[call], &["", "0", "raft.request_vote", "a::Reply", "Args"]);
+            (run.actor.peer, run.actor.task) = (1, 10 + call as u64);
+            run.note(Kind::Receive, &[call], &[]);
+        }
+        run.actor.task = 1;
+        run.set(Key::Vote, 1, "grant");
+        run.note(Kind::MakeReply, &[], &["reply", "Reply"]);
+        assert_eq!(run.events(&["vote"]), [format!("{task} vote for=1 src=grant")]);
+    }
+}
+
+#[test]
+fn messages_have_all_their_fields() {
+    let mut run = Run::new(false, 0);
+    let content = "Args\tterm: 0\tfrom: 0\tlog_index: 0\thint: Some(4)\tdata: [3 bytes]";
+    run.note(Kind::Send, &[1], &["", "1", "raft.request_vote", "", content]);
+    let expected = "1 rpc.send rpc=1 method=RequestVote to=1 msg_term=0 from_=0 last_index=0 hint=4 data=3 bytes";
+    assert_eq!(run.events(&["rpc.send"]), [expected]);
+}
+
+#[test]
+fn a_term_that_requests_contradict_is_not_recorded() {
+    let mut run = Run::new(false, 0);
+    run.note(Kind::Send, &[1], &["", "1", "raft.request_vote", "", "Args\tterm: 5"]);
+    let events = run.events(&["term", "role", "log"]);
+    assert!(matches!(&events[..], [gap] if gap.contains("failed verification: requests carry")), "{events:?}");
+}
+
+#[test]
+fn changes_of_single_links_become_one_fault() {
+    let mut run = Run::new(false, 0);
+    for alone in [9, 2, 9] {
+        for (from, to) in (0..9).map(|link| (link / 3, link % 3)) {
+            run.note(Kind::Link, &[from + 1, to, ((from == alone) == (to == alone)).into()], &[]);
+        }
+        run.next_step();
+    }
+    assert_eq!(run.events(&["fault"]), ["1 fault what=disconnect peers=List[2]", "1 fault what=connect peers=List[2]"]);
+}
