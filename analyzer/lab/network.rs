@@ -1,7 +1,9 @@
 //! Follows the peers, links and calls of a lab's network. The hooks in `labrpc`, `madsim` and the tester call it.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::net::SocketAddr;
 use std::sync::{LazyLock, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -42,6 +44,8 @@ struct Network {
     clients: BTreeMap<String, Client>,
     /// The peer of each server of `labrpc`, by the address of its name.
     owners: BTreeMap<usize, usize>,
+    /// The position of each server among its members, if those were named.
+    positions: BTreeMap<SocketAddr, usize>,
     calls: usize,
     /// The requests that have not arrived, by the address of their method's name.
     travelling: BTreeMap<usize, (Request, Decode)>,
@@ -63,9 +67,20 @@ pub fn start(line: &str, server: &str, position: usize, members: &[String]) -> O
     let peer = network.starts;
     network.peers.insert(peer, Peer { position, ..Peer::default() });
     network.servers.insert(server.into(), peer);
+    network.positions.extend(members.iter().filter_map(|member| member.parse::<SocketAddr>().ok()).zip(0..));
     let texts = Vec::from_iter([line, server].into_iter().chain(members.iter().map(String::as_str)));
     note(Kind::Start, &[position as i64], &texts);
     Some(tasks::enter(peer))
+}
+
+/// The position of the peer that an integer or an address stands for, or else `usize::MAX`.
+pub fn position(id: &dyn Any) -> usize {
+    fn number<T: Any + Copy + TryInto<usize>>(id: &dyn Any) -> Option<usize> {
+        (*id.downcast_ref::<T>()?).try_into().ok()
+    }
+    let number =
+        [number::<usize>, number::<u64>, number::<u32>, number::<i64>, number::<i32>].iter().find_map(|it| it(id));
+    number.or_else(|| network().positions.get(id.downcast_ref()?).copied()).unwrap_or(usize::MAX)
 }
 
 pub fn crash(server: &str) {
@@ -232,7 +247,7 @@ impl Request {
 }
 
 /// Cuts or restores the links of one server, or the link between two.
-pub fn cut(begins: bool, servers: &[std::net::SocketAddr]) {
+pub fn cut(begins: bool, servers: &[SocketAddr]) {
     let names = Vec::from_iter(servers.iter().map(ToString::to_string));
     let what = if servers.len() == 1 { "disconnect" } else { "partition" };
     fault(what, begins, &Vec::from_iter(names.iter().map(String::as_str)));

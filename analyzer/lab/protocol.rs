@@ -13,6 +13,8 @@ pub const ITEM_SEPARATOR: char = '\t';
 pub const WRITES: u8 = 1;
 /// It acts only on behalf of its caller, as a setter does.
 pub const RELAYS: u8 = 2;
+/// Its function always gets there, so a change of the role is the decision of the caller.
+pub const UNCONDITIONAL: u8 = 4;
 
 /// The values of [`Key::Role`].
 pub mod role {
@@ -22,6 +24,8 @@ pub mod role {
     /// A flag does not distinguish a candidate from a follower.
     pub const NOT_LEADER: i64 = 3;
     pub const OTHER: i64 = 4;
+    /// Is added to a role that is a mere number. The run shows what that means.
+    pub const NUMBERS: i64 = 5;
 }
 
 /// What happens to a snapshot.

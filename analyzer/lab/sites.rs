@@ -24,8 +24,13 @@ pub(crate) fn swap(other: &mut Vec<Site>) {
 
 /// The innermost line that does more than relay, followed by the lines that it has called.
 pub(crate) fn blamed() -> String {
+    without(RELAYS)
+}
+
+/// The same for the innermost line that has none of these flags.
+pub(crate) fn without(unwanted: u8) -> String {
     with(|stack| {
-        let first = stack.iter().rposition(|(_, flags)| flags & RELAYS == 0).unwrap_or(0);
+        let first = stack.iter().rposition(|(_, flags)| flags & unwanted == 0).unwrap_or(0);
         let mut lines = Vec::from_iter(stack[first..].iter().map(|(line, _)| *line));
         lines.dedup();
         lines.join(&ITEM_SEPARATOR.to_string())

@@ -5,7 +5,7 @@
 use std::sync::Mutex;
 
 use crate::notes::{is_simulated, lock, note};
-use crate::protocol::{KEYS, Key, Kind, RELAYS, WRITES};
+use crate::protocol::{KEYS, Key, Kind, RELAYS, UNCONDITIONAL, WRITES};
 use crate::reader::{Probe, Reader};
 use crate::tasks::{self, Entered};
 use crate::{network, sites};
@@ -47,22 +47,26 @@ impl Peer {
             None => self.reader.read_anchors(),
         }
         if !self.reader.is_read.contains(&true) {
-            self.unread = Some(sites::blamed());
+            self.unread = Some(sites::blamed()).filter(|site| !site.is_empty());
             return;
         }
-        let mut site = self.unread.take();
-        let mut report = |kind, numbers: &[i64]| {
-            note(kind, numbers, &[site.get_or_insert_with(sites::blamed)]);
+        let unread = self.unread.take();
+        let mut report = |kind, numbers: &[i64], relays| {
+            note(kind, numbers, &[&unread.clone().unwrap_or_else(|| sites::without(relays))]);
             self.is_in_step = true;
         };
         for key in (0..Key::Log as usize).filter(|key| self.reader.is_read[*key]) {
             let values = &self.reader.values[key];
             if self.noted[key].as_ref() != Some(values) {
-                report(Kind::Set, &[&[key as i64], &values[..]].concat());
+                report(
+                    Kind::Set,
+                    &[&[key as i64], &values[..]].concat(),
+                    if key == Key::Role as usize { RELAYS | UNCONDITIONAL } else { RELAYS },
+                );
                 self.noted[key] = Some(values.clone());
             }
         }
-        self.reader.log_changes.drain(..).for_each(|numbers| report(Kind::Log, &numbers));
+        self.reader.log_changes.drain(..).for_each(|numbers| report(Kind::Log, &numbers, RELAYS));
     }
 }
 

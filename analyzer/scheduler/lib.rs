@@ -47,6 +47,7 @@ mod protocol;
 mod queue;
 mod simulation;
 mod sockets;
+mod spinning;
 mod stack;
 mod start;
 mod tasks;

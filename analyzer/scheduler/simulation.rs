@@ -21,6 +21,7 @@ use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Ori
 use crate::protocol::{TASK, Unordered, WakerCall, mix};
 use crate::queue::{CALM_SEEDS, CALM_SLICE, NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
 use crate::sockets::Sockets;
+use crate::spinning::Spin;
 use crate::stack::{Places, Site};
 use crate::tasks::{Polls, Tasks};
 use crate::wakers::{Cloned, Wakers};
@@ -64,6 +65,7 @@ pub(crate) struct Thread {
     pub(crate) call: Option<Call>,
     pub(crate) cloned: Cloned,
     pub(crate) polls: Polls,
+    pub(crate) spin: Spin,
     pub(crate) wait: Option<Wait>,
     pub(crate) has_timed_out: bool,
     /// As in [`Record::tasks`], when it last ran.
@@ -92,6 +94,7 @@ impl Thread {
             call: None,
             cloned: Cloned::default(),
             polls: Polls::default(),
+            spin: Spin::default(),
             wait: None,
             has_timed_out: false,
             tasks: [0; 2],

@@ -107,6 +107,7 @@ impl Baton {
             _ => Point::Sync,
         };
         self.advance(1, false);
+        self.pace(&site);
         self.inject(&site, point);
         true
     }
@@ -181,9 +182,12 @@ impl Baton {
             self.futexes.insert((object, since, running));
         }
         let (origin, values) = (self.me().site.origin, self.wait_values(running).unwrap_or_default());
-        // The future of a `block_on` has its own wait.
+        if !matches!(Awaited::from_number(values[0]), Some(Awaited::Lock | Awaited::SharedLock)) {
+            self.me().spin = Default::default();
+        }
         // Most waits in a lab are those of the idle threads of its network.
         let is_idle = self.notes != Notes::None && origin.caller == 0 && !self.is_leader();
+        // The future of a `block_on` has its own wait.
         let is_recorded = !self.is_in_executor(running) && !is_idle;
         if is_recorded {
             self.detail(running, origin, Kind::Block, values);

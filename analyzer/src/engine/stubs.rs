@@ -45,7 +45,8 @@ fn reached(trial: &Trial) -> Option<String> {
         // A wait for the thread that panics can begin before the panic.
         let is_earlier =
             |it: &&FindingNote| !fairness::reports_wait(it) && it.witnesses.iter().all(|it| it.ts < stub.ts());
-        if report.findings.iter().filter(is_earlier).any(|it| it.severity == Severity::Error) {
+        // The other tests of a lab show such a bug as well.
+        if report.findings.iter().filter(is_earlier).any(|it| it.severity == Severity::Error) && !trial.outcome.is_lab {
             return None;
         }
         stub.src().map(str::to_owned)

@@ -127,7 +127,8 @@ impl Inference<'_> {
         let select =
             |leaf, depth| Vec::from_iter(paths.iter().filter(|it| it.leaf == leaf && it.collections() == depth));
         let mut numbers = select(Leaf::Number, 0);
-        for key in [Key::Vote, Key::Commit, Key::Applied, Key::SnapshotTerm] {
+        inference.bind(Key::Vote, &[select(Leaf::Number, 0), select(Leaf::Address, 0)].concat(), rank_of_path);
+        for key in [Key::Commit, Key::Applied, Key::SnapshotTerm] {
             inference.bind(key, &numbers, rank_of_path);
         }
         // The course's own `State` may be a mere copy. The real term is persisted together with the vote.
@@ -141,6 +142,7 @@ impl Inference<'_> {
         inference.bind(Key::Role, &roles, |key, path| match path.leaf {
             Leaf::Type(index) if !types.all[index].variants.is_empty() => Some(0),
             Leaf::Flag => rank_of_path(key, path).map(|_| 1),
+            Leaf::Number => rank_of_path(key, path).map(|_| 3),
             _ => path.name().contains("leader").then_some(2),
         });
         for key in [Key::Next, Key::Match] {
@@ -204,7 +206,7 @@ impl Inference<'_> {
     }
 }
 
-/// Whether it is a flag, an enum with a variant for the leader, or the optional state of a leader.
+/// Whether it is a flag, a number, an enum with a variant for the leader, or the optional state of a leader.
 fn is_role(types: &Types<'_>, path: &Path) -> bool {
     match path.leaf {
         Leaf::Type(index) if types.all[index].variants.is_empty() => {
@@ -214,7 +216,7 @@ fn is_role(types: &Types<'_>, path: &Path) -> bool {
             let variants = &types.all[index].variants;
             variants.iter().any(|it| rank("leader", it).is_some()) && variants.iter().any(|it| is_follower(it))
         }
-        leaf => leaf == Leaf::Flag,
+        leaf => matches!(leaf, Leaf::Flag | Leaf::Number),
     }
 }
 

@@ -82,6 +82,8 @@ impl Generator<'_> {
             Leaf::Flag if key == Key::Role => {
                 put(&format!("if *x {{ {} }} else {{ {} }}", role::LEADER, role::NOT_LEADER))
             }
+            Leaf::Number if key == Key::Role => put(&format!("*x as u16 as i64 + {}", role::NUMBERS)),
+            Leaf::Address => put("::peerscope_lab::network::position(x) as i64"),
             Leaf::Number | Leaf::Flag => put("*x as i64"),
             Leaf::Type(index) => put(&role_of(&self.types.all[index].variants)),
         };
@@ -123,7 +125,9 @@ impl Generator<'_> {
             Step::Slice | Step::Deque => {
                 format!("{{ {absent} let mut i = 0; while i < x.len() {{ let x = &x[i]; {rest} i += 1; }} }}")
             }
-            Step::Map => format!("{absent} for (i, x) in x.iter() {{ let i = *i as usize; {rest} }}"),
+            Step::Map => {
+                format!("{absent} for (i, x) in x.iter() {{ let i = ::peerscope_lab::network::position(i); {rest} }}")
+            }
         }
     }
 

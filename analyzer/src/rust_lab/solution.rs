@@ -8,7 +8,7 @@ use syn::{Block, Expr, Member, Stmt};
 
 use super::effects::{self, Names};
 use super::probes::Probed;
-use super::protocol::{RELAYS, WRITES};
+use super::protocol::{RELAYS, UNCONDITIONAL, WRITES};
 use super::source::{File, Function, branches, last_name, range, words};
 use super::{Course, watches};
 use crate::course::is_tester_file;
@@ -93,7 +93,8 @@ impl Visitor<'_> {
         let saves = !writes && ["persist", "save"].iter().any(|word| name.contains(word));
         let is_short = self.function.body.stmts.len() <= MAX_GUARDED_STATEMENTS;
         let relays = saves || passes_on && (!self.has_decided || is_part && is_short);
-        (if writes && self.is_of_raft { WRITES } else { 0 }) | (if relays { RELAYS } else { 0 })
+        let flags = [(writes && self.is_of_raft, WRITES), (relays, RELAYS), (!self.has_decided, UNCONDITIONAL)];
+        flags.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag).sum()
     }
 
     fn at(&self, node: &dyn Spanned, flags: u8) -> String {

@@ -45,6 +45,14 @@ fn state_is_found_in_structs_enums_and_messages() {
 }
 
 #[test]
+fn peers_may_be_addresses_and_a_role_may_be_a_number() {
+    let code = "struct Raft { term: u64, role: AtomicU8, vote: Option<SocketAddr>, next: HashMap<SocketAddr, u64> }";
+    let Rewritten { mapping, sources, .. } = rewrite(code, "", &[]);
+    assert_eq!(mapping[3..], ["role = \"role\"", "vote = \"vote\"", "next_index = \"next\""]);
+    assert_eq!(sources[PATH].matches("network::position(").count(), 2);
+}
+
+#[test]
 fn settings_override_a_declaration_and_that_overrides_the_inference() {
     let code = format!("{STATE} peerscope::raft_state!(Raft as r {{ term: r.state.term, commit: r.commit }});");
     let mapping = rewrite(&code, PROTO, &[("snapshot_index", "hard.skipped"), ("commit", "none")]).mapping.join("\n");
@@ -56,7 +64,7 @@ fn settings_override_a_declaration_and_that_overrides_the_inference() {
 fn what_is_missing_or_invalid_has_a_remedy() {
     let gaps = |code, proto, overrides| rewrite(code, proto, overrides).gaps.join("\n");
     assert!(gaps(STATE, "", &[]).contains("add `log = \"FIELD\"`"));
-    assert!(gaps(STATE, PROTO, &[("term", "epoch")]).contains("expected one of hard.current_term"));
+    assert!(gaps(STATE, PROTO, &[("term", "epoch")]).contains("expected one of hard.voted_for, hard.current_term"));
     assert!(gaps(STATE, PROTO, &[("turm", "x")]).contains("invalid key `turm`"));
     assert!(gaps("struct Raft { next: Box<Raft> } type A = A; struct B(A);", "", &[]).contains("add `type = "));
 }
@@ -64,13 +72,15 @@ fn what_is_missing_or_invalid_has_a_remedy() {
 #[test]
 fn a_setter_relays_and_a_decision_does_not() {
     let text = edited("fn set(&mut self, t: u64) { self.term = t; }\nfn step(&mut self) { if x { self.term = 0 } }");
-    assert!(text.contains("after(at(\"10\", 3), self.term = t)"), "{text}");
+    assert!(text.contains("after(at(\"10\", 7), self.term = t)"), "{text}");
     assert!(text.contains("after(at(\"11\", 1), self.term = 0)"), "{text}");
 }
 
 #[test]
 fn the_state_is_read_after_a_drain_has_ended_and_inside_select() {
-    let text = edited("fn f(&mut self) { loop { select! { a = rx.next() => { self.log.drain(..1); } b = c => self.n += 1, } } }");
+    let text = edited(
+        "fn f(&mut self) { loop { select! { a = rx.next() => { self.log.drain(..1); } b = c => self.n += 1, } } }",
+    );
     assert!(text.contains("drop(self.log.drain(..1)))") && text.contains("self.n += 1)"), "{text}");
     assert!(text.contains("loop { next_step();"), "{text}");
 }

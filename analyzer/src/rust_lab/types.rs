@@ -46,6 +46,8 @@ pub(super) enum Step {
 pub(super) enum Leaf {
     Number,
     Flag,
+    /// That of a peer in MadRaft.
+    Address,
     Bytes,
     Type(usize),
 }
@@ -203,6 +205,7 @@ impl<'f> Types<'f> {
             "u8" | "u16" | "u32" | "u64" | "usize" | "i8" | "i16" | "i32" | "i64" | "isize" => {
                 return end(steps, Leaf::Number);
             }
+            "SocketAddr" => return end(steps, Leaf::Address),
             "bool" => return end(steps, Leaf::Flag),
             "AtomicBool" => return end(&with(Step::Cell), Leaf::Flag),
             _ if name.starts_with("AtomicU") || name.starts_with("AtomicI") => {

@@ -343,7 +343,7 @@ impl<'a> Translator<'a> {
         // An async task that blocks keeps its thread from running others.
         let is_polling = self.record.task != 0 || self.lab.running(thread).1.is_some();
         let blocked = (own != current).then_some(own.into()).or(self.id(thread).filter(|_| is_polling));
-        self.note_wait();
+        self.note_wait(on);
         let (limit, blocked) = (limit.map(Value::from), blocked.map(Value::from));
         self.me().panic = None;
         let wait = match on {
@@ -475,7 +475,10 @@ impl<'a> Translator<'a> {
         let is_error = if self.lab.has_peers() { self.is_first_panic_of_peer(panic) } else { blame == Blame::All };
         let (level, topic) = if self.me().is_leader || is_error { ("error", "panic") } else { ("warn", "thread") };
         self.me().has_panicked = true;
-        self.me().panic = (topic == "panic").then(|| panic.message.clone());
+        // The event of a lab's async task must not be repeated for its thread.
+        let is_own = self.lab.running(self.record.thread).1.is_none();
+        self.me().panic = (topic == "panic" && is_own).then(|| panic.message.clone());
+        self.end_step();
         let message = Value::Map(vec![("message".into(), panic.message.as_str().into())]);
         let own = panic.src.as_deref().filter(|_| self.record.origin.caller == 0).map(Value::from);
         let text = some("panicked: {message}");

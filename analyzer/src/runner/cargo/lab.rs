@@ -141,6 +141,7 @@ impl Lab {
             Kind::Start => self.start(actor, note),
             Kind::Stop if let Some(peer) = self.peers.get_mut(first as usize) => {
                 peer.is_stopped = true;
+                peer.steps.cut();
                 self.links.stop(actor, peer);
                 let own = Actor { peer: first as usize, ..actor };
                 self.events.push(own.event("peer.stop", "", vec![("how", "crashed".into())]));
@@ -231,10 +232,11 @@ impl Lab {
 
     /// Adds its events to those of the scheduler, and returns the context of each [`Event::peer`].
     pub(super) fn finish(self, events: &mut Vec<Event>) -> Vec<Context> {
-        let Lab { events: own, peers, calls, links, snapshots, clusters, .. } = self;
+        let Lab { events: own, mut peers, calls, links, snapshots, clusters, .. } = self;
         if peers.len() == 1 {
             return Vec::new();
         }
+        peers.iter_mut().for_each(|peer| peer.steps.cut());
         let cluster = |position: usize| (clusters.len() > 1).then_some(Value::U64(position as u64));
         let of_peer = |peer: &Peer| Context {
             cluster: cluster(peer.cluster),

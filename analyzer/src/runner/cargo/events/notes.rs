@@ -4,7 +4,11 @@ use super::Translator;
 use crate::course;
 use crate::runner::cargo::lab::{Abort, Actor};
 use crate::runner::cargo::output::Panic;
+use crate::runner::cargo::protocol::Awaited;
 use crate::rust_lab::protocol::Note;
+
+/// The peer that has applied a wrong entry finishes its step within this time.
+const STEP_NS: u64 = 100_000;
 
 impl Translator<'_> {
     fn lab_actor(&mut self) -> Actor {
@@ -28,8 +32,10 @@ impl Translator<'_> {
     pub(super) fn aborts_test(&mut self, panic: &Panic) -> bool {
         // It also unwraps the handle of a peer that has just crashed.
         let is_check = panic.src.as_deref().is_some_and(course::is_tester_file) && !panic.message.contains("unwrap()");
-        if is_check && self.lab.has_peers() && !self.me().is_leader && self.is_first_panic_of_peer(panic) {
-            self.lab.abort = Some(Abort { ts: self.record.stamp, why: panic.message.clone(), src: panic.src.clone() });
+        let is_beside_test = !self.me().is_leader || self.lab.running(self.record.thread).1.is_some();
+        if is_check && is_beside_test && self.lab.has_peers() && self.is_first_panic_of_peer(panic) {
+            let ts = self.record.stamp + STEP_NS;
+            self.lab.abort.get_or_insert(Abort { ts, why: panic.message.clone(), src: panic.src.clone() });
         }
         self.lab.abort.is_some()
     }
@@ -47,11 +53,19 @@ impl Translator<'_> {
         }
     }
 
-    pub(super) fn note_wait(&mut self) {
-        if self.lab.has_peers()
-            && let actor @ Actor { lock: None, .. } = self.lab_actor()
-        {
-            self.lab.waits(actor);
+    /// A send or a spawn can block too, on a lock inside the library. That is in the middle of a step.
+    pub(super) fn note_wait(&mut self, on: Awaited) {
+        if !self.lab.has_peers() || self.lab_actor().lock.is_some() {
+            return;
         }
+        let is_idle = |callee: String| ["recv", "block_on", "park", "wait"].iter().any(|word| callee.contains(word));
+        if on == Awaited::Time || self.callee(self.record.origin).is_some_and(is_idle) {
+            self.end_step();
+        }
+    }
+
+    pub(super) fn end_step(&mut self) {
+        let actor = self.lab_actor();
+        self.lab.waits(actor);
     }
 }

@@ -164,6 +164,7 @@ impl Calls {
     pub(super) fn write(&self, peers: &[Peer], layout: &Layout, events: &mut Vec<Event>) {
         let rename = |(name, value): &Field| match (*name, value) {
             _ if !layout.has_standard_messages && INDEXES.contains(name) => (fields::own_name(name), value.clone()),
+            ("last_index", _) if !layout.has_standard_votes => (fields::own_name(name), value.clone()),
             ("leader_commit", _) if !layout.has(Key::Commit) => (fields::own_name(name), value.clone()),
             ("leader_commit", Value::U64(index)) => (*name, layout.index(Key::Commit, (*index as i64).max(0)).into()),
             _ => (*name, value.clone()),
@@ -178,8 +179,9 @@ impl Calls {
             };
             let (site, reply) = (call.maker.as_ref().map_or("", |it| &it.1), call.reply.as_deref().unwrap_or_default());
             events.push(call.sent.event("rpc.send", &call.site, fields(("to", call.to), &call.request, None)));
-            events
-                .extend(call.received.map(|it| it.event("rpc.recv", "", fields(("from", from), &call.request, None))));
+            events.extend(
+                call.received.map(|it| it.event("rpc.recv", site, fields(("from", from), &call.request, None))),
+            );
             let error = call.reply.is_none().then_some("error");
             events.extend(call.replied.map(|it| it.event("rpc.reply", site, fields(("to", from), reply, error))));
             if let Some((actor, outcome)) = &call.returned {

@@ -3,7 +3,7 @@
 //! A wrong mapping disagrees nearly always, and a bug only sometimes. What fails is not recorded, and becomes a gap.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peer;
 use super::calls::{Call, Calls};
@@ -94,6 +94,9 @@ pub(super) struct Layout {
     wrong: BTreeSet<Key>,
     /// Whether the indexes in messages are those of the paper.
     pub(super) has_standard_messages: bool,
+    pub(super) has_standard_votes: bool,
+    /// What the values of a role mean, if it is a mere number.
+    roles: BTreeMap<i64, i64>,
     pub(super) gaps: Vec<String>,
 }
 
@@ -120,6 +123,11 @@ impl Layout {
         self.initial.has(key) && !self.wrong.contains(&key)
     }
 
+    pub(super) fn role(&self, fields: &Fields) -> i64 {
+        let value = fields.get(Key::Role);
+        self.roles.get(&value).copied().unwrap_or(value)
+    }
+
     /// Converts the value of a `commitIndex`, `lastApplied` or `matchIndex`. Some are the first index that is left out.
     pub(super) fn index(&self, key: Key, value: i64) -> i64 {
         let initial = self.initial.get(if key == Key::Applied { key } else { Key::Commit });
@@ -131,14 +139,21 @@ impl Layout {
     }
 
     pub(super) fn verify(peers: &[Peer], calls: &Calls, snapshots: &BTreeSet<i64>) -> Layout {
-        let mut layout = Layout { has_standard_messages: true, ..Layout::default() };
+        let mut layout = Layout { has_standard_messages: true, has_standard_votes: true, ..Layout::default() };
         let Some(first) = peers.iter().find(|peer| !peer.steps.all.is_empty()) else { return layout };
         for batch in first.steps.all[..startup(first, calls)].iter().flat_map(|step| &step.batches) {
             batch.items.iter().for_each(|item| _ = layout.initial.update(item));
         }
         let mut evidence = Evidence::new(&layout.initial, snapshots);
         peers.iter().for_each(|peer| evidence.add_peer(peer, calls, peers));
-        let Evidence { trials, keys, messages, .. } = evidence;
+        let Evidence { trials, keys, messages, votes, numbers, .. } = evidence;
+        layout.has_standard_votes = !votes.fails();
+        for implied in [role::CANDIDATE, role::LEADER] {
+            let own = numbers
+                .iter()
+                .filter(|((role, number), _)| *role == implied && *number != layout.initial.get(Key::Role));
+            layout.roles.extend(own.max_by_key(|(_, count)| **count).map(|((role, number), _)| (*number, *role)));
+        }
         let best = trials.into_iter().min_by_key(|trial| Reverse(trial.score)).unwrap_or_default();
         (layout.start, layout.has_standard_messages) = (best.start, !messages.into_iter().any(Tally::fails));
         let fails = |key: Key| keys[key as usize].fails();
@@ -197,11 +212,12 @@ impl Layout {
                 layout.gaps.push(format!("{effect} {why}; add `{name} = \"FIELD\"` under [rust] in peerscope.toml"));
             }
         }
+        if !layout.has_standard_votes {
+            layout.gaps.push("the last index in requests, because it is not 0 for an empty log".into());
+        }
         if !layout.has_standard_messages {
             layout.wrong.extend([Key::Next, Key::Match]);
-            layout
-                .gaps
-                .push(format!("{of_log} requests have no `prev_log_index` and `last_log_index` that count from 1"));
+            layout.gaps.push(format!("{of_log} requests have no `prev_log_index` that counts from 1"));
         }
         layout
     }
@@ -213,8 +229,12 @@ struct Evidence<'a> {
     /// The more usual ones come first.
     trials: Vec<Trial>,
     keys: [Tally; KEYS],
-    /// Of the indexes in requests, with an empty log and with entries.
+    /// Of `prevLogIndex`, with an empty log and with entries.
     messages: [Tally; 2],
+    /// Of `lastLogIndex`.
+    votes: Tally,
+    /// How often a role that is a mere number has had each value, by the role that a request implies.
+    numbers: BTreeMap<(i64, i64), usize>,
 }
 
 impl<'a> Evidence<'a> {
@@ -222,7 +242,7 @@ impl<'a> Evidence<'a> {
         let has_dummy = !initial.log.is_empty();
         let mut starts = Vec::new();
         for key in OFFSETS.into_iter().filter(|key| initial.has(*key)) {
-            let mut forms = [0, 1, 2].map(|shift| [has_dummy, !has_dummy].map(|it| (shift, it))).concat();
+            let mut forms = [has_dummy, !has_dummy].map(|it| [0, 1, 2].map(|shift| (shift, it))).concat();
             // Usually the field grows by the index of the snapshot.
             forms.sort_by_key(|(shift, has_placeholder)| {
                 shift + i64::from(*has_placeholder) != 1 - initial.get(key).max(0)
@@ -240,7 +260,15 @@ impl<'a> Evidence<'a> {
             has_placeholder: it,
         }));
         let trials = starts.into_iter().map(|start| Trial { start, ..Trial::default() }).collect();
-        Evidence { initial, snapshots, trials, keys: Default::default(), messages: Default::default() }
+        Evidence {
+            initial,
+            snapshots,
+            trials,
+            keys: Default::default(),
+            messages: Default::default(),
+            votes: Tally::default(),
+            numbers: BTreeMap::new(),
+        }
     }
 
     fn add_peer(&mut self, peer: &Peer, calls: &Calls, peers: &[Peer]) {
@@ -282,7 +310,11 @@ impl<'a> Evidence<'a> {
             return;
         }
         add(Key::Term, is_current);
-        if call.purpose == Purpose::Replication && is_current {
+        if is_current && fields.get(Key::Role) >= role::NUMBERS {
+            let implied = if call.purpose == Purpose::Vote { role::CANDIDATE } else { role::LEADER };
+            *self.numbers.entry((implied, fields.get(Key::Role))).or_default() += 1;
+            add(Key::Role, fields.get(Key::Role) != self.initial.get(Key::Role));
+        } else if call.purpose == Purpose::Replication && is_current {
             add(Key::Role, fields.get(Key::Role) == role::LEADER);
         }
         let (previous, count) = (call.argument("prev_index"), call.argument("count").unwrap_or(0));
@@ -295,7 +327,7 @@ impl<'a> Evidence<'a> {
             && fields.log == self.initial.log
             && fields.get(Key::Commit) == self.initial.get(Key::Commit);
         if let Some(index) = previous.or(call.argument("last_index")).filter(|_| is_empty && peer.incarnation == 0) {
-            self.messages[0].add(index == 0);
+            if previous.is_some() { &mut self.messages[0] } else { &mut self.votes }.add(index == 0);
         }
         let is_whole = self.trials.iter().all(|trial| trial.bounds.base == 0);
         if count > 0 && is_whole && fields.has(Key::Log) {
@@ -316,7 +348,10 @@ impl<'a> Evidence<'a> {
             trial.bounds = new;
             if new.base != old.base && !is_startup {
                 let fits = new.base > old.base && (new.last == old.last || new.last == new.base);
-                trial.score += if fits { 2 } else { -2 } + i64::from(self.snapshots.contains(&new.base));
+                // A wrong hypothesis can make a short log look empty.
+                let keeps_last = fits && new.last == old.last;
+                trial.score +=
+                    if fits { 2 } else { -2 } + i64::from(keeps_last) + i64::from(self.snapshots.contains(&new.base));
                 trial.compactions.add(fits || self.snapshots.contains(&new.base));
             } else if fields.log.len() < old_length && !is_startup {
                 let is_offered = self.snapshots.range(old.base + 1..).next().is_some();

@@ -187,7 +187,12 @@ impl<'a> Shadow<'a> {
     }
 
     fn record_start(&mut self) {
-        let (writes, is_restored) = (std::mem::take(&mut self.writes), self.peer.incarnation > 0);
+        let (mut writes, is_restored) = (std::mem::take(&mut self.writes), self.peer.incarnation > 0);
+        // What still has its value from the constructor is missing in the code that has restored the term.
+        let mut items = self.peer.steps.all.iter().flat_map(|step| &step.batches).flat_map(|batch| &batch.items);
+        let constructor = items.find(|item| item.kind == Kind::Set).map(|item| item.site.as_str());
+        let restore = writes.site(Key::Term);
+        writes.sites.iter_mut().filter(|site| **site == constructor).for_each(|site| *site = restore);
         let site = |key| writes.site(key).unwrap_or_default();
         let restored = || Vec::from_iter(is_restored.then(|| ("restored", true.into())));
         self.state.term = self.fields.get(Key::Term);
@@ -251,7 +256,7 @@ impl<'a> Shadow<'a> {
         };
         let casts =
             writes.site(Key::Vote).is_some() || is_new_term && vote.is_some() && self.calls.all.iter().any(is_shown);
-        let role = match self.fields.get(Key::Role) {
+        let role = match self.layout.role(&self.fields) {
             role::NOT_LEADER if request.is_none() && casts && vote == Some(self.peer.position) => role::CANDIDATE,
             role::NOT_LEADER if request.is_none() && !is_new_term && self.state.role == role::CANDIDATE => {
                 role::CANDIDATE

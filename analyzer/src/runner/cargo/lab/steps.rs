@@ -41,6 +41,16 @@ impl Steps {
         self.owner.take_if(|owner| *owner == task);
     }
 
+    /// Drops the changes of a step that a crash or the end of the run has cut short, unless they are on disk.
+    pub(super) fn cut(&mut self) {
+        if let Some(step) = self.all.last_mut()
+            && self.owner.take().is_some()
+            && !(self.has_released || self.is_exposed)
+        {
+            step.batches.pop_if(|batch| batch.items.iter().all(|item| item.kind != Kind::Persist));
+        }
+    }
+
     /// The step goes on if the task next changes a field that has another lock, before any other task acts.
     pub(super) fn release(&mut self, task: u64, lock: u64) {
         self.has_released |= self.owner == Some(task) && self.all.last().is_some_and(|it| it.begin.lock == Some(lock));

@@ -16,7 +16,8 @@ impl Run {
             run.note(Kind::Start, &[position], &["", &position.to_string(), "0", "1", "2"]);
         }
         run.actor.peer = 1;
-        for (key, value) in [(Key::Term, 0), (Key::Role, 0), (Key::Vote, -1), (Key::Commit, 0), (Key::Offset1, offset)] {
+        for (key, value) in [(Key::Term, 0), (Key::Role, 0), (Key::Vote, -1), (Key::Commit, 0), (Key::Offset1, offset)]
+        {
             run.set(key, value, "new");
         }
         run.log(0, if has_dummy { &[0] } else { &[] });
@@ -46,7 +47,8 @@ impl Run {
     }
 
     /// The task, kind and fields of the events of these kinds.
-    fn events(self, kinds: &[&str]) -> Vec<String> {
+    fn events(mut self, kinds: &[&str]) -> Vec<String> {
+        self.next_step();
         let mut events = Vec::new();
         self.lab.finish(&mut events);
         let line = |event: &Event| {
@@ -76,8 +78,13 @@ fn compacted(has_dummy: bool, [before, after]: [i64; 2], rest: &[i64]) -> Run {
 
 #[test]
 fn each_numbering_of_a_log_gives_the_same_events() {
-    let designs: [(bool, _, &[i64]); 5] =
-        [(true, [0, 2], &[0, 13]), (false, [0, 2], &[13]), (false, [1, 3], &[13]), (true, [0, 3], &[13]), (false, [-1, 1], &[13])];
+    let designs: [(bool, _, &[i64]); 5] = [
+        (true, [0, 2], &[0, 13]),
+        (false, [0, 2], &[13]),
+        (false, [1, 3], &[13]),
+        (true, [0, 3], &[13]),
+        (false, [-1, 1], &[13]),
+    ];
     for (has_dummy, offsets, rest) in designs {
         let events = compacted(has_dummy, offsets, rest).events(&["snapshot", "log.truncate", "log"]);
         assert_eq!(events, ["1 snapshot last_index=2 last_term=1 how=taken src=log"], "{offsets:?}");
@@ -91,8 +98,41 @@ fn a_compaction_that_no_field_explains_is_a_gap_and_no_truncation() {
 }
 
 #[test]
+fn half_a_step_before_a_crash_is_not_recorded() {
+    let mut run = Run::new(false, 0);
+    run.log(0, &[11]);
+    run.next_step();
+    run.note(Kind::Apply, &[1, 11], &["apply"]);
+    run.note(Kind::Stop, &[1], &[]);
+    run.set(Key::Commit, 1, "commit");
+    assert_eq!(run.events(&["apply", "commit", "peer.stop"]), ["1 peer.stop how=crashed"]);
+}
+
+#[test]
+fn requests_show_what_the_numbers_of_roles_mean() {
+    let mut run = Run::new(false, 0);
+    for (call, method) in [(1, "request_vote"), (2, "append_entries")] {
+        run.set(Key::Role, protocol::role::NUMBERS + 9 - call, "x");
+        run.note(Kind::Send, &[call], &["", "1", method, "", "Args"]);
+    }
+    assert_eq!(run.events(&["role"])[1..], ["1 role role=candidate src=x", "1 role role=leader src=x"]);
+}
+
+#[test]
+fn a_vote_that_is_not_restored_has_the_line_that_restores_the_term() {
+    let mut run = Run::new(false, 0);
+    run.note(Kind::Stop, &[1], &[]);
+    run.note(Kind::Start, &[0], &["", "0", "0", "1", "2"]);
+    run.actor.peer = 4;
+    run.set(Key::Vote, -1, "new");
+    run.set(Key::Term, 1, "restore");
+    assert_eq!(run.events(&["vote"]), ["1 vote for=Null restored=true src=restore"]);
+}
+
+#[test]
 fn an_old_snapshot_is_blamed_where_it_is_accepted() {
-    for (stage, last) in [(snapshot::ACCEPTED, "how=installed src=decision"), (snapshot::REFUSED, "how=taken src=log")] {
+    for (stage, last) in [(snapshot::ACCEPTED, "how=installed src=decision"), (snapshot::REFUSED, "how=taken src=log")]
+    {
         let mut run = compacted(false, [0, 2], &[13]);
         run.note(Kind::Snapshot, &[2, snapshot::SENT], &["send"]);
         run.note(Kind::Snapshot, &[2, stage], &["decision"]);
@@ -112,7 +152,11 @@ fn only_the_result_of_a_step_counts_but_a_save_has_the_values_of_its_time() {
     run.set(Key::Vote, -1, "clear");
     assert_eq!(
         run.events(&["commit", "vote", "persist"]),
-        ["1 vote for=2 src=grant", "1 persist durable_term=1 vote=Null last_index=0 src=save", "1 vote for=Null src=clear"]
+        [
+            "1 vote for=2 src=grant",
+            "1 persist durable_term=1 vote=Null last_index=0 src=save",
+            "1 vote for=Null src=clear"
+        ]
     );
 }
 

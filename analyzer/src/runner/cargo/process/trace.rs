@@ -47,11 +47,13 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     translator.blames = own_threads.iter().enumerate().map(blame).collect();
     translator.notes = &log.notes;
     for record in &log.records {
-        translator.add(record);
-        if let Some((Abort { why, src, .. }, verdict)) = translator.lab.abort.as_ref().zip(verdicts.first_mut()) {
-            *verdict = Verdict::Failed((why.clone(), src.clone()));
+        if translator.lab.abort.as_ref().is_some_and(|abort| abort.ts < record.stamp) {
             break;
         }
+        translator.add(record);
+    }
+    if let Some((Abort { why, src, .. }, verdict)) = translator.lab.abort.as_ref().zip(verdicts.first_mut()) {
+        *verdict = Verdict::Failed((why.clone(), src.clone()));
     }
     let last_recorded = recorded.as_ref().and_then(|trace| trace.times().max());
     let now = match process.seed {

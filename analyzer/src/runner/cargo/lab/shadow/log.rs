@@ -61,6 +61,8 @@ impl Shadow<'_> {
         let Some(site) = [Key::Log].iter().chain(&OFFSETS).find_map(|key| writes.site(*key)) else { return };
         let (bounds, old_last, cut) =
             (self.layout.bounds(&self.fields), self.last(), writes.truncation.unwrap_or(site));
+        // The entries after a snapshot are those that the cut has left.
+        let site = if bounds.base == self.state.base { site } else { cut };
         let mut first = writes.first_position.map_or(0, |position| bounds.index(position));
         if bounds.base != self.state.base {
             self.move_base(bounds, cut);
