@@ -28,7 +28,7 @@ pub use self::service::Service;
 /// If the peers apply wrong entries, or do not agree again after the last fault.
 #[track_caller]
 pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
-    let plan = steps::load();
+    let plan = steps::load(&std::env::var_os("PEERSCOPE_PLAN").unwrap_or_default());
     let mut cluster = create(plan.size());
     driver::run(&mut lanes::Lanes::new(&mut cluster, plan.size()), &plan);
 }

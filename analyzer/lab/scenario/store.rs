@@ -121,7 +121,7 @@ impl Clerks {
 
 impl<C: Store + ?Sized> Workload<C> for Clerks {
     fn execute(&mut self, driver: &mut Driver<'_, C>, step: &Step) -> bool {
-        match step.action.as_str() {
+        match step.action {
             "commands" => {
                 step.record("three clerks read and write at the same time");
                 while self.workers.len() < CLERK_COUNT {

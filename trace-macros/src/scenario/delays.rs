@@ -59,7 +59,7 @@ impl Lateness {
     pub(super) fn add(&mut self, step: &Step, peer: usize) -> Option<String> {
         let amount = step.amount;
         let late = |messages: &str| format!("{amount}% of {messages} are up to 2 s late");
-        let (setting, effect) = match step.action.as_str() {
+        let (setting, effect) = match step.action {
             "late-requests" => (&mut self.request_percent, late("requests")),
             "late-replies" => (&mut self.reply_percent, late("replies")),
             "late-votes" => (&mut self.vote_percent, late("RequestVote requests and replies")),
@@ -118,7 +118,7 @@ mod tests {
     fn delays(action: &str, peers: [usize; 2], method: &str, leg: Leg) -> bool {
         let plan = format!("peerscope-plan 1 7\nfor=0\teffect=step\taction={action}\twho=0\tamount=100");
         let mut lateness = Lateness::new(7);
-        lateness.add(&steps::parse(&plan).unwrap().steps[0], 2).unwrap();
+        lateness.add(&steps::parse(plan.leak()).unwrap().steps[0], 2).unwrap();
         lateness.draw(peers, method, leg) != Delay::For(Duration::ZERO)
     }
 

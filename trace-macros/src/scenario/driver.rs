@@ -232,7 +232,7 @@ impl<C: Cluster + ?Sized> Driver<'_, C> {
         let size = self.machines.len();
         let peer = (self.latest.1 + step.who % size) % size;
         let amount = step.amount;
-        match step.action.as_str() {
+        match step.action {
             "commands" => self.submit_to_leaders(step),
             "steady-commands" if amount > 0 => {
                 step.record(&format!("from now on, each leader gets a command every {amount} ms"));

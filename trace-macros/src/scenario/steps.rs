@@ -1,8 +1,15 @@
 //! Reads the steps of a scenario from the plan that the search has written.
 
+use std::ffi::OsStr;
+use std::fs::File;
+use std::io::Read;
 use std::time::Duration;
 
 use super::record;
+
+/// A replay has a shorter plan. That must not move the program's memory, because some locks hash their addresses.
+const RESERVED_BYTES: usize = 1 << 20;
+const RESERVED_STEPS: usize = 1 << 10;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Plan {
@@ -22,7 +29,7 @@ impl Plan {
 /// `docs/topics/scenarios.md` describes the fields.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Step {
-    pub(super) action: String,
+    pub(super) action: &'static str,
     pub(super) who: usize,
     pub(super) amount: u64,
     pub(super) wait: Duration,
@@ -34,19 +41,23 @@ impl Step {
     /// Records that the step has an effect, as a phase of the test.
     pub(super) fn record(&self, text: &str) {
         let numbers = [self.who as u64, self.amount, self.wait.as_nanos() as u64, self.rule];
-        record::phase(text, Some((&self.action, numbers)));
+        record::phase(text, Some((self.action, numbers)));
     }
 }
 
-/// Fails the test if the plan is unreadable.
-pub(super) fn load() -> Plan {
-    let Some(path) = std::env::var_os("PEERSCOPE_PLAN").filter(|path| !path.is_empty()) else { return Plan::default() };
-    let plan = std::fs::read_to_string(&path).map_err(|error| error.to_string()).and_then(|text| parse(&text));
+/// `path` is the value of `PEERSCOPE_PLAN`. Fails the test if the plan is unreadable.
+pub(super) fn load(path: &OsStr) -> Plan {
+    if path.is_empty() {
+        return Plan::default();
+    }
+    let mut text = String::with_capacity(RESERVED_BYTES);
+    let read = File::open(path).and_then(|mut file| file.read_to_string(&mut text));
+    let plan = read.map_err(|error| error.to_string()).and_then(|_| parse(text.leak()));
     plan.unwrap_or_else(|why| panic!("cannot use PEERSCOPE_PLAN={}: {why}", path.to_string_lossy()))
 }
 
-pub(super) fn parse(plan: &str) -> Result<Plan, String> {
-    let mut steps = Vec::new();
+pub(super) fn parse(plan: &'static str) -> Result<Plan, String> {
+    let mut steps = Vec::with_capacity(RESERVED_STEPS);
     for (line, rule) in plan.lines().skip(1).zip(0..) {
         let field = |key: &str| line.split('\t').find_map(|field| field.strip_prefix(key)?.strip_prefix('='));
         let number = |key: &str| {
@@ -55,13 +66,7 @@ pub(super) fn parse(plan: &str) -> Result<Plan, String> {
         };
         if let (Some("step"), Some(action)) = (field("effect"), field("action")) {
             let wait = Duration::from_nanos(number("for")?);
-            steps.push(Step {
-                action: action.into(),
-                who: number("who")? as usize,
-                amount: number("amount")?,
-                wait,
-                rule,
-            });
+            steps.push(Step { action, who: number("who")? as usize, amount: number("amount")?, wait, rule });
         }
     }
     let seed = plan.lines().next().and_then(|header| header.split(' ').nth(2)?.parse().ok());
@@ -75,7 +80,7 @@ mod tests {
     #[test]
     fn a_step_keeps_its_position_among_the_rules_and_must_be_whole() {
         let plan = "peerscope-plan 1 7\npoint=lock\tfor=1\nfor=5\teffect=step\taction=crash\twho=2\tamount=0";
-        let step = Step { action: "crash".into(), who: 2, amount: 0, wait: Duration::from_nanos(5), rule: 1 };
+        let step = Step { action: "crash", who: 2, amount: 0, wait: Duration::from_nanos(5), rule: 1 };
         assert_eq!(parse(plan), Ok(Plan { is_from_search: true, seed: 7, steps: vec![step] }));
         for end in 0..plan.len() {
             assert!(parse(&plan[..end]).map_or_else(|why| why.starts_with("line 3"), |plan| plan.steps.is_empty()));
