@@ -475,9 +475,12 @@ impl<'a> Translator<'a> {
         let is_error = if self.lab.has_peers() { self.is_first_panic_of_peer(panic) } else { blame == Blame::All };
         let (level, topic) = if self.me().is_leader || is_error { ("error", "panic") } else { ("warn", "thread") };
         self.me().has_panicked = true;
-        // The event of a lab's async task must not be repeated for its thread.
-        let is_own = self.lab.running(self.record.thread).1.is_none();
-        self.me().panic = (topic == "panic" && is_own).then(|| panic.message.clone());
+        match self.lab.running(self.record.thread).1 {
+            Some(task) => {
+                self.lab.panics.extend((topic == "panic").then(|| (task, format!("panic: {}", panic.message))))
+            }
+            None => self.me().panic = (topic == "panic").then(|| panic.message.clone()),
+        }
         self.end_step();
         let message = Value::Map(vec![("message".into(), panic.message.as_str().into())]);
         let own = panic.src.as_deref().filter(|_| self.record.origin.caller == 0).map(Value::from);

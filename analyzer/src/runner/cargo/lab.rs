@@ -79,6 +79,8 @@ pub(super) struct Lab {
     last_thread: u64,
     /// The peer of each async task that has begun.
     tasks: FxHashMap<u64, usize>,
+    /// How those end that have panicked.
+    pub(super) panics: FxHashMap<u64, String>,
     calls: Calls,
     links: Links,
     /// The indexes at which services have taken snapshots.
@@ -88,9 +90,9 @@ pub(super) struct Lab {
 
 impl Lab {
     pub(super) fn new(last_thread: u64) -> Lab {
-        let (events, clusters, running, tasks, calls, links, snapshots, abort) = Default::default();
+        let (events, clusters, running, tasks, panics, calls, links, snapshots, abort) = Default::default();
         let peers = vec![Peer { is_stopped: true, ..Peer::default() }];
-        Lab { events, peers, clusters, running, last_thread, tasks, calls, links, snapshots, abort }
+        Lab { events, peers, clusters, running, last_thread, tasks, panics, calls, links, snapshots, abort }
     }
 
     pub(super) fn has_peers(&self) -> bool {
@@ -135,7 +137,10 @@ impl Lab {
             }
             Kind::End => {
                 let task = self.last_thread + first as u64;
-                let end = |peer| Actor { task, peer, ..actor }.event("task.end", "", vec![("how", "ok".into())]);
+                // The network drops a handler whose link is cut.
+                let is_cancelled = self.calls.handled_by(task).is_some_and(|call| call.replied.is_none());
+                let how = self.panics.remove(&task).unwrap_or(if is_cancelled { "cancelled" } else { "ok" }.into());
+                let end = |peer| Actor { task, peer, ..actor }.event("task.end", "", vec![("how", how.into())]);
                 self.events.extend(self.tasks.remove(&task).map(end));
             }
             Kind::Start => self.start(actor, note),

@@ -130,6 +130,16 @@ fn a_vote_that_is_not_restored_has_the_line_that_restores_the_term() {
 }
 
 #[test]
+fn a_handler_that_is_dropped_has_not_returned() {
+    let mut run = Run::new(false, 0);
+    run.note(Kind::Send, &[1], &["", "0", "kv.get", "", "Args"]);
+    run.note(Kind::Enter, &[1, 1], &[]);
+    run.note(Kind::Receive, &[1], &[]);
+    run.note(Kind::End, &[1], &[]);
+    assert_eq!(run.events(&["task.end"]), ["1 task.end how=cancelled"]);
+}
+
+#[test]
 fn an_old_snapshot_is_blamed_where_it_is_accepted() {
     for (stage, last) in [(snapshot::ACCEPTED, "how=installed src=decision"), (snapshot::REFUSED, "how=taken src=log")]
     {
