@@ -164,17 +164,24 @@ impl Trial {
 
     /// Returns the injections of a scenario that came before its failure.
     pub(super) fn before_failure(&self) -> impl Iterator<Item = Injection> {
-        let end = self.time_of_failure();
-        let is_early = move |it: &&Fired| end.is_none_or(|(trace, ns)| trace.event(it.event).ts() <= ns);
-        self.fired.iter().filter(is_early).map(|it| it.exact.clone())
+        let Some((trace, ns)) = self.time_of_failure() else { return self.by_arrival().into_iter() };
+        let early = self.fired_in(trace).into_iter().filter(|it| trace.event(it.event).ts() <= ns);
+        Vec::from_iter(early.map(|it| it.exact)).into_iter()
     }
 
+    /// The part of `fired` whose events are in `trace`.
+    pub(super) fn fired_in(&self, trace: &Trace) -> Vec<Fired> {
+        plan::fired(trace).into_iter().filter(|it| it.rule < self.plan.len()).collect()
+    }
+
+    /// Returns the trace that shows its failure, and when. In Rust, each test of a run has its own trace.
     fn time_of_failure(&self) -> Option<(&Trace, u64)> {
-        let (trace, report) = self.traces().next()?;
         let cause = self.cause()?.finding();
-        let findings = report.findings.iter().filter(|it| (Some(it.detector), it.src()) == cause);
-        let end = findings.filter_map(|it| it.witnesses.iter().map(|witness| witness.ts).max()).next();
-        Some((trace, end.unwrap_or(u64::MAX)))
+        let found = self.traces().find_map(|(trace, report)| {
+            let mut findings = report.findings.iter().filter(|it| (Some(it.detector), it.src()) == cause);
+            Some((trace, findings.find_map(|it| it.witnesses.iter().map(|witness| witness.ts).max())?))
+        });
+        found.or_else(|| Some((self.traces().next()?.0, u64::MAX)))
     }
 
     pub(super) fn cause(&self) -> Option<&Cause> {
@@ -200,5 +207,32 @@ impl Trial {
         let fired = fired.filter(|(_, it)| it.rule < self.plan.len() && !it.exact.is_step());
         let (preemptions, delays): (Vec<_>, Vec<_>) = fired.partition(|(_, it)| it.exact.is_preemption());
         preemptions.iter().chain(&delays).take(count).map(|(trace, it)| order::describe(trace, it)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::{Options, check};
+    use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn the_injections_before_a_failure_come_from_the_trace_that_failed() {
+        let passing = r#"{"peerscope":1}
+            {"ts":1,"test":"a","task":1,"kind":"test.begin","name":"a"}"#;
+        let failing = r#"{"peerscope":1}
+            {"ts":1,"peer":2,"term":1,"kind":"vote","for":0,"src":"raft.rs:9"}
+            {"ts":2,"task":2,"kind":"fault","what":"delay","point":"lock","for":1,"rule":0,"src":"raft.rs:1"}
+            {"ts":3,"peer":2,"term":1,"kind":"vote","for":1,"src":"raft.rs:9"}
+            {"ts":4,"task":2,"kind":"fault","what":"delay","point":"lock","for":1,"rule":0,"src":"raft.rs:2"}"#;
+        let traces = Vec::from([passing, failing].map(trace_from_jsonl));
+        let reports = traces.iter().map(|trace| check(trace, &[], &Options::default())).collect();
+        let outcome = Outcome { traces, reports, ..Outcome::new(End::Status(0)) };
+        let directory = tempfile::tempdir().unwrap();
+        let place = Place::new(Some(directory.path()), "test".as_ref()).unwrap();
+        let mut trial = Trial::new(Setup::default(), place, outcome, vec![Injection::everywhere(Effect::Delay)]);
+        let cause = Cause::Found { detector: "double-vote".into(), src: Some("raft.rs:9".into()) };
+        trial.failed = Some(Failed { cause, title: String::new(), test: None, doubt: None, limit: None });
+        assert_eq!(Vec::from_iter(trial.before_failure().filter_map(|it| it.rule.at)), ["raft.rs:1"]);
     }
 }

@@ -70,7 +70,7 @@ impl Attempts<'_> {
         let mut deciding = Vec::new();
         // A shorter pause passes, so a timer that decides must only gain the difference. Tokio rounds it to milliseconds.
         let duration_ns = 2 * near_miss.map_or(best.paused_ns(), |it| it.shorter_ns) + tuning::BRIEF_PAUSE_NS;
-        for (line, is_at_margin) in explain::suspected_timers(trace, &best.fired, timers, limit) {
+        for (line, is_at_margin) in explain::suspected_timers(trace, &best.fired_in(trace), timers, limit) {
             let longest = |all: &[Timer]| all.iter().filter(|it| it.src == line).map(|it| it.length_ns).max();
             let watch = Watch { duration_ns, timers_at: Some(line.clone()), ..Watch::default() };
             let Some((run, result)) = self.watch_in(best, (&best.setup, &best.by_arrival()), watch)? else { continue };

@@ -31,7 +31,7 @@ impl Attempts<'_> {
         let (Some(trace), Some(failed)) = (own, &best.failed) else { return Ok(None) };
         // Clocks decide many things differently in each run, so only a sleep that ends during the delay is named.
         let limit = failed.limit.as_ref().filter(|it| margin::ends_during_delay(trace, it));
-        let effects = Effects::default();
-        Ok(Deciding { trace, fired: &best.fired, limit, needs_clock: false, effects, sources: &sources }.cause())
+        let (effects, fired) = (Effects::default(), &best.fired_in(trace));
+        Ok(Deciding { trace, fired, limit, needs_clock: false, effects, sources: &sources }.cause())
     }
 }

@@ -102,7 +102,8 @@ impl<'s> PairSearch<'s> {
             return Ok(());
         }
         let held = &plan[index];
-        let event = self.best.outcome.traces.first().map(|trace| trace.event(self.best.fired[index].event));
+        let trace = self.best.outcome.traces.first();
+        let event = trace.and_then(|trace| Some(trace.event(self.best.fired_in(trace).get(index)?.event)));
         let task = event.and_then(|event| self.failing.task_of(event));
         let mut late = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
         let may_be_indirect = held.is_preemption() && self.best.profile.cross_checks;
