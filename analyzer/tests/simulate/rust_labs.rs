@@ -52,7 +52,25 @@ fn unedited_labs_get_the_right_blame() {
             check_blame(lab, case, &done.text);
         }
         assert_eq!(before, lab.checksums(), "the sources or the lock file changed");
+        if case.name == "mutex/correct" {
+            check_busy_senders(lab);
+        }
     });
+}
+
+/// A leader that sends again after each reply passes. One whose requests multiply is stopped.
+fn check_busy_senders(lab: &Lab) {
+    let path = lab.0.path().join("raft/src/raft/mod.rs");
+    let source = fs::read_to_string(&path).unwrap();
+    let (before, after) = ("let next = rf.next_index[peer];", "rf.match_index[peer] + 1);\n            }");
+    assert!(source.contains(before) && source.contains(after), "the sample has changed");
+    let run = |resend: &str| {
+        let edited = source.replace(before, &format!("{before} let node = self.clone();"));
+        fs::write(&path, edited.replace(after, &format!("{after} {resend}"))).unwrap();
+        lab.run("peerscope test -o \"$OUT\" --simulate --seed 1 -- cargo test test_fail_agree_2b")
+    };
+    run("node.send_entries(&rf, peer);").expect(0, &["1 passed"]);
+    run("node.broadcast(&rf);").expect(1, &["root cause: too-many-requests", "stopped for too many RPCs"]);
 }
 
 fn updates() -> bool {

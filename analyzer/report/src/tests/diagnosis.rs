@@ -233,3 +233,23 @@ fn a_hang_in_the_cleanup_of_a_failed_test_is_not_its_cause() {
     assert!(report.findings.len() > 1 && report.findings[0].detector == "test-failed", "{}", outline(&report));
     assert!(report.findings[0].caused_by.is_empty());
 }
+
+#[test]
+fn a_panic_in_a_rust_lab_explains_a_lack_of_progress_if_its_peer_stops() {
+    let is_cause = |later: &str, why: &str| {
+        let trace = trace_from_jsonl(&format!(
+            r#"{{"peerscope":1,"unit":"ns","meta":{{"language":"rust","lab":true}}}}
+            {{"ts":1,"test":"t","task":1,"kind":"test.begin","name":"t"}}
+            {{"ts":2,"test":"t","peer":1,"task":2,"kind":"log","topic":"panic","msg":"overflow","src":"mod.rs:5"}}
+            {{"ts":3,"test":"t","peer":1,"task":2,"kind":"task.end","how":"panic: overflow"}}
+            {later}
+            {{"ts":9,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"{why}","src":"config.rs:9"}}"#
+        ));
+        let only = ["task-panicked", "test-failed"].map(String::from).into();
+        outline(&report::check(&trace, &[], &Options { only, ..Options::default() })) == "task-panicked >test-failed"
+    };
+    let commit = r#"{"ts":4,"test":"t","peer":1,"task":3,"term":1,"kind":"commit","index":1}"#;
+    assert!(is_cause("", "one(1) failed to reach agreement"));
+    assert!(!is_cause(commit, "one(1) failed to reach agreement"));
+    assert!(!is_cause("", "commit index=1 server=1 b != server=0 a"));
+}
