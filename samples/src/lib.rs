@@ -49,8 +49,8 @@ mod guides {
     mod rust {}
     #[doc = include_str!("../../docs/topics/raft.md")]
     mod raft {}
-    #[doc = include_str!("../../docs/topics/rust-labs.md")]
-    mod rust_labs {}
+    #[doc = include_str!("../../docs/topics/rust-adapters.md")]
+    mod rust_adapters {}
     #[doc = include_str!("../../docs/topics/reports.md")]
     mod reports {}
     #[doc = include_str!("../../docs/topics/scenarios.md")]
