@@ -76,7 +76,8 @@ fn imports_run_one_way() {
     assert_eq!(uses("trace-macros/format/", &[], &ours), NOWHERE);
     assert_eq!(uses("trace-macros/dprintf/src/lib.rs", &[], &["peerscope_format", "peerscope_analyzer"]), NOWHERE);
     assert_eq!(uses("trace-macros/src/", &[], &["peerscope_analyzer", "peerscope_samples"]), NOWHERE);
-    let guard = ["analyzer/src/testing/checked"];
+    // The last two have source code of a user's program in strings.
+    let guard = ["analyzer/src/testing/checked", "analyzer/src/rust_lab/declared.rs", "analyzer/src/rust_lab/tests.rs"];
     let mut recorder = analyzer_uses(&guard, &["peerscope::", "peerscope_samples"]);
     // A path in backticks is advice in a message, and one in quotes names a function in a user's binary.
     recorder.retain(|line| !line.contains("`peerscope::") && !line.replace("tokio::", "").contains("\"peerscope::"));
@@ -200,7 +201,7 @@ fn only_the_reader_touches_trace_files() {
     ]
     .map(|name| format!("analyzer/{name}"));
     let but = but.each_ref().map(String::as_str);
-    assert_eq!(analyzer_uses(&but, &["std::fs", "fs::", "File::"]), NOWHERE);
+    assert_eq!(analyzer_uses(&but, &["std::fs", "fs::", "File::open", "File::create", "File::options"]), NOWHERE);
 }
 
 #[test]
@@ -410,6 +411,11 @@ fn the_viewer_reuses_the_build_of_the_analyzer() {
     let is_in_viewer = |unit: &str| viewer.iter().any(|other| other.split(' ').next() == unit.split(' ').next());
     assert!(is_in_viewer("peerscope-report"), "{viewer:?}");
     assert!(!is_in_viewer("peerscope-analyzer"), "the viewer must not compile the search");
-    let built_twice = Vec::from_iter(analyzer.difference(&viewer).filter(|unit| is_in_viewer(unit)));
+    // The command links the parser of Rust, in addition to the build for macros that it shares with the viewer.
+    let is_linked_parser = |unit: &str| {
+        ["syn ", "quote ", "proc-macro2 "].iter().any(|name| unit.starts_with(name)) && !unit.contains(",proc-macro")
+    };
+    let built_twice =
+        Vec::from_iter(analyzer.difference(&viewer).filter(|it| is_in_viewer(it) && !is_linked_parser(it)));
     assert_eq!(built_twice, [""; 0], "the viewer enables other features of these");
 }

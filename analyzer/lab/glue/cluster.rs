@@ -1,4 +1,4 @@
-// The part of a scenario's cluster that is the same for Raft and for the key/value service.
+// Included in the scenarios of Raft and of the key/value service: what their clusters have in common.
 
 use std::iter::FromIterator;
 

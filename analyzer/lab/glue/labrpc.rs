@@ -1,4 +1,4 @@
-// Is included in the root of `labrpc`. It wraps the two functions through which each RPC passes.
+// Included in the root of `labrpc`. It wraps the two functions through which each RPC passes.
 
 #[doc(hidden)]
 pub mod peerscope_glue {

@@ -1,4 +1,4 @@
-// As `labrpc.rs`, for the edition that uses futures 0.1.
+// Included instead of `labrpc.rs` for the edition that uses futures 0.1.
 
 #[doc(hidden)]
 pub mod peerscope_glue {

@@ -1,5 +1,5 @@
-// Runs scenarios on talent-plan's Raft. It is included in a module inside `raft/config.rs`, after the macros `new_config`
-// and `with_snapshots`.
+// Included in a module inside `raft/config.rs`, after the macros `new_config` and `with_snapshots`. Runs scenarios on
+// talent-plan's Raft.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-// Runs scenarios on talent-plan's key/value service. It is included in a module inside `kvraft/config.rs`.
+// Included in a module inside `kvraft/config.rs`. Runs scenarios on talent-plan's key/value service.
 
 include!("cluster.rs");
 

@@ -262,7 +262,7 @@ impl Lab {
         events.extend(own);
         let layout = Layout::verify(&peers, &calls, &snapshots);
         events.extend(layout.gaps.iter().map(|gap| warning(0, gap)));
-        calls.write(&peers, &layout, events);
+        calls.write(&peers, &|field| layout.message_field(field), events);
         shadow::write(&peers, &calls, &layout, events);
         events.sort_by_key(|event| event.ts);
         let mut terms = vec![None; contexts.len()];

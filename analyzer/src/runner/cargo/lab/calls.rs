@@ -3,10 +3,9 @@
 use peerscope_format::value::Value;
 use rustc_hash::FxHashMap;
 
-use super::fields::{self, INDEXES, Names, Purpose};
-use super::layout::Layout;
+use super::fields::{Names, Purpose};
 use super::{Actor, Event, Field, Peer};
-use crate::rust_lab::protocol::{Key, Kind, Note};
+use crate::rust_lab::protocol::{Kind, Note};
 
 /// A reply that goes through a channel is used within this time, even by a loop that polls.
 const HANDOVER_NS: u64 = 15_000_000;
@@ -161,14 +160,7 @@ impl Calls {
         recent.max_by_key(|(actor, call)| (call.argument("msg_term"), actor.ts)).map(|(_, call)| call)
     }
 
-    pub(super) fn write(&self, peers: &[Peer], layout: &Layout, events: &mut Vec<Event>) {
-        let rename = |(name, value): &Field| match (*name, value) {
-            _ if !layout.has_standard_messages && INDEXES.contains(name) => (fields::own_name(name), value.clone()),
-            ("last_index", _) if !layout.has_standard_votes => (fields::own_name(name), value.clone()),
-            ("leader_commit", _) if !layout.has(Key::Commit) => (fields::own_name(name), value.clone()),
-            ("leader_commit", Value::U64(index)) => (*name, layout.index(Key::Commit, (*index as i64).max(0)).into()),
-            _ => (*name, value.clone()),
-        };
+    pub(super) fn write(&self, peers: &[Peer], rename: &dyn Fn(&Field) -> Field, events: &mut Vec<Event>) {
         for call in self.all.iter().filter(|call| call.id != 0) {
             let from = (call.purpose != Purpose::Service).then_some(peers[call.sent.peer].position);
             let fields = |(side, other): (&'static str, Option<u64>), content: &[Field], outcome: Option<&str>| {

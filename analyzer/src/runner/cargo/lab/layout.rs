@@ -5,10 +5,12 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Peer;
+use peerscope_format::value::Value;
+
 use super::calls::{Call, Calls};
-use super::fields::Purpose;
+use super::fields::{self, INDEXES, Purpose};
 use super::steps::{Batch, Entry, Fields, Step};
+use super::{Field, Peer};
 use crate::report::instrumentation::WRONG_MAPPING;
 use crate::rust_lab::protocol::{KEYS, Key, Kind, OFFSETS, role};
 
@@ -119,6 +121,17 @@ pub(super) fn startup(peer: &Peer, calls: &Calls) -> usize {
 }
 
 impl Layout {
+    /// Converts a field of a message. It loses its standard name if its meaning is not verified.
+    pub(super) fn message_field(&self, (name, value): &Field) -> Field {
+        match (*name, value) {
+            _ if !self.has_standard_messages && INDEXES.contains(name) => (fields::own_name(name), value.clone()),
+            ("last_index", _) if !self.has_standard_votes => (fields::own_name(name), value.clone()),
+            ("leader_commit", _) if !self.has(Key::Commit) => (fields::own_name(name), value.clone()),
+            ("leader_commit", Value::U64(index)) => (*name, self.index(Key::Commit, (*index as i64).max(0)).into()),
+            _ => (*name, value.clone()),
+        }
+    }
+
     pub(super) fn has(&self, key: Key) -> bool {
         self.initial.has(key) && !self.wrong.contains(&key)
     }
