@@ -14,13 +14,15 @@ pub(super) fn inside(target: &Path) -> io::Result<PathBuf> {
     std::path::absolute(target.join("peerscope-simulate"))
 }
 
-/// Returns the directory in `target` for a workspace with these `members`, each with its manifest.
+/// Returns the directory in `target` for a workspace with these `members`, each with its manifest. A lab is compiled
+/// with other flags, so it has a directory of its own.
 pub(super) fn prepare<'m>(
     target: &Path,
+    is_lab: bool,
     flags: String,
     members: impl Iterator<Item = (&'m str, &'m Path)>,
 ) -> io::Result<PathBuf> {
-    let directory = inside(target)?;
+    let directory = if is_lab { inside(target)?.join("lab-build") } else { inside(target)? };
     let path = directory.join("flags");
     let old_text = fs::read(&path).unwrap_or_default();
     let (old_flags, mut manifests): Stamp = serde_json::from_slice(&old_text).unwrap_or_default();
@@ -66,7 +68,8 @@ mod tests {
     fn a_build_is_kept_until_the_flags_change_or_its_package_moves() {
         let target = tempfile::tempdir().unwrap();
         let kept = |(flags, name, manifest): (&str, &str, &str)| {
-            let directory = prepare(target.path(), flags.into(), [(name, Path::new(manifest))].into_iter()).unwrap();
+            let directory =
+                prepare(target.path(), false, flags.into(), [(name, Path::new(manifest))].into_iter()).unwrap();
             ["a", "a-b"].map(|package| {
                 let unit = directory.join(TARGET).join(format!("debug/.fingerprint/{package}-12ab"));
                 let is_kept = unit.exists();
@@ -76,5 +79,7 @@ mod tests {
         };
         let builds = [("1", "a", "/a"), ("1", "a-b", "/b"), ("1", "a", "/a"), ("1", "a", "/new"), ("2", "a", "/new")];
         assert_eq!(builds.map(kept), [[false; 2], [true; 2], [true; 2], [false, true], [false; 2]]);
+        prepare(target.path(), true, "3".into(), std::iter::empty()).unwrap();
+        assert_eq!(kept(("2", "a", "/new")), [true; 2], "a lab leaves the builds of other projects alone");
     }
 }

@@ -129,9 +129,10 @@ impl Suite {
         let target = if is_copy { workspace.root.join("target") } else { target };
         let builds = build_directory::inside(&target).map_err(Error::at(&target))?;
         let mut copies = Copies::prepare(&workspace, (&toolchain, &builds), settings, observer)?;
-        let flags = cache::key((&toolchain.directory, toolchain.has_atomics, copies.course.is_some()));
+        let flags = cache::key((&toolchain.directory, toolchain.has_atomics));
         let members = workspace.packages.iter().map(|it| (&*it.name, &*it.manifest_path));
-        let directory = build_directory::prepare(&target, flags, members).map_err(Error::at(&target))?;
+        let directory =
+            build_directory::prepare(&target, copies.course.is_some(), flags, members).map_err(Error::at(&target))?;
         let variables = std::mem::take(&mut copies.variables);
         let call = move |words: &[OsString], calls: &Path, unused: &[String]| {
             let mut cargo = Command::new(&words[0]);
