@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 )
 
@@ -24,7 +25,12 @@ type options struct {
 	detailed  bool // Record statements and values.
 }
 
+// ballastSize postpones garbage collection until the heap has that size, which a small project never reaches. The
+// ballast's pages are never touched. A higher GOGC would multiply the memory for a large project.
+const ballastSize = 128 << 20
+
 func main() {
+	defer runtime.KeepAlive(make([]byte, ballastSize))
 	overrides := map[string]string{}
 	simulated := flag.Bool("simulate", false, "build with virtual time and a seeded schedule")
 	detailed := flag.Bool("values", false, "simulate, and record statements and values")

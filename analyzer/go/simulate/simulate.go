@@ -28,9 +28,9 @@ type edit struct {
 	last                      int // The last one, or 0.
 }
 
-// atStart inserts statements at the start of a function.
+// atStart inserts statements at the start of a function. Package regexp finds a literal newline far faster than (?m)^.
 func atStart(file, function, statements string) edit {
-	return edit{file: file, anchor: `(?m)^func ` + regexp.QuoteMeta(function) + `\(.*?\{`, replacement: "$0 " + statements + ";"}
+	return edit{file: file, anchor: `\nfunc ` + regexp.QuoteMeta(function) + `\(.*?\{`, replacement: "$0 " + statements + ";"}
 }
 
 func replace(file, old, replacement string) edit {
