@@ -143,13 +143,14 @@ func newLoader(p *project) (*loader, error) {
 			imports = append(imports, "runtime/cgo", "syscall")
 		}
 	}
-	args, exports := []string{"-export", "-deps", "-json=ImportPath,Export,Dir,GoFiles,CgoFiles,Imports,Module", "--"}, map[string]string{"C": ""}
+	var external []string
+	exports := map[string]string{"C": ""}
 	for _, path := range imports {
 		if _, seen := exports[path]; !seen && l.local[path] == nil && !build.IsLocalImport(path) {
-			args, exports[path] = append(args, path), ""
+			external, exports[path] = append(external, path), ""
 		}
 	}
-	l.dependencies, err = goList(p.home(), args...)
+	l.dependencies, err = p.listExports(external)
 	l.dependents = map[string]*listing{}
 	usesLocalTypes := func(path string) bool { return l.local[path] != nil || l.dependents[path] != nil }
 	// The list has each package after those that it imports.

@@ -35,12 +35,12 @@ type project struct {
 	replaced  []string          // The directories of the dependencies that can be edited, and are in none of the trees.
 	links     map[string]string // The links to the modules that the settings name, by module path.
 	options
-	env struct{ GOMOD, GOWORK, GOFLAGS, GOPATH, GOROOT, GOMODCACHE, GOVERSION, GOOS, GOARCH, CGO_ENABLED string }
+	env struct{ GOMOD, GOWORK, GOFLAGS, GOPATH, GOROOT, GOMODCACHE, GOVERSION, GOOS, GOARCH, GOEXPERIMENT, CGO_ENABLED string }
 }
 
 func findProject(dir string) (*project, error) {
 	p := &project{dir: dir}
-	out, err := goCommand(dir, "env", "-json", "GOMOD", "GOWORK", "GOFLAGS", "GOPATH", "GOROOT", "GOMODCACHE", "GOVERSION", "GOOS", "GOARCH", "CGO_ENABLED")
+	out, err := goCommand(dir, "env", "-json", "GOMOD", "GOWORK", "GOFLAGS", "GOPATH", "GOROOT", "GOMODCACHE", "GOVERSION", "GOOS", "GOARCH", "GOEXPERIMENT", "CGO_ENABLED")
 	if err == nil {
 		err = json.Unmarshal(out, &p.env)
 	}
