@@ -3,6 +3,8 @@
 
 package rt
 
+import "runtime"
+
 // Relay is a set of things that a line does only on behalf of its caller.
 type Relay uint8
 
@@ -55,7 +57,10 @@ func decidedAt(site *Site, kind Relay) *Site {
 	}
 	src, chain := site.Src, site.key
 	var via []string
-	for _, frame := range callStack()[2:] {
+	// Resolving a frame is slow, and most chains end at the first or second one.
+	var pcs [relayFrames]uintptr
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(4, pcs[:])])
+	for frame, _ := frames.Next(); frame.PC != 0; frame, _ = frames.Next() {
 		caller := frameSite(frame).Src
 		if kind == RelayLock && caller == src {
 			continue // RLock adds a frame.

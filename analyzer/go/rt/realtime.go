@@ -8,6 +8,7 @@ const isSimulated = false
 
 func step()                          {}
 func mayYield() bool                 { return false }
+func mayBePanicking() bool           { return true }
 func beginSimulatedTest(uint64, int) {}
 func nextSimulatedEvent() int64      { return 0 }
 func slowedBy() int64                { return 0 }

@@ -12,6 +12,7 @@ const isSimulated = true
 
 func step()                                 { runtime.PeerscopeStep() }
 func mayYield() bool                        { return runtime.PeerscopeMayYield() }
+func mayBePanicking() bool                  { return runtime.PeerscopeIsUnwinding() }
 func beginSimulatedTest(key uint64, at int) { runtime.PeerscopeBeginTest(key, at) }
 func nextSimulatedEvent() int64             { return runtime.PeerscopeNext() }
 func slowedBy() int64                       { return runtime.PeerscopeSlowedBy() }

@@ -328,6 +328,9 @@ func frameSite(frame runtime.Frame) *Site {
 // panicSite returns the innermost line of the user's code in the panic that is running deferred
 // calls, or nil after a return or runtime.Goexit.
 func panicSite() (site *Site) {
+	if !mayBePanicking() {
+		return nil
+	}
 	for _, frame := range callStack() {
 		switch {
 		case site == nil && frame.Function == "runtime.Goexit":

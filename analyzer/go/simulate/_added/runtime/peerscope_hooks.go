@@ -92,6 +92,9 @@ func PeerscopeStartTimer(length int64) int64 {
 // PeerscopeTest identifies the test that the caller descends from. Numbers are reused after 256 tests.
 func PeerscopeTest() uint8 { return getg().sim.test }
 
+// PeerscopeIsUnwinding reports whether a panic or Goexit may be running the caller's deferred calls.
+func PeerscopeIsUnwinding() bool { return getg()._panic != nil }
+
 // PeerscopeFramesAt visits the calls at a return address, from the innermost inlined one to the physical frame.
 func PeerscopeFramesAt(pc uintptr, visit func(function, file string, line int, isStandard bool)) {
 	f := findfunc(pc - 1)
