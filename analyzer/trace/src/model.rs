@@ -182,8 +182,7 @@ impl Trace {
 
     /// Returns the events of these kinds in order. This is much faster than filtering all events.
     pub fn events_of(&self, kinds: &[Kind]) -> EventsOf<'_> {
-        let is_wanted = |shape: &SourceShape| shape.resolved.kind.is_some_and(|kind| kinds.contains(&kind));
-        EventsOf::new(self, self.shapes.iter().map(is_wanted).collect())
+        EventsOf::of_kinds(self, kinds)
     }
 
     /// The released name of [`Trace::events_with_field`].

@@ -4,6 +4,7 @@
 //! batches, which is faster than looking up one event at a time.
 
 use peerscope_format::shape::ResolvedShape;
+use peerscope_format::vocabulary::Kind;
 
 use super::packed::BLOCK;
 use super::present;
@@ -85,12 +86,10 @@ impl ExactSizeIterator for Events<'_> {}
 #[derive(Clone)]
 pub struct EventsOf<'t> {
     trace: &'t Trace,
-    /// For each shape, whether its events are yielded.
-    wanted: Vec<bool>,
+    /// For each shape, whether its events are yielded. `None` stands for all shapes of `kinds`.
+    wanted: Option<Vec<bool>>,
     /// The kinds of those shapes, a bit for each.
     kinds: u128,
-    /// Whether all shapes of those kinds are wanted.
-    wants_all: bool,
     /// The block that comes next.
     next: usize,
     /// A batch of events, and how many of them have been returned.
@@ -109,15 +108,17 @@ impl<'t> EventsOf<'t> {
         let kinds = shapes.fold(0, |kinds, (shape, _)| kinds | present::bit(shape.resolved.kind));
         let is_of_kinds = |shape: &SourceShape| present::bit(shape.resolved.kind) & kinds != 0;
         let wants_all = trace.shapes.iter().map(is_of_kinds).eq(wanted.iter().copied());
-        EventsOf {
-            trace,
-            wanted,
-            kinds,
-            wants_all,
-            next: if kinds == 0 { usize::MAX } else { 0 },
-            ahead: Vec::new(),
-            taken: 0,
-        }
+        Self::start(trace, kinds, (!wants_all).then_some(wanted))
+    }
+
+    /// Makes no pass over the shapes, which would cost a short trace more than reading the events.
+    pub(super) fn of_kinds(trace: &'t Trace, kinds: &[Kind]) -> Self {
+        let kinds = kinds.iter().fold(0, |bits, kind| bits | present::bit(Some(*kind)));
+        Self::start(trace, kinds & trace.present.occurring, None)
+    }
+
+    fn start(trace: &'t Trace, kinds: u128, wanted: Option<Vec<bool>>) -> Self {
+        EventsOf { trace, wanted, kinds, next: if kinds == 0 { usize::MAX } else { 0 }, ahead: Vec::new(), taken: 0 }
     }
 
     /// Reads the next batch, which is empty only at the end.
@@ -126,8 +127,8 @@ impl<'t> EventsOf<'t> {
         self.taken = 0;
         while self.ahead.is_empty() && self.next != usize::MAX {
             self.read_batch();
-            if !self.wants_all {
-                self.ahead.retain(|event| self.wanted[event.shape_row() as usize]);
+            if let Some(wanted) = &self.wanted {
+                self.ahead.retain(|event| wanted[event.shape_row() as usize]);
             }
         }
         // Dense events are in adjacent memory, which the CPU prefetches by itself.

@@ -12,6 +12,8 @@ use super::packed::{BLOCK, unrolled};
 pub(super) struct Present {
     /// The number of events of each shape.
     pub(super) counts: Vec<u32>,
+    /// The kinds that occur in any block, a bit for each.
+    pub(super) occurring: u128,
     /// For each block, bit n is set if it has an event of the nth kind of the vocabulary.
     blocks: Vec<u128>,
     /// By block: bit e of word n is bit n of the kind number of its eth event, so a few operations find all of a kind.
@@ -37,8 +39,12 @@ impl Present {
     pub(super) fn new(trace: &Trace) -> Present {
         let numbers: Vec<u8> = trace.shapes.iter().map(|shape| number(shape.resolved.kind)).collect();
         let count = trace.len().div_ceil(BLOCK);
-        let mut present =
-            Present { counts: vec![0; numbers.len()], blocks: vec![0; count], planes: vec![[0; PLANES]; count] };
+        let mut present = Present {
+            counts: vec![0; numbers.len()],
+            occurring: 0,
+            blocks: vec![0; count],
+            planes: vec![[0; PLANES]; count],
+        };
         let (mut shapes, mut events) = ([0; BLOCK], [0_u64; 1 << PLANES]);
         for (block, (kinds, planes)) in present.blocks.iter_mut().zip(&mut present.planes).enumerate() {
             trace.columns.read_shapes(block, &mut shapes);
@@ -48,6 +54,7 @@ impl Present {
                 events[usize::from(number)] |= 1 << place;
                 *kinds |= 1 << number;
             }
+            present.occurring |= *kinds;
             for number in ones(*kinds) {
                 let events = std::mem::take(&mut events[number]);
                 ones(number as u128).for_each(|plane| planes[plane] |= events);

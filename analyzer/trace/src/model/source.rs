@@ -1,6 +1,7 @@
 //! The files that a trace was read from.
 
 use peerscope_format::header::TraceHeader;
+use peerscope_format::value::Value;
 use peerscope_format::wire::Strings;
 
 use super::Correction;
@@ -28,7 +29,7 @@ impl Source {
     /// Whether the Go runtime recorded it. All processes of a Go run are instrumented alike.
     #[doc(hidden, alias = "internal")]
     pub fn is_go(&self) -> bool {
-        self.header.meta("language") == Some(&"go".into())
+        matches!(self.header.meta("language"), Some(Value::Text(language)) if language == "go")
     }
 
     /// Whether it is marked as a lab of the course.
