@@ -291,49 +291,71 @@ pub(super) fn test_name(event: Event<'_>) -> Option<String> {
     event.test().map(|test| event.trace().tests().name(test).into_owned())
 }
 
+/// The injection that `event` records, unless that is a step of a scenario.
+fn fired_at(event: Event<'_>) -> Option<Fired> {
+    let trace = event.trace();
+    let (point, effect) = match (event.field("point"), event.field("own")) {
+        _ if event.kind() == Some(Kind::Log) => (Point::Sync.name(), choices::recorded(event)?),
+        (Some(_), _) if event.field("async") == Some(true) => (Point::Sync.name(), Effect::PauseTask),
+        (None, _) if event.field("async") == Some(true) => {
+            let with_test = event.field("with_test") == Some(true);
+            (Point::Sync.name(), Effect::PreemptTask { rank: event.field("rank"), with_test })
+        }
+        _ if event.field("what") == Some("pause") => (Point::Sync.name(), Effect::Pause),
+        _ if event.field("what") == Some("stall") => (Point::Sync.name(), Effect::Stall),
+        (Some(point), Some(true)) => (point, Effect::DelayTest),
+        (Some(point), _) => {
+            (point, event.field("network").and_then(Fault::from_name).map_or(Effect::Delay, Effect::Network))
+        }
+        (None, _) => (event.field("before")?, Effect::Preempt { rank: event.field("rank") }),
+    };
+    // The scheduler of a Rust lab counts the arrivals of all peers together.
+    let source = trace.source(event.source());
+    let owner = (source.is_go() || !source.is_lab()).then_some(event);
+    let rule = Rule {
+        at: Some(event.src()?.to_owned()),
+        point: Point::from_name(point)?,
+        test: test_name(event),
+        cluster: owner.and_then(Event::cluster).map(|cluster| trace.clusters().id(cluster).to_string()),
+        peer: owner.and_then(Event::peer).map(|peer| trace.peers().id(peer).to_string()),
+        incarnation: owner.and_then(Event::peer).map(|_| event.incarnation()),
+        nth: event.field("nth"),
+        duration_ns: event.field("for").unwrap_or(0),
+        ..Rule::default()
+    };
+    let position = usize::try_from(event.field::<u64>("rule")?).ok()?;
+    Some(Fired { rule: position, exact: Injection { rule, effect }, event: event.id() })
+}
+
 /// The injections that `trace` records, in its order.
 pub fn fired(trace: &Trace) -> Vec<Fired> {
-    let fired = |event: Event<'_>| {
-        let (point, effect) = match (event.field("point"), event.field("own")) {
-            _ if event.kind() == Some(Kind::Log) => (Point::Sync.name(), choices::recorded(event)?),
-            (Some(_), _) if event.field("async") == Some(true) => (Point::Sync.name(), Effect::PauseTask),
-            (None, _) if event.field("async") == Some(true) => {
-                let with_test = event.field("with_test") == Some(true);
-                (Point::Sync.name(), Effect::PreemptTask { rank: event.field("rank"), with_test })
-            }
-            _ if event.field("what") == Some("pause") => (Point::Sync.name(), Effect::Pause),
-            _ if event.field("what") == Some("stall") => (Point::Sync.name(), Effect::Stall),
-            (Some(point), Some(true)) => (point, Effect::DelayTest),
-            (Some(point), _) => {
-                (point, event.field("network").and_then(Fault::from_name).map_or(Effect::Delay, Effect::Network))
-            }
-            (None, _) => (event.field("before")?, Effect::Preempt { rank: event.field("rank") }),
-        };
-        // The scheduler of a Rust lab counts the arrivals of all peers together.
-        let source = trace.source(event.source());
-        let owner = (source.is_go() || !source.is_lab()).then_some(event);
-        let rule = Rule {
-            at: Some(event.src()?.to_owned()),
-            point: Point::from_name(point)?,
-            test: test_name(event),
-            cluster: owner.and_then(Event::cluster).map(|cluster| trace.clusters().id(cluster).to_string()),
-            peer: owner.and_then(Event::peer).map(|peer| trace.peers().id(peer).to_string()),
-            incarnation: owner.and_then(Event::peer).map(|_| event.incarnation()),
-            nth: event.field("nth"),
-            duration_ns: event.field("for").unwrap_or(0),
-            ..Rule::default()
-        };
-        let position = usize::try_from(event.field::<u64>("rule")?).ok()?;
-        Some(Fired { rule: position, exact: Injection { rule, effect }, event: event.id() })
-    };
     let events = trace.events_saying(&[Kind::Fault], "rule").chain(trace.events_saying(&[Kind::Log], "salt"));
-    let mut all = Vec::from_iter(events.filter_map(fired).chain(scenario::fired(trace)));
+    let mut all = Vec::from_iter(events.filter_map(fired_at).chain(scenario::fired(trace)));
     all.sort_by_key(|it| it.event);
     all
 }
 
 /// The delays that `trace` records, in its order.
 pub fn delays(trace: &Trace) -> Vec<Delay> {
-    let delays = fired(trace).into_iter().filter(|it| matches!(it.exact.effect, Effect::Delay | Effect::DelayTest));
+    let fired = delay_events(trace).filter_map(fired_at);
+    let delays = fired.filter(|it| matches!(it.exact.effect, Effect::Delay | Effect::DelayTest));
     delays.map(|it| Delay { rule: it.rule, exact: it.exact.rule, ts: trace.event(it.event).ts() }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::trace_of;
+
+    #[test]
+    fn other_injections_are_not_delays() {
+        let trace = trace_of(&[
+            r#""kind":"fault","task":1,"what":"preempt","before":"lock","rank":5,"rule":0,"src":"a.go:1""#,
+            r#""kind":"fault","task":1,"what":"delay","point":"lock","for":9,"rule":1,"src":"a.go:2""#,
+            r#""kind":"fault","task":1,"what":"pause","point":"sync","for":9,"rule":2,"src":"a.go:3""#,
+            r#""kind":"fault","task":1,"what":"delay","point":"lock","own":true,"rule":3,"src":"a.go:4""#,
+        ]);
+        assert_eq!(fired(&trace).len(), 4);
+        assert_eq!(Vec::from_iter(delays(&trace).iter().map(|delay| delay.rule)), [1, 3]);
+    }
 }

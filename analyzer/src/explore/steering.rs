@@ -266,12 +266,14 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
     let test_tasks: FxHashSet<_> = trace.events_of(&[Kind::TestBegin]).filter_map(Event::task).collect();
     let with_peers: FxHashSet<_> = trace.peers().ids().map(|peer| trace.peers().scope(peer).test).collect();
     let is_lab = course::is_lab(trace);
+    let mut tester_lines = FxHashMap::default();
+    let mut is_in_tester = |src| *tester_lines.entry(src).or_insert_with(|| course::is_tester_file(src));
     for event in trace.events() {
         let (Some(kind), Some(src), Some(task)) = (event.kind(), event.src(), event.task()) else { continue };
         let is_go = trace.source(event.source()).is_go();
         // Among the peers of a lab, a task without one belongs to the tester or to a client.
         let has_tester = (is_lab || !is_go) && with_peers.contains(&event.test());
-        let is_outsider = has_tester && (event.peer().is_none() || is_lab && course::is_tester_file(src));
+        let is_outsider = has_tester && (event.peer().is_none() || is_lab && is_in_tester(src));
         if matches!(kind, Kind::Fault | Kind::Log) || is_outsider && kind != Kind::RpcSend {
             continue;
         }
