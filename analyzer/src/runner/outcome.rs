@@ -32,8 +32,8 @@ use crate::{parallel, read};
 /// The subdirectory of a run for the child processes of tests that passed, which a later `check` must not count either.
 pub(crate) const CHILDREN: &str = "children";
 
-/// A trace file grows in chunks, so even the smallest has about half of this size.
-const SMALL_BYTES: u64 = 1 << 20;
+/// Traces below this size are checked on one thread. That includes those of most scenarios.
+const SMALL_BYTES: u64 = 4 << 20;
 
 /// An endless simulation soon fills its trace. Only this much of it is checked, which bounds the time and the memory.
 const CUT_OFF_BYTES: u64 = 32 << 20;

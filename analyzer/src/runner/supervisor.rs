@@ -101,7 +101,7 @@ impl Supervisor {
 
     /// Kills `job` if the run certainly hangs or has exceeded `time_limit`, and returns the reason.
     pub(crate) fn enforce(&mut self, place: &Place, job: &Job, time_limit: Duration) -> Option<End> {
-        let report = self.analyze(place, StuckReport::has_fatal_hang);
+        let report = self.stall.and_then(|_| self.analyze(place, StuckReport::has_fatal_hang));
         let hang = report.zip(self.stall).and_then(|(report, stall)| {
             if report.has_fatal_hang(ns(stall)) {
                 return Some((StopReason::Hang, End::Hung(stall)));

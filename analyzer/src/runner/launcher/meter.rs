@@ -28,7 +28,9 @@ impl<'a> Meter<'a> {
         }
         let Some(allowance) = self.run.allowance else { return false };
         let real = elapsed.saturating_sub(self.suspended);
-        let used = match self.run.seed.and_then(|_| cpu_time(job.id())) {
+        // The charge is at most the real time, so the CPU time is read only once that has reached a limit.
+        let limit = self.run.slice.map_or(allowance.each, |slice| slice.end().min(allowance.each));
+        let used = match self.run.seed.filter(|_| real >= limit).and_then(|_| cpu_time(job.id())) {
             Some(cpu) => cpu.clamp(real / LEAST_CHARGE, real),
             None => real,
         };
