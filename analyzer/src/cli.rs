@@ -137,6 +137,7 @@ struct Cli {
 enum Command {
     Search(search::Args),
     Confirm(confirm::Args),
+    Bugs(search::bugs::Args),
     Test(test::Args),
     Run(run::Args),
     Soak(soak::Args),
@@ -226,6 +227,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     output::set_color(if is_document { ColorChoice::Never } else { cli.color });
     let result = match cli.command {
         Command::Confirm(args) => confirm::run(args),
+        Command::Bugs(args) => search::bugs::run(args),
         Command::Search(args) => search::run(args),
         Command::Mcp(args) => mcp::run(args),
         Command::Why(args) => why::run(args),

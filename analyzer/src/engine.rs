@@ -4,6 +4,7 @@
 //! [`series`] of runs of a whole command, or the runs of a soak. The tests are behind the trait `Target` of the runner,
 //! and the plans come from `explore`. The [`judge`] decides what the runs have shown.
 
+pub(crate) mod bugs;
 pub(crate) mod campaign;
 mod cause;
 pub(crate) mod causes;

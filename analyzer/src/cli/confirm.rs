@@ -1,17 +1,20 @@
 //! `peerscope confirm`: compares two versions of the code under the same search, to see whether a failure is gone.
 
 mod answer;
+mod build;
 mod compare;
+mod open;
 mod reasons;
 
 use std::ffi::OsString;
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
 use super::versions::Versions;
-use super::{Exit, Failure, output};
+use super::{Exit, Failure, output, progress};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved::Saved;
 use crate::explore::schedule::Date;
@@ -19,11 +22,11 @@ use crate::explore::tuning::confirm as tuning;
 use crate::runner::{cache, wrapper};
 
 const HELP: &str = "\
-Both versions are simulated. The search first makes the old version fail, and measures how often that recurs. It then \
-tries the same on the new version, and finally searches all tests of the command. Your files, index and stash are not changed.
+Both versions are simulated. The open bugs of the project are first replayed in the new version. For each one that does not \
+recur, both versions run until the difference is clear. Without an open bug, a search of the old version comes first. Your files, index and stash are not changed.
 
 The first line of the report is the answer: `fixed`, `fixed in the test`, `still fails`, `fails differently` or \
-`not shown`.
+`not shown`. Each bug then has a line: gone, still there, or not known.
 
 Examples:
   peerscope confirm -- go test -run Figure8
@@ -43,14 +46,14 @@ pub(super) struct Args {
     /// The test command and its arguments; the `--` before them is optional
     #[arg(value_name = "CMD", required = true, trailing_var_arg = true, value_hint = clap::ValueHint::CommandWithArguments)]
     command: Vec<OsString>,
-    /// Compare the working tree with this git revision, which is the old version
-    #[arg(long, value_name = "REV", default_value = "HEAD")]
-    against: String,
+    /// Compare the working tree with this git revision, which is the old version [default: HEAD, with the edits that the
+    /// latest search has tested]
+    #[arg(long, value_name = "REV")]
+    against: Option<String>,
     /// Compare the working tree, as the old version, with a copy that has this patch; `-` is standard input
     #[arg(long, value_name = "FILE", conflicts_with = "against")]
     patch: Option<PathBuf>,
-    /// Search for at most about this long, not counting the builds [default: 1min, and up to 10min until
-    /// there is an answer]
+    /// Stop after this long, not counting the builds [default: when there is an answer, or after 10min]
     #[arg(long = "for", value_name = "TIME", value_parser = args::duration)]
     budget: Option<Duration>,
     /// Also end each step of the comparison after N runs
@@ -58,13 +61,13 @@ pub(super) struct Args {
     runs: Option<usize>,
     #[command(flatten)]
     pause: args::launch::Pause,
-    /// Start from this schedule or saved failure [default: that of the latest search, and the saved ones]
+    /// Start from this schedule or saved failure [default: the open bugs, and the saved failures]
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
     /// Save the old version's failure in peerscope-failures/, so that later runs try it first
     #[arg(long)]
     save: bool,
-    /// Number the seeds from N [default: a new one]
+    /// Number the seeds from N, and ignore the open bugs [default: a new one]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
     #[arg(long, value_name = "DATE", help = args::launch::DATE_HELP)]
@@ -81,9 +84,9 @@ pub(super) struct Args {
     /// Keep failed runs in this new or empty directory [default: one in the cache]
     #[arg(short, long, value_name = "DIR")]
     output: Option<PathBuf>,
-    /// Replay a Go failure of the new version with all its values recorded
-    #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
-    values: args::launch::When,
+    /// Replay a Go failure of the new version with all its values recorded [default: auto, unless the failure was known]
+    #[arg(long, value_name = "WHEN", value_enum)]
+    values: Option<args::launch::When>,
     /// Select the output format
     #[arg(long, value_enum, default_value_t)]
     pub(super) format: ReportFormat,
@@ -101,6 +104,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    progress::show_when_redirected();
     let (repeated, settings) = (args.selection.words(), args.selection.settings()?);
     let mut given = args.schedule.as_deref().map(Saved::load).transpose()?;
     let simulated = given.as_ref().map(|it| &it.schedule).filter(|it| it.is_simulated);
@@ -110,12 +114,17 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     }
     let versions = match &args.patch {
         Some(patch) => Versions::with_patch(patch)?,
-        None => Versions::against(&args.against, "--against", "give the change as --patch FILE")?,
+        None => Versions::against(
+            args.against.as_deref().unwrap_or("HEAD"),
+            "--against",
+            "give the change as --patch FILE",
+        )?,
     };
     let directory = cache::run_directory(args.output.as_deref())?;
     let comparison = Comparison {
         time: args.budget.unwrap_or(tuning::TIME),
         overtime: if args.budget.is_none() { tuning::OVERTIME } else { Duration::ZERO },
+        used: Duration::ZERO,
         workers: args.jobs.unwrap_or_else(args::cores),
         most_runs: args.runs.unwrap_or(usize::MAX),
         seed: args::launch::seed_or_new(args.seed),
@@ -123,7 +132,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         faults: args.search.faults,
         directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
     };
-    let setup = compare::Setup {
+    let setup = build::Setup {
         command: args::launch::without_reports(&args.command),
         go: args.go,
         settings,
@@ -131,7 +140,9 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         date,
         stall: args.stall,
         time_limit: args.time_limit,
-        uses_latest: args.seed.is_none(),
+        uses_list: args.seed.is_none() && given.is_none(),
+        has_default_old: args.against.is_none() && args.patch.is_none(),
+        is_patch: args.patch.is_some(),
         values: args.values,
         save: args.save,
     };
@@ -140,7 +151,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         false => compare::compare(&setup, &comparison, &versions, given)?,
     };
     output::print(answer.exit(), |out| match args.format {
-        ReportFormat::Text => answer.write_text(out),
+        ReportFormat::Text => answer.write_text(out, io::stdout().is_terminal()),
         ReportFormat::Json => answer.write_json(out),
         ReportFormat::Markdown => answer.write_markdown(out),
     })

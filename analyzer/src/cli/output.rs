@@ -2,6 +2,7 @@
 
 pub(super) mod backup;
 
+use std::cell::Cell;
 use std::io::{self, BufWriter, IsTerminal, StdoutLock, Write};
 use std::sync::OnceLock;
 
@@ -13,6 +14,10 @@ use super::{Exit, Failure};
 type Output = BufWriter<StdoutLock<'static>>;
 
 static COLOR: OnceLock<ColorChoice> = OnceLock::new();
+
+thread_local! {
+    static IS_PLAIN: Cell<bool> = const { Cell::new(false) };
+}
 
 pub(crate) fn stdout() -> Output {
     BufWriter::with_capacity(64 << 10, io::stdout().lock())
@@ -27,6 +32,15 @@ pub(crate) fn print(exit: Exit, write: impl FnOnce(&mut Output) -> io::Result<()
     }
 }
 
+/// Returns what `write` writes, without colors.
+pub(crate) fn plain(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> String {
+    let (mut text, before) = (Vec::new(), IS_PLAIN.replace(true));
+    // Writing to memory does not fail.
+    let _ = write(&mut text);
+    IS_PLAIN.set(before);
+    String::from_utf8_lossy(&text).into_owned()
+}
+
 /// Applies `--color` to all later output.
 pub(crate) fn set_color(choice: ColorChoice) {
     COLOR.get_or_init(|| choice);
@@ -34,7 +48,7 @@ pub(crate) fn set_color(choice: ColorChoice) {
 
 /// The style for stdout.
 pub(crate) fn style() -> Style {
-    style_of(&io::stdout())
+    if IS_PLAIN.get() { Style::Plain } else { style_of(&io::stdout()) }
 }
 
 pub(crate) fn style_of(stream: &impl IsTerminal) -> Style {

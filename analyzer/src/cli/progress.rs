@@ -20,6 +20,7 @@ const LOG_PACE: Duration = Duration::from_secs(5);
 const ERASE: &str = "\r\x1b[K";
 
 static IS_LOGGED: AtomicBool = AtomicBool::new(false);
+static IS_SHOWN: AtomicBool = AtomicBool::new(false);
 static IS_HIDDEN: AtomicBool = AtomicBool::new(false);
 
 /// Shows on stderr what the runner does.
@@ -116,10 +117,12 @@ fn show(screen: &mut dyn Write, patience: Duration, status: &dyn Fn() -> String,
     let mut wait = patience;
     while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) && !IS_HIDDEN.load(Relaxed) {
         wait = PACE;
+        IS_SHOWN.store(true, Relaxed);
         // The work goes on if the terminal is gone.
         let _ = write!(screen, "{ERASE}peerscope: {}", status()).and_then(|()| screen.flush());
     }
     if wait != patience {
+        IS_SHOWN.store(false, Relaxed);
         let _ = write!(screen, "{ERASE}").and_then(|()| screen.flush());
     }
 }
@@ -127,9 +130,11 @@ fn show(screen: &mut dyn Write, patience: Duration, status: &dyn Fn() -> String,
 /// Prints each note to stderr as a line that starts with `peerscope:`.
 pub(crate) fn say<T: Display>(notes: &[T]) {
     let mut err = io::stderr().lock();
+    // A note takes the place of the status line.
+    let start = if IS_SHOWN.load(Relaxed) { ERASE } else { "" };
     for note in notes {
         // A failure to write to stderr cannot be reported anywhere.
-        let _ = writeln!(err, "peerscope: {}", Escaped(note));
+        let _ = writeln!(err, "{start}peerscope: {}", Escaped(note));
     }
 }
 

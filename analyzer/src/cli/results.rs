@@ -217,6 +217,20 @@ impl Results {
         writeln!(out)
     }
 
+    /// As [`Results::write_story`], with only the finding that `verdict` names.
+    pub(crate) fn write_cause(&self, out: &mut dyn Write, folder: &Path, verdict: &engine::Verdict) -> io::Result<()> {
+        let Some((report, index)) = verdict.failure.as_ref().and_then(|(cause, _)| self.finding(cause)) else {
+            return self.write_story(out, folder);
+        };
+        let aside = self.detailed.as_ref().filter(|it| it.is_about(report)).map(|it| it.text(output::style()));
+        let only = Report { findings: vec![report.findings[index].clone()], ..report.clone() };
+        let mut text = Vec::new();
+        only.write_story_with(&aside.unwrap_or_default(), &mut text, output::style())?;
+        // The first paragraph counts the findings.
+        let text = String::from_utf8_lossy(&text);
+        writeln!(out, "\n{}\n", text.split_once("\n\n").map_or(&*text, |(_, rest)| rest).trim_end())
+    }
+
     /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows.
     pub(crate) fn finding(&self, cause: &engine::causes::Cause) -> Option<(&Report, usize)> {
         self.outcome.reports.iter().find_map(|report| {

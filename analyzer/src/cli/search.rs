@@ -2,9 +2,13 @@
 
 mod accepted;
 mod baseline;
+pub(super) mod bugs;
 mod causes;
 mod formats;
+mod headline;
+mod impact;
 mod json;
+mod open;
 mod page;
 mod part;
 mod stories;
@@ -16,6 +20,7 @@ mod wrapped;
 
 use std::ffi::OsString;
 use std::fs;
+use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -24,8 +29,7 @@ use self::part::Part;
 use self::summary::Summary;
 use super::args::launch::{self, When};
 use super::args::selection::Selection;
-use super::{Exit, Failure, args, output, progress};
-use crate::engine::saved;
+use super::{Exit, Failure, args, output, progress, versions};
 use crate::explore::schedule::Date;
 use crate::explore::tuning::suite as tuning;
 use crate::runner::recording::NO_MATCH;
@@ -33,7 +37,8 @@ use crate::runner::{cache, go, scratch, wrapper};
 
 const HELP: &str = "\
 Each test is simulated many times, with other orders, pauses and random values. Your files are not changed. The report \
-has each distinct failure once, with the choice that decides it and a command that replays it; `peerscope confirm` then checks a fix.
+has each distinct failure once, with the choice that decides it and a command that replays it; `peerscope confirm` then checks a fix. \
+A terminal gets the details of the worst bug only; `peerscope bugs N` prints any other.
 
 CMD can be anything that calls `go test` or `cargo test`, such as `make`. Without --for, the first run of each \
 test may take up to 3 minutes, and all first runs together up to 15 minutes. A second search of the same build continues \
@@ -133,6 +138,11 @@ enum Scenarios {
 }
 
 impl Args {
+    /// Returns a key of the options that decide which faults a test must survive.
+    fn key_of_faults(&self) -> String {
+        cache::key((self.pause.pause, &self.faults.faults))
+    }
+
     /// Whether a report embeds the text, which must then have no colors.
     pub(super) fn is_document(&self) -> bool {
         self.format != Format::Text || !self.reports.is_empty()
@@ -150,10 +160,18 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let directory = cache::run_directory(args.output.as_deref())?;
     // A report may be inside that directory, which had to be empty.
     let files = Files::create(&args.reports)?;
-    let report = |summary: Summary| {
-        saved::set_latest(summary.root(), &summary.saved);
+    let revision = versions::revision();
+    let is_short = args.format == Format::Text && io::stdout().is_terminal();
+    let report = |mut summary: Summary| {
+        // With a seed, a stored report does not depend on earlier searches.
+        let listed =
+            open::update(&mut summary, revision.as_ref(), &args.key_of_faults(), args.seed.is_none() || is_short);
+        if let Err(error) = &listed {
+            progress::say(&[format!("the list of bugs was not updated: {error}")]);
+        }
         let index = page::index(&summary);
-        if index.causes.is_empty() {
+        let has_bugs = !index.causes.is_empty();
+        if !has_bugs {
             cache::set_latest_search(summary.root(), None);
         } else {
             index.write(&directory).map_err(Failure::at(&directory))?;
@@ -164,6 +182,11 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
             let _ = fs::remove_dir(&directory);
         }
         files.write(&summary)?;
+        let whole = directory.join("report.txt");
+        if is_short && has_bugs && listed.is_ok() {
+            fs::write(&whole, output::plain(|out| text::write(&summary, out))).map_err(Failure::at(&whole))?;
+            return output::print(summary.exit(), |out| text::write_short(&summary, &whole, out));
+        }
         output::print(summary.exit(), |out| args.format.write(&summary, out))
     };
     match search(&args, &directory, &report) {

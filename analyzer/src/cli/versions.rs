@@ -7,6 +7,7 @@ mod base;
 mod copy;
 mod entered;
 mod redirect;
+mod searched;
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -24,6 +25,7 @@ use crate::runner::cache;
 pub(super) use self::base::Base;
 pub(super) use self::copy::Files;
 pub(super) use self::entered::Entered;
+pub(super) use self::searched::revision;
 
 const MAX_PATCH: u64 = 64 << 20;
 const WORKING_TREE: &str = "the working tree";

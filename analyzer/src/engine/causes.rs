@@ -42,6 +42,11 @@ pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause,
     of(outcome.end, Some(Ok(all)), options)
 }
 
+/// Whether the command itself has failed, whatever the detectors say.
+pub(super) fn is_failure(end: End) -> bool {
+    !matches!(end, End::Status(0) | End::Interrupted)
+}
+
 /// Whether a finding holds however its run would have continued. A wait could still end, and a test may expect a panic.
 fn is_final(finding: &FindingNote) -> bool {
     !fairness::reports_wait(finding) && finding.detector != "task-panicked"
@@ -82,7 +87,7 @@ fn unfound(end: End) -> (Cause, String) {
     (Cause::Ended(end.to_string()), String::new())
 }
 
-fn named(finding: &FindingNote) -> (Cause, String) {
+pub(super) fn named(finding: &FindingNote) -> (Cause, String) {
     let src = finding.src().map(str::to_owned);
     (Cause::Found { detector: finding.detector.into(), src }, finding.title.clone())
 }

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::bugs::{Bug, Occurrence};
 use super::provoker::{Executed, Provoker};
 use super::verdict::Verdict;
 use super::{causes, rerun, saved, schedules};
@@ -110,6 +111,16 @@ impl Done {
         };
         let schedule = self.schedule()?.map_or_else(|| Schedule::of(0, false, &[], &|_| None), |(_, it)| it);
         Ok(Some(saved::describe(schedule, failure, session, (&self.run(), &self.outcome))))
+    }
+
+    /// This run as an entry for the list of bugs, if it has failed. `root` is its source root in the working tree.
+    pub(crate) fn to_bug(&self, session: &Session, root: &Path) -> Result<Option<Bug>, Error> {
+        let Some(saved) = self.to_any_saved(session)? else { return Ok(None) };
+        let (cause, title) = (self.verdict.cause(), saved.failure().map_or("", |it| &it.title));
+        let replay = self.verdict.replay.as_ref().map(|it| format!("  replay: {}\n", it.command));
+        let details = format!("{cause}\n  {title}\n{}", replay.unwrap_or_default());
+        let failures = vec![Occurrence::new(root, &saved, &self.origin(session))];
+        Ok(Some(Bug { cause, details, failures, ..Bug::default() }))
     }
 
     /// The plan that found this run's failure.

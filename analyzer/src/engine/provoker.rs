@@ -12,7 +12,7 @@ use super::cause::attempts::Attempts;
 use super::cause::effort::{self, Effort};
 use super::cause::leftovers::Leftovers;
 use super::cause::{Claim, story};
-use super::causes::Cause;
+use super::causes::{self, Cause};
 use super::judge::Policy;
 use super::judge::run::Judge;
 use super::schedules::{self, SCHEDULE};
@@ -55,8 +55,10 @@ pub(crate) struct Provoker {
     stubs: Mutex<Stubs>,
     pub(super) judge: Judge,
     has_passed: AtomicBool,
+    /// Whether failures are shrunk and explained.
+    examines: AtomicBool,
     effort: Arc<Effort>,
-    /// The accepted failures, which need no explanation.
+    /// The failures that need no explanation.
     accepted: Vec<Aim>,
     /// Whether a failure that a seed has by itself is replaced by one that needs preemptions, which say where it lies.
     needs_schedule: bool,
@@ -106,6 +108,7 @@ impl Provoker {
             stubs: Mutex::default(),
             judge: Judge::new(policy),
             has_passed: false.into(),
+            examines: true.into(),
             effort,
             accepted: Vec::new(),
             needs_schedule: false,
@@ -157,6 +160,16 @@ impl Provoker {
     /// Shares the time for explanations with other tests, and spends none on the `accepted` failures.
     pub(super) fn sharing(self, effort: Arc<Effort>, accepted: Vec<Aim>) -> Provoker {
         Provoker { effort, accepted, ..self }
+    }
+
+    /// Spends no time on explaining these failures.
+    pub(super) fn sparing(self, accepted: Vec<Aim>) -> Provoker {
+        Provoker { accepted, ..self }
+    }
+
+    /// From now on, leaves every failure as it is.
+    pub(super) fn stop_examining(&self) {
+        self.examines.store(false, Relaxed);
     }
 
     /// For a version of the code that is meant to fix these failures.
@@ -257,6 +270,7 @@ impl Provoker {
         }
         let preempted = trial.fired.iter().filter(|it| it.exact.is_preemption()).count();
         let mut note = Provocation { injected: trial.delays(), preempted, ..Provocation::default() };
+        note.failed_at_first = causes::is_failure(trial.outcome.end);
         if trial.failed.is_some() && !trial.counts() && run.others.is_empty() {
             attempts.control(&mut trial)?;
         }
@@ -283,6 +297,7 @@ impl Provoker {
         // After a time limit, every attempt would wait for it again.
         let is_duplicate = is_known && trial.counts() && run.others.is_empty();
         let is_repeatable = note.shrunk
+            && self.examines.load(Relaxed)
             && !has_leftovers
             && !is_duplicate
             && !matches!(trial.outcome.end, End::TookTooLong(_) | End::Interrupted);
@@ -290,6 +305,7 @@ impl Provoker {
         let claim = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
         if is_repeatable {
             note.lacked_time = attempts.is_out_of_time() && run.seed.is_some();
+            note.within_course = attempts.try_within_course(&trial)?;
             self.effort.add(target.now() - attempts.begin, trial.counts().then_some(&kind.0), run.test);
         }
         // Only the experiments have shown that it does not count, so the next run like it needs them too.
@@ -393,6 +409,7 @@ fn save(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, verify: 
     let mut plan = if is_exact { trial.by_arrival() } else { trial.by_line() };
     let injected = || plan.iter().filter(|it| !it.is_step());
     note.story = trial.story();
+    note.has_faults = trial.delays() > 0;
     note.needed = injected().count();
     // A search names an order only if it has compared two runs. In a lab that is seldom possible.
     let names_orders = is_exact && (!attempts.judge.policy.measures_margins() || trial.profile.relies_on_detectors);

@@ -19,7 +19,7 @@ const MAX_EVENTS: usize = 500_000;
 /// Tries one saved failure. A run that fails joins the failures of `series`. Returns a line on what happened, unless
 /// the command does not concern that failure.
 pub(crate) fn saved(series: &Series<'_>, saved: &Saved) -> Result<Option<String>, Error> {
-    let (Saved { name, schedule, origin }, session) = (saved, series.target.session());
+    let (Saved { name, schedule, origin, .. }, session) = (saved, series.target.session());
     let sources = schedules::sources(session.source_root());
     let aim = Aim::new(schedule, &sources, &Change::default()).found_by(origin.as_ref(), &sources);
     let aim = aim.pausing(series.provoker.judge.policy.pause_ns());

@@ -2,17 +2,18 @@
 //!
 //! The paths in a file are relative to the directory that holds `peerscope-failures`. A command that runs in another
 //! directory of the project, such as `go test ./...`, therefore translates them.
-//!
-//! The failures of a project's latest search are also kept in the cache, so that `confirm` need not find them again.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
 use super::schedules;
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::schedule::{self, Schedule};
+use crate::report::twin;
 use crate::runner::cache;
 use crate::runner::outcome::Outcome;
 use crate::runner::session::Session;
@@ -33,20 +34,55 @@ pub(crate) struct Saved {
     pub(crate) schedule: Schedule,
     /// The plan that found it, if that is known.
     pub(crate) origin: Option<Schedule>,
+    /// Its number in the project's list of bugs.
+    pub(crate) bug: Option<u32>,
+    pub(crate) examination: Option<Examination>,
+}
+
+/// What a search has learned about a failure. It holds only for the version that was searched.
+#[derive(Clone, Deserialize, Serialize)]
+pub(crate) struct Examination {
+    deciding: Option<twin::Cause>,
+    /// The serialized cause lacks this.
+    is_race_in_program: bool,
+    /// The number of independent runs of its test if all of them had it, or else 0.
+    pub(super) certain_runs: u64,
+}
+
+impl Examination {
+    pub(crate) fn new(deciding: Option<twin::Cause>, certain_runs: u64) -> Examination {
+        let is_race_in_program = deciding.as_ref().is_some_and(|it| it.is_race_in_program);
+        Examination { deciding, is_race_in_program, certain_runs }
+    }
+
+    pub(super) fn deciding(&self) -> Option<twin::Cause> {
+        let mut cause = self.deciding.clone()?;
+        cause.is_race_in_program = self.is_race_in_program;
+        Some(cause)
+    }
 }
 
 impl Saved {
+    pub(crate) fn new(name: String, schedule: Schedule, origin: Option<Schedule>) -> Saved {
+        Saved { name, schedule, origin, bug: None, examination: None }
+    }
+
+    pub(crate) fn is_same_bug(&self, other: &Saved) -> bool {
+        self.bug.is_some() && self.bug == other.bug || self.schedule == other.schedule
+    }
+
     pub(crate) fn load(path: &Path) -> Result<Saved, Error> {
         let origin = path.ends_with(schedules::SCHEDULE).then(|| schedules::load(&path.with_file_name(ORIGIN)).ok());
         let (name, schedule) = (format!("saved failure {}", path.display()), schedules::load(path)?);
-        Ok(Saved { name, schedule, origin: origin.flatten() })
+        Ok(Saved::new(name, schedule, origin.flatten()))
     }
 }
 
 /// Locates each of the `saved` failures in the current source.
 pub(crate) fn aims(saved: &[Saved], session: &Session) -> Vec<Aim> {
     let sources = schedules::sources(session.source_root());
-    saved.iter().map(|it| Aim::new(&it.schedule, &sources, &Change::default())).collect()
+    let aim = |it: &Saved| Aim::new(&it.schedule, &sources, &Change::default()).found_by(it.origin.as_ref(), &sources);
+    saved.iter().map(aim).collect()
 }
 
 /// Adds to the `schedule` of a run how it failed.
@@ -116,15 +152,22 @@ fn find_in(directory: &str, session: &Session) -> Result<Vec<Saved>, Error> {
             Vec::from_iter(entries.filter(|it| it.extension().is_some_and(|it| it == "toml") && !is_hidden(it)));
         files.sort();
         for file in files {
-            let mut schedule = schedules::load(&file)?;
-            schedule.rename_files(|name| relative(root, &holder.join(name)));
-            schedule.follow_renames(&schedules::sources(Some(root)), |gone| files_like(root, gone));
-            schedule.follow_failing_line(&schedules::sources(Some(root)));
+            let schedule = located(schedules::load(&file)?, holder, root);
             let name = file.strip_prefix(root).unwrap_or(&file).display().to_string();
-            all.push(Saved { name, schedule, origin: None });
+            all.push(Saved::new(name, schedule, None));
         }
     }
     Ok(all)
+}
+
+/// Adapts a schedule whose paths are relative to `holder` to the current source, and to a command in `root`.
+pub(super) fn located(mut schedule: Schedule, holder: &Path, root: &Path) -> Schedule {
+    schedule.rename_files(
+        |name| if Path::new(name).is_absolute() { name.into() } else { relative(root, &holder.join(name)) },
+    );
+    schedule.follow_renames(&schedules::sources(Some(root)), |gone| files_like(root, gone));
+    schedule.follow_failing_line(&schedules::sources(Some(root)));
+    schedule
 }
 
 /// Returns the project's source files in the language of `file`.
@@ -142,45 +185,6 @@ fn files_like(root: &Path, file: &str) -> Vec<String> {
         }
     }
     found
-}
-
-/// The directory in the cache for the latest failures of a project.
-fn latest_directory(source_root: &Path) -> Result<PathBuf, Error> {
-    Ok(cache::directory("latest-failures")?.join(cache::key(source_root)))
-}
-
-/// The files of one of them, and of the plan that found it.
-fn latest_files(directory: &Path, index: usize) -> [PathBuf; 2] {
-    ["failure", "origin"].map(|part| directory.join(format!("{index}-{part}.toml")))
-}
-
-/// Replaces the latest failures of a project, unless there are none. Each comes with the plan that found it. Errors are
-/// ignored, because `confirm` can also search for them.
-pub(crate) fn set_latest(source_root: &Path, failures: &[[Schedule; 2]]) {
-    let Some(directory) = latest_directory(source_root).ok().filter(|_| !failures.is_empty()) else { return };
-    let _ = fs::remove_dir_all(&directory);
-    let _ = fs::create_dir(&directory);
-    for (index, schedules) in failures.iter().enumerate() {
-        for (file, schedule) in latest_files(&directory, index).into_iter().zip(schedules) {
-            let _ = fs::write(file, schedule.to_text());
-        }
-    }
-}
-
-pub(crate) fn latest(source_root: &Path) -> Vec<Saved> {
-    let Ok(directory) = latest_directory(source_root) else { return Vec::new() };
-    let load = |index| {
-        let [failure, origin] = latest_files(&directory, index).map(|file| schedules::load(&file).ok());
-        Some(Saved { name: "the failure of your latest search".into(), schedule: failure?, origin })
-    };
-    let mut all = Vec::from_iter((0..).map_while(load));
-    if all.len() > 1 {
-        for (saved, number) in all.iter_mut().zip(1..) {
-            let test = saved.schedule.failure().and_then(|it| it.test.as_ref()).map(|test| format!(" ({test})"));
-            saved.name = format!("failure {number} of your latest search{}", test.unwrap_or_default());
-        }
-    }
-    all
 }
 
 /// The path that leads from the directory `from` to `to`. Both are absolute, and no link is followed.

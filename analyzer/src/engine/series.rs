@@ -60,11 +60,22 @@ pub(crate) struct Tally {
     pub(crate) skipped: u64,
     /// By detector and line, the first warning of the runs that passed without delays.
     pub(crate) warnings: BTreeMap<(&'static str, Option<String>), FindingNote>,
-    /// The detectors that have found an error in any run.
-    pub(crate) errors: BTreeSet<&'static str>,
+    /// The detectors that have reported an error or a warning in any run.
+    pub(crate) detectors: BTreeSet<&'static str>,
 }
 
 impl Tally {
+    /// The tally of this many `runs`, which all had the failure of `done`.
+    pub(super) fn of_certain(runs: u64, done: &Done, aim: &Aim) -> Tally {
+        let count = Count { failed: runs, runs };
+        Tally { any: count, same: count, proved_by_ns: proof(done, aim).map(|it| it.ts), ..Tally::default() }
+    }
+
+    /// Whether the `new` version needs no more runs.
+    pub(super) fn is_decided_by(&self, new: &Tally) -> bool {
+        self.gone_in(new).is_some_and(|(old, new)| old.is_decided_by(new))
+    }
+
     /// Returns the counts of these runs and of the `new` ones, if they are evidence that the failure is gone.
     ///
     /// One bug can show in several ways. If no new run has failed at all, each of those ways is evidence.
@@ -72,6 +83,14 @@ impl Tally {
         let counts = [(self.same, new.same), (self.any, new.any)];
         counts.into_iter().find(|(old, new)| self.same.failed > 0 && old.is_gone_in(*new))
     }
+}
+
+/// Returns the finding of `aim` in a failed run. A detector's finding counts wherever it is in the report, but any
+/// error can lead to an assertion.
+fn proof<'d>(done: &'d Done, aim: &Aim) -> Option<&'d FindingNote> {
+    let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+    let is_proof = |it: &&FindingNote| done.verdict.has_failed() && !causes::is_assertion(it.detector);
+    findings.filter(is_proof).find(|it| aim.is_same(Some(it.detector), it.src()))
 }
 
 /// What the runs that were discarded have shown.
@@ -163,6 +182,14 @@ impl<'t> Series<'t> {
         self.failures().iter().any(|done| done.verdict.is(aim))
     }
 
+    /// Returns this known failure in words if a run has had it, even beside another root cause.
+    pub(super) fn cause_of(&self, aim: &Aim) -> Option<String> {
+        let beside = |done: &Done| proof(done, aim).map(|finding| causes::named(finding).0.to_string());
+        self.failures()
+            .iter()
+            .find_map(|done| if done.verdict.is(aim) { Some(done.verdict.cause()) } else { beside(done) })
+    }
+
     /// The same for the runs whose failure does not count.
     pub(super) fn has_excused(&self, aim: &Aim) -> bool {
         let others = self.others();
@@ -246,6 +273,11 @@ impl<'t> Series<'t> {
         }
     }
 
+    /// Does `work`, and shows the name of that `phase` with the number of runs so far.
+    pub(super) fn showing<R>(&self, phase: &str, work: impl FnOnce() -> R) -> R {
+        self.target.session().options.observer.following(|| format!("{phase}; runs: {}", self.begun()), work)
+    }
+
     /// Searches all tests until one fails, or until the general search has had `most` runs.
     pub(crate) fn search(&self, until: Duration, most: u64) -> Result<(), Error> {
         Campaign::new(self.target).workers(self.workers).until(until).run(&Searching { series: self, most }, &|| {})
@@ -320,20 +352,19 @@ impl Strategy for Directing<'_> {
         if done.outcome.end != End::Interrupted && !done.outcome.reports.is_empty() {
             let (has_failed, aim) = (done.verdict.has_failed(), &self.aims[index]);
             let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
-            // A detector's finding counts wherever it is in the report, but any error can lead to an assertion.
-            let is_proof = |it: &&FindingNote| has_failed && !causes::is_assertion(it.detector);
-            let proof = findings.clone().filter(is_proof).find(|it| aim.is_same(Some(it.detector), it.src()));
+            let proof = proof(&done, aim);
             let is_same = done.verdict.is(aim) || proof.is_some();
             let tally = &mut lock(&self.tallies)[index];
             tally.any.add(has_failed);
             tally.proved_by_ns = tally.proved_by_ns.max(proof.map(|it| it.ts));
-            if is_same || !has_failed || tally.proved_by_ns.is_some_and(|ns| done.outcome.simulated_ns > ns) {
+            let is_complete = !has_failed || done.outcome.end == End::Status(0);
+            if is_same || is_complete || tally.proved_by_ns.is_some_and(|ns| done.outcome.simulated_ns > ns) {
                 tally.same.add(is_same);
             }
             tally.recipes.extend(recipe.or(done.run.seed).filter(|_| has_failed));
             tally.skipped +=
                 u64::from(done.outcome.tests.iter().any(|test| test.verdict == verdicts::Verdict::Skipped));
-            tally.errors.extend(findings.clone().filter(|it| it.severity == Severity::Error).map(|it| it.detector));
+            tally.detectors.extend(findings.clone().filter(|it| it.severity != Severity::Info).map(|it| it.detector));
             let is_plain = !has_failed && done.verdict.provocation.injected == 0;
             for warning in findings.filter(|it| is_plain && it.severity == Severity::Warning) {
                 tally

@@ -10,6 +10,7 @@ mod race;
 mod results;
 mod rules;
 mod scenarios;
+pub(crate) mod sightings;
 mod stopped;
 mod survey;
 mod suspects;
@@ -31,7 +32,7 @@ use super::cause::effort::Effort;
 use super::judge::Policy;
 use super::judge::inquiry::Situation;
 use super::provoker::Provoker;
-use super::saved::{self, Saved};
+use super::saved::{self, Examination, Saved};
 use crate::explore::aim::Aim;
 use crate::explore::search::Means;
 use crate::explore::shares::{Ending, Grant, Shares, Turn};
@@ -43,7 +44,7 @@ use crate::runner::Error;
 use crate::runner::go::{map_reduce, subtests};
 use crate::runner::target::{Sharing, Target, TestId};
 
-pub(crate) use self::options::Options;
+pub(crate) use self::options::{OnFailure, Options};
 
 pub(crate) struct Suite<'t> {
     target: &'t dyn Target,
@@ -109,17 +110,12 @@ impl<'t> Suite<'t> {
             begun: 0,
         };
         let effort = options.effort(&tests).into();
-        tests.sort_by_cached_key(|id| {
-            options.memory.of(id).map(|it| (it.failures.is_empty(), it.runs, it.cost)).unwrap_or((
-                true,
-                0,
-                Duration::ZERO,
-            ))
-        });
+        tests.sort_by_cached_key(|id| options.memory.of(id).map(|it| (it.runs, it.cost)).unwrap_or_default());
         // The first run of doc tests costs no time of the search, so it must not wait for long first runs.
         // MadRaft has its services in the same binary, and their tests take much longer.
         tests.sort_by_key(|id| {
-            (!id.is_doc_tests(), id.is_scenario(), !scenarios::is_key(id), id.module() != "raft::tests")
+            let has_failed = saved.iter().any(|aim| aim.test() == id.name.as_deref());
+            (!id.is_doc_tests(), !has_failed, id.is_scenario(), !scenarios::is_key(id), id.module() != "raft::tests")
         });
         let suite = Suite {
             target,
@@ -150,19 +146,16 @@ impl<'t> Suite<'t> {
         Ok(())
     }
 
-    /// Adds this search to the memory. Call it once, before the failures are taken.
+    /// Adds this search to the memory. Call it once.
     pub(crate) fn remember(&self) {
         let state = self.state();
         let tests = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Test);
         let searched = tests.map(|(test, share)| {
-            let counted = if test.result().is_failure() && test.stub().is_none() { &test.failures[..] } else { &[] };
-            let saved = counted.iter().filter_map(|done| done.to_saved(self.target.session()).ok()?);
             let remembered = Remembered {
                 runs: test.verdict().runs,
                 cost: share.usual().or(share.too_short).unwrap_or_default(),
                 position: test.position,
                 tried: test.provoker.search().tried(),
-                failures: saved.map(|schedule| schedule.to_text()).collect(),
             };
             (&test.id, remembered)
         });
@@ -201,13 +194,15 @@ impl<'t> Suite<'t> {
     }
 
     /// Takes the first run of each failure that counts out of the results.
-    pub(crate) fn take_failures(&self) -> Vec<Done> {
-        self.conclude()
-            .tests
-            .iter_mut()
-            .filter(|test| test.result().is_failure())
-            .flat_map(|test| mem::take(&mut test.failures))
-            .collect()
+    pub(crate) fn take_failures(&self) -> Vec<(Done, Examination)> {
+        let mut all = Vec::new();
+        for test in self.conclude().tests.iter_mut().filter(|it| it.result().is_failure() && it.stub().is_none()) {
+            for done in mem::take(&mut test.failures) {
+                let examination = test.sightings.examination(&done.verdict);
+                all.push((done, examination));
+            }
+        }
+        all
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
@@ -274,6 +269,33 @@ impl<'t> Suite<'t> {
             state.shares.tests[state.tests.len()].earlier_runs = earlier.runs;
         }
         state.tests.push(test);
+    }
+
+    /// Plans a directed run if a run that `took` so long has missed a saved failure. An edit moves its exact schedule.
+    fn follow_saved(&self, state: &mut State, index: usize, step: Step, took: Duration) {
+        let (saved, runs) = match step {
+            Step::Saved(saved) => (saved, 1),
+            Step::Near(saved, runs) => (saved, runs + 1),
+            _ => return,
+        };
+        let time = self.options.time.mul_f64(tuning::NEAR_SHARE / self.saved.len() as f64);
+        let has_recurred = state.tests.iter().flat_map(|it| &it.failures).any(|it| it.verdict.is(&self.saved[saved]));
+        if !has_recurred && u64::from(runs) <= tuning::NEAR_RUNS.min(self.options.most_runs) && took * runs < time {
+            state.tests[index].steps.push_back(Step::Near(saved, runs));
+        }
+    }
+
+    fn announce(&self, state: &State) {
+        let Some(on_failure) = &self.options.on_failure else { return };
+        let is_certain = |test: &&Searched| {
+            test.result().is_failure()
+                && test.stub().is_none()
+                && !test.awaits_control()
+                && test.next_opinion().is_none()
+        };
+        for test in state.tests.iter().filter(|test| !test.failures.is_empty()).filter(is_certain) {
+            test.failures.iter().for_each(|done| on_failure(&test.id, &done.verdict));
+        }
     }
 
     /// Passes on to the shares what the test at `index` needs next.
@@ -422,7 +444,9 @@ impl Strategy for Suite<'_> {
         if step == Step::First {
             self.add_race(&mut state, turn.test);
         }
+        self.follow_saved(&mut state, turn.test, step, took);
         self.update(&mut state, turn.test);
+        self.announce(&state);
         self.update_scenarios(&mut state);
         if matches!(step, Step::First | Step::Survey) || step == Step::Repeat && state.tests[turn.test].runs() == 1 {
             self.add_group(&mut state, turn.test);

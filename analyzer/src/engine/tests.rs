@@ -263,7 +263,7 @@ fn a_comparison_goes_on_until_it_can_answer() {
     for (overtime, is_gone) in [(Duration::ZERO, false), (9 * TIME, true)] {
         let directory = tempfile::tempdir().unwrap();
         let comparison = Comparison { time: TIME, overtime, ..comparison(directory.path()) };
-        let mut evidence = comparison.examine_old(&slow(race), &[], &Change::default()).unwrap();
+        let mut evidence = comparison.examine_old(&slow(race), &[], true, &Change::default()).unwrap();
         comparison.examine_new(&slow(passes), &Change::default(), &mut evidence).unwrap();
         assert_eq!(evidence.known.iter().any(|known| known.is_gone()), is_gone);
     }
@@ -275,13 +275,13 @@ fn a_bug_that_remains_does_not_hide_the_fix_of_another() {
     let (mut evidence, _) = compare(&tests, &[tests[0].clone(), FakeTest::new("B", passes)], &[]);
     assert!(evidence.known[0].has_recurred && evidence.known[1].is_gone());
     // Two assertions may be symptoms of one bug.
-    assert!(fix::gone(&evidence).is_none());
+    assert!(fix::gone(&evidence).next().is_none());
     for (known, detector) in evidence.known.iter_mut().zip(["double-vote", "commit-without-quorum"]) {
         let mut failure = known.saved.failure().unwrap().clone();
         failure.detector = Some(detector.into());
         known.saved = known.saved.clone().with_failure(failure);
     }
-    assert_eq!(fix::gone(&evidence).unwrap().cause, evidence.known[1].cause);
+    assert_eq!(fix::gone(&evidence).next().unwrap().cause, evidence.known[1].cause);
 }
 
 #[test]
@@ -367,6 +367,7 @@ fn comparison(directory: &std::path::Path) -> Comparison {
     Comparison {
         time: 100 * TIME,
         overtime: Duration::ZERO,
+        used: Duration::ZERO,
         workers: 1,
         most_runs: 100,
         seed: 1,
@@ -379,7 +380,7 @@ fn comparison(directory: &std::path::Path) -> Comparison {
 fn compare_as(change: &Change, old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> Compared {
     let directory = tempfile::tempdir().unwrap();
     let comparison = comparison(directory.path());
-    let mut evidence = comparison.examine_old(&Fake::new(old), saved, change).unwrap();
+    let mut evidence = comparison.examine_old(&Fake::new(old), saved, true, change).unwrap();
     let failure = comparison.examine_new(&Fake::new(new), change, &mut evidence).unwrap();
     (evidence, failure.first().map(|(done, is_known)| (done.verdict.cause(), *is_known)))
 }
@@ -418,7 +419,7 @@ fn a_slow_test_gets_overtime_before_its_failure_is_called_new() {
     let rare = FakeTest { cost: TIME / 50, ..FakeTest::new("A", |now| (now.seed == Some(40)).then_some(10)) };
     for (overtime, is_found) in [(Duration::ZERO, false), (9 * TIME, true)] {
         let directory = tempfile::tempdir().unwrap();
-        let recheck = Comparison { time: TIME, overtime, ..comparison(directory.path()) }.recheck(&Evidence::default());
+        let recheck = Comparison { time: TIME, overtime, ..comparison(directory.path()) }.recheck();
         let other = Fake::new(std::slice::from_ref(&rare));
         assert_eq!(recheck.has_failure(&other, &evidence.known[0].saved, &Change::default()).unwrap(), is_found);
     }
@@ -457,7 +458,7 @@ fn a_comparison_follows_every_failure_of_a_search() {
     let (old, mut saved) = ([FakeTest::new("A", race), second.clone()], Vec::new());
     search(&old, |tests, target| {
         let schedules = tests.iter().map(|test| test.failures[0].to_saved(target.session()).unwrap().unwrap());
-        saved.extend(schedules.map(|schedule| Saved { name: String::new(), schedule, origin: None }));
+        saved.extend(schedules.map(|schedule| Saved::new(String::new(), schedule, None)));
     });
     let (evidence, _) = compare(&old, &[FakeTest::new("A", passes), second], &saved);
     assert_eq!(

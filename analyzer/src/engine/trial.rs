@@ -10,7 +10,7 @@ use crate::explore::fairness::{Baseline, Doubt};
 use crate::explore::order;
 use crate::explore::pair::Watch;
 use crate::explore::plan::{self, Effect, Fired, Injection};
-use crate::explore::scenario::Story;
+use crate::explore::scenario::{self, Story};
 use crate::model::Trace;
 use crate::report::Report;
 use crate::runner::outcome::Outcome;
@@ -160,6 +160,13 @@ impl Trial {
 
     pub(super) fn steps_before_failure(&self) -> Vec<Injection> {
         self.before_failure().filter(Injection::is_step).collect()
+    }
+
+    /// Returns its steps, apart from those with a fault that the course's tester lacks.
+    pub(super) fn steps_within_course(&self) -> Vec<Injection> {
+        let Some((trace, _)) = self.time_of_failure() else { return Vec::new() };
+        let is_kept = |it: &Fired| it.exact.is_step() && scenario::beyond_course(trace.event(it.event)).is_none();
+        self.fired_in(trace).into_iter().filter(is_kept).map(|it| it.exact).collect()
     }
 
     /// Returns the injections of a scenario that came before its failure.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
 use crate::explore::aim::Aim;
+use crate::explore::evidence::Count;
 use crate::explore::fairness::Doubt;
 use crate::explore::scenario::Story;
 use crate::explore::tuning::experiment as tuning;
@@ -36,6 +37,15 @@ pub(crate) struct Provocation {
     /// Whether the time ran out during the experiments.
     #[serde(skip)]
     pub(crate) lacked_time: bool,
+    /// Whether the command itself has failed, before shrinking.
+    #[serde(skip)]
+    pub(crate) failed_at_first: bool,
+    /// Whether the schedule of its failure has a delay or a network fault.
+    #[serde(skip)]
+    pub(crate) has_faults: bool,
+    /// The runs of its scenario without the faults that the course's tester lacks.
+    #[serde(skip)]
+    pub(crate) within_course: Count,
     /// In real time: in how many of how many runs the schedule caused the failure again.
     pub(crate) reproduced: Option<(usize, usize)>,
 }
@@ -58,7 +68,13 @@ impl Provocation {
                 .zip(1..)
                 .try_for_each(|(step, number)| writeln!(out, "{indent}{number:3}. {}", Escaped(step)))?;
             if !beyond_course.is_empty() {
-                writeln!(out, "{indent}The course's tester never produces {}.", Escaped(beyond_course.join(", or ")))?;
+                let faults = Escaped(beyond_course.join(", or "));
+                let result = match self.within_course {
+                    Count { failed: 1.., .. } => "The bug has also happened without that.".into(),
+                    Count { runs: 0, .. } => "This scenario was not tried without that.".into(),
+                    Count { runs, .. } => format!("The bug was not seen without that, in {runs} runs of these steps."),
+                };
+                writeln!(out, "{indent}The course's tester does not produce {faults}. {result}")?;
             }
         } else if self.needed == 0 {
             writeln!(out, "{indent}fails with no delay at all")?;

@@ -243,6 +243,12 @@ impl Aim {
         self.added.contains(line) || self.added_waits(seen).iter().any(|(at, _)| *at == line || only_receives)
     }
 
+    /// Whether the change may only have narrowed a race, by a wait or a comparison of times.
+    #[cfg(feature = "cli")]
+    pub(crate) fn adds_waiting(&self, seen: &Seen) -> bool {
+        self.adds_clock(seen) || self.added_waits(seen).iter().any(|(line, _)| self.touched.contains(*line))
+    }
+
     /// Whether the change has made the program compare times. No event shows the limit of that.
     fn adds_clock(&self, seen: &Seen) -> bool {
         self.added.iter().any(|line| seen.clocks.contains(line))

@@ -6,9 +6,11 @@
 /// A comparison counts if its result would be this unlikely with a change that does nothing. It is stricter than the
 /// usual 5%, because users try many wrong changes before the right one.
 const SIGNIFICANCE: f64 = 0.01;
-/// Fewer runs cannot tell a fix from a change that makes the failure ten times rarer, even if the old version always fails.
-/// Half as many must do for a slow test, if the difference is ten times less likely to be chance.
-const MIN_RUNS: u64 = 30;
+/// A few passing runs are not convincing, even against an old version that has failed hundreds of times.
+const MIN_RUNS: u64 = 5;
+/// The old version is measured until it has failed this often, or [`MIN_RUNS`] times in a row.
+#[cfg(feature = "cli")]
+const ENOUGH_FAILURES: u64 = 7;
 
 /// How many of how many runs failed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
@@ -28,8 +30,22 @@ impl Count {
 
     /// Whether `new`, in which no run failed, is evidence that the failures of `self` are gone.
     pub fn is_gone_in(self, new: Count) -> bool {
-        let significance = if new.runs >= MIN_RUNS { SIGNIFICANCE } else { SIGNIFICANCE / 10.0 };
-        new.failed == 0 && new.runs >= MIN_RUNS / 2 && self.chance_of_none_in(new.runs) <= significance
+        new.failed == 0 && new.runs >= MIN_RUNS && self.chance_of_none_in(new.runs) <= SIGNIFICANCE
+    }
+
+    /// Whether the old version needs no more runs.
+    #[cfg(feature = "cli")]
+    pub(crate) fn is_measured(self) -> bool {
+        self.failed >= ENOUGH_FAILURES || self.failed == self.runs && self.runs >= MIN_RUNS
+    }
+
+    /// Whether the `new` version needs no more runs, because half of them would show the difference. The other half
+    /// exposes most changes that only make the failure rarer.
+    ///
+    /// Asking after each run costs no confidence: one failure ends the test, so there is only one chance to pass it.
+    #[cfg(feature = "cli")]
+    pub(crate) fn is_decided_by(self, new: Count) -> bool {
+        self.is_gone_in(Count { runs: new.runs / 2, ..new })
     }
 
     /// The probability that all failures fall on the runs of `self`, and none on `others` further runs, if all runs are
@@ -72,11 +88,44 @@ mod tests {
         let passed = |runs| Count { failed: 0, runs };
         assert!(Count { failed: 41, runs: 60 }.is_gone_in(passed(300)));
         assert!(!Count { failed: 41, runs: 60 }.is_gone_in(Count { failed: 1, runs: 300 }));
-        assert!(!Count { failed: 60, runs: 60 }.is_gone_in(passed(10)));
+        assert!(!Count { failed: 60, runs: 60 }.is_gone_in(passed(4)));
+        assert!(Count { failed: 6, runs: 6 }.is_gone_in(passed(8)));
         assert!(!Count { failed: 2, runs: 60 }.is_gone_in(passed(300)));
         assert!(Count { failed: 2, runs: 60 }.is_gone_in(passed(600)));
         assert!(Count { failed: 4, runs: 4 }.is_gone_in(passed(24)));
         assert!(!passed(60).is_gone_in(passed(1_000_000)));
+    }
+
+    /// Returns the share of comparisons that end with "gone". Rates are in percent, and each version has `most` runs.
+    #[cfg(feature = "cli")]
+    fn share_gone(old_rate: u64, new_rate: u64, most: u64) -> f64 {
+        const COMPARISONS: usize = 10_000;
+        let mut random = crate::explore::steering::Random(1);
+        let mut is_gone = || {
+            let (mut old, mut new) = (Count::default(), Count::default());
+            while !old.is_measured() && old.runs < most {
+                old.add(random.below(100) < old_rate);
+            }
+            while new.failed == 0 && !old.is_decided_by(new) && new.runs < most {
+                new.add(random.below(100) < new_rate);
+            }
+            old.is_gone_in(new)
+        };
+        (0..COMPARISONS).filter(|_| is_gone()).count() as f64 / COMPARISONS as f64
+    }
+
+    #[cfg(feature = "cli")]
+    #[test]
+    fn the_stopping_rule_keeps_its_confidence_whenever_the_time_ends() {
+        for rate in [4, 10, 30, 50, 80, 100] {
+            for most in [6, 15, 50, 150, 1000] {
+                let wrong = share_gone(rate, rate, most);
+                assert!(wrong <= SIGNIFICANCE, "{rate}% in {most} runs: {wrong}");
+            }
+            let halved = share_gone(rate, rate / 2, 1000);
+            assert!(halved <= 2.0 * SIGNIFICANCE, "{rate}%: {halved}");
+        }
+        assert_eq!(share_gone(30, 0, 1000), 1.0);
     }
 
     #[test]

@@ -121,7 +121,7 @@ pub(super) fn fired(trace: &Trace) -> impl Iterator<Item = Fired> {
 #[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Story {
     pub(crate) steps: Vec<String>,
-    /// The faults among them that the course's tester never produces.
+    /// The faults among them that the course's tester does not produce.
     pub(crate) beyond_course: Vec<String>,
 }
 
@@ -137,21 +137,7 @@ impl Story {
             if !matches!(action, Some(Action::AwaitLeader | Action::SelectGroup)) {
                 story.add(name);
             }
-            let fault = match action {
-                Some(Action::SlowLink | Action::SlowNetwork) if phase.field::<u64>("amount") <= Some(27) => continue,
-                Some(
-                    Action::LateRequests
-                    | Action::LateVotes
-                    | Action::LateSnapshots
-                    | Action::SlowLink
-                    | Action::SlowNetwork,
-                ) => "requests that are more than 27 ms late",
-                Some(Action::StaleReplies) => "replies that are more than 2.2 s late",
-                Some(Action::OneWay) => "a one-way partition",
-                Some(Action::Isolate) if name.starts_with("in group ") => "a partition in a group of a sharded service",
-                Some(Action::SlowService) => "a slow service",
-                _ => continue,
-            };
+            let Some(fault) = beyond_course(phase) else { continue };
             if !story.beyond_course.iter().any(|other| other == fault) {
                 story.beyond_course.push(fault.into());
             }
@@ -174,6 +160,24 @@ impl Story {
             self.steps.push(step.into());
         }
     }
+}
+
+/// Names the fault of a step, if the course's tester has none like it.
+#[cfg(feature = "cli")]
+pub(crate) fn beyond_course(phase: Event<'_>) -> Option<&'static str> {
+    Some(match Action::from_name(phase.field("action")?)? {
+        Action::SlowLink | Action::SlowNetwork if phase.field::<u64>("amount") <= Some(27) => return None,
+        Action::LateRequests | Action::LateVotes | Action::LateSnapshots | Action::SlowLink | Action::SlowNetwork => {
+            "requests that are more than 27 ms late"
+        }
+        Action::StaleReplies => "replies that are more than 2.2 s late",
+        Action::OneWay => "a one-way partition",
+        Action::Isolate if phase.field::<&str>("name")?.starts_with("in group ") => {
+            "a partition in a group of a sharded service"
+        }
+        Action::SlowService => "a slow service",
+        _ => return None,
+    })
 }
 
 /// Returns the number of commands in the text of a step, and where they go.

@@ -6,6 +6,10 @@ use std::time::Duration;
 pub(crate) mod suite {
     use super::Duration;
 
+    /// A saved failure whose replay passes gets this many directed runs. All of them share this part of the time.
+    pub(crate) const NEAR_RUNS: u64 = 20;
+    pub(crate) const NEAR_SHARE: f64 = 0.2;
+
     /// Without `--for`: the time of the search, and before that the limits of each test's first run and of all of them.
     pub(crate) const TIME: Duration = Duration::from_secs(60);
     pub(crate) const LONGEST_FIRST_RUN: Duration = Duration::from_secs(3 * 60);
@@ -207,40 +211,38 @@ pub(crate) mod confirm {
     /// The shares of that overtime after which the search for a failure ends, and its measurement.
     pub(crate) const FIND_OVERTIME: f64 = 0.3;
     pub(crate) const MEASURE_OVERTIME: f64 = 0.55;
-    /// The share of it for replaying the known failures in the new version, to see which ones the change is about.
-    pub(crate) const FOCUS_OVERTIME: f64 = 0.1;
-    /// With this many failures of the old version, about as many runs of the new one give an answer.
-    pub(crate) const ENOUGH_FAILURES: u64 = 7;
 
+    /// To direct runs at the open bugs that the change does not touch, if their replays pass. Each gets this many.
+    pub(crate) const RECURRENCE_SHARE: f64 = 0.05;
+    pub(crate) const RECURRENCE_RUNS: u64 = 20;
     /// To make the old version fail. Without a failure there is nothing to compare, so this is the largest.
     pub(crate) const FIND_SHARE: f64 = 0.65;
     /// The first part of that goes on after a failure, to find the one that the change is about. It has this many runs.
-    pub(crate) const SURVEY_SHARE: f64 = 0.25;
+    pub(crate) const SURVEY_SHARE: f64 = 0.15;
     pub(crate) const SURVEY_RUNS: u64 = 100;
     /// To measure the old version's first failure, and each further one.
     pub(crate) const MEASURE_SHARE: f64 = 0.35;
-    pub(crate) const MEASURE_OTHER_SHARE: f64 = 0.1;
-    /// To direct runs at the new version. The search of its whole suite gets the rest.
-    pub(crate) const TRY_SHARE: f64 = 0.7;
-    /// The same, if holds follow them.
-    pub(crate) const TRY_BEFORE_HOLDS_SHARE: f64 = 0.45;
-    /// The same, if the evidence is still too weak by then.
-    pub(crate) const TRY_LONGER_SHARE: f64 = 0.93;
-    /// To hold up the tasks of the new version.
-    pub(crate) const HOLD_SHARE: f64 = 0.75;
+    pub(crate) const MEASURE_OTHER_SHARE: f64 = 0.05;
+    /// To direct runs at the new version until there is an answer.
+    pub(crate) const TRY_SHARE: f64 = 0.85;
+    /// Of the whole time: for directed runs that the answer does not need, for holds, for the search of all tests of the
+    /// new version, and for runs with the race detector.
+    pub(crate) const TRY_MORE_SHARE: f64 = 0.05;
+    pub(crate) const HOLD_SHARE: f64 = 0.1;
+    pub(crate) const SUITE_SHARE: f64 = 0.05;
+    pub(crate) const DATA_RACE_SHARE: f64 = 0.03;
     /// Of the whole time: to shrink one failure, and to look in the old version for a failure of the new one.
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
     pub(crate) const RECHECK_SHARE: f64 = 1.0 / 6.0;
 
-    /// In addition to the whole time, to search with the old tests if the old program passes with the new ones.
+    /// To search with the old tests, if the old program passes with the new ones.
     pub(crate) const OLD_TESTS_SHARE: f64 = 0.5;
 
     /// One bug often shows in several ways. Following more of them than this, beyond the failures that were known
     /// before, leaves too few runs for each.
     pub(crate) const MAX_FAILURES: usize = 3;
-    /// The old version is measured until it has this many runs and failures, which fix its rate within a factor of two.
+    /// A version lacks a failure only if it has passed this many directed runs.
     pub(crate) const MEASURED_RUNS: u64 = 60;
-    pub(crate) const MEASURED_FAILURES: u64 = 12;
     /// More runs than these would only keep the user of a small test waiting: for the first failure, for the
     /// measurement, and for each test in the search of the new version's suite.
     pub(crate) const MOST_TO_FIND: u64 = 5000;

@@ -13,6 +13,17 @@ use crate::{parallel, read};
 /// The subdirectory with the copies of projects that `confirm` makes.
 pub(crate) const COPIES: &str = "copies";
 
+/// Stands for `/` in each copy. Cargo does not look for a workspace above a directory with this name, because
+/// `cargo package` builds its copies there.
+pub(crate) const CARGO_BOUNDARY: &str = "target/package";
+
+/// Returns the path in the working tree that `path` stands for, if it is in one of the copies.
+pub(super) fn original_of(path: &Path) -> Result<Option<PathBuf>, Error> {
+    let inside = directory(COPIES)?.canonicalize().ok().and_then(|copies| path.strip_prefix(copies).ok());
+    let below_key = inside.map(|it| PathBuf::from_iter(it.components().skip(1)));
+    Ok(below_key.and_then(|it| Some(Path::new("/").join(it.strip_prefix(CARGO_BOUNDARY).ok()?))))
+}
+
 /// Creates the subdirectory `name` of the cache and returns its absolute path.
 pub(crate) fn directory(name: &str) -> Result<PathBuf, Error> {
     let variable = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);

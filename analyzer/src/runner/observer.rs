@@ -22,6 +22,13 @@ pub(crate) trait Observer: Sync {
 }
 
 impl dyn Observer {
+    /// Does `work` as a phase whose `status` changes.
+    pub(crate) fn following<R>(&self, status: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {
+        let (mut work, mut result) = (Some(work), None);
+        self.follow(&status, &mut || result = work.take().map(|work| work()));
+        result.expect("an observer calls the work that it follows")
+    }
+
     /// Does `work` as a phase with this name.
     pub(crate) fn phase<R>(&self, name: &str, work: impl FnOnce() -> R) -> R {
         let (mut work, mut result) = (Some(work), None);

@@ -64,6 +64,8 @@ pub(crate) struct Session {
     pub(super) signals: Signals,
     /// Whether a signal has arrived. The lock lets only one thread fetch signals.
     is_interrupted: Mutex<bool>,
+    /// By its clock, when all runs stop as they do for a signal.
+    deadline: Mutex<Duration>,
     clock: Mutex<Clock>,
     time_of_builds: Mutex<Duration>,
 }
@@ -109,6 +111,7 @@ impl Session {
             undecided: Mutex::default(),
             signals,
             is_interrupted: Mutex::new(false),
+            deadline: Mutex::new(Duration::MAX),
             clock,
         }
     }
@@ -118,14 +121,22 @@ impl Session {
         self.signals.restore();
     }
 
-    /// Whether Ctrl-C or another signal has asked to stop all runs.
+    /// Whether Ctrl-C, another signal or the deadline has asked to stop all runs.
     pub(crate) fn is_interrupted(&self) -> bool {
         let mut is_interrupted = lock(&self.is_interrupted);
         if self.signals.wait(Duration::ZERO).is_some() {
             *is_interrupted = true;
             HAS_TAKEN_SIGNAL.store(true, Relaxed);
         }
-        *is_interrupted
+        *is_interrupted || self.now() >= *lock(&self.deadline)
+    }
+
+    /// Does `work`, and stops its runs after this `time`.
+    pub(crate) fn within<R>(&self, time: Duration, work: impl FnOnce() -> R) -> R {
+        *lock(&self.deadline) = self.now().saturating_add(time);
+        let result = work();
+        *lock(&self.deadline) = Duration::MAX;
+        result
     }
 
     /// Acts as if a signal had arrived.

@@ -86,7 +86,7 @@ pub(crate) enum Adaptation {
 }
 
 /// A test, a Go subtest, or a group of tests that run together.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct TestId {
     /// The number of its test binary; `None` if the command decides which binaries run.
     pub(crate) binary: Option<usize>,

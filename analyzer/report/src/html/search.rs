@@ -54,14 +54,19 @@ pub fn write(
 
 fn link(out: &mut Markup, (section, id): &(&Section<'_>, String)) {
     out.element("a", &[("href", id)], |out| {
-        out.nest("span.title", |out| out.prose(&section.entry.headline));
+        out.nest("span.title", |out| section.write_headline(out));
         out.leaf("small", enumerate(&section.entry.tests, 1));
     });
 }
 
 impl Section<'_> {
+    fn write_headline(&self, out: &mut Markup) {
+        self.entry.number.iter().for_each(|number| out.text(format_args!("{number}. ")));
+        out.prose(&self.entry.headline);
+    }
+
     fn write(&self, out: &mut Markup, read: &dyn Fn(&Report) -> Option<Trace>) {
-        out.nest("h2", |out| out.prose(&self.entry.headline));
+        out.nest("h2", |out| self.write_headline(out));
         out.leaf("p.faint", enumerate(&self.entry.tests, 10));
         let note = self.finding.map(|(report, index)| &report.findings[index]);
         note.iter().for_each(|note| out.nest("p", |out| out.prose(&note.title)));

@@ -36,12 +36,16 @@ pub struct Entry {
     pub folder: PathBuf,
     /// The ID of its finding in that run.
     pub finding: Option<String>,
+    /// Its number in the report. Older files lack it.
+    pub number: Option<u32>,
+    /// In a lab: the heading that says what it does to the course's tests.
+    pub group: Option<String>,
 }
 
 impl Entry {
     #[doc(hidden, alias = "internal")]
     pub fn new(headline: String, tests: Vec<String>, folder: PathBuf, finding: Option<String>) -> Entry {
-        Entry { headline, tests, folder, finding }
+        Entry { headline, tests, folder, finding, number: None, group: None }
     }
 }
 
@@ -98,7 +102,7 @@ mod tests {
         let [old, new] = ["old", "new"].map(|name| root.path().join(name));
         fs::create_dir(&old).unwrap();
         assert!(Index::read(&old).unwrap().is_none());
-        let cause = Entry { headline: "flaky".into(), tests: Vec::new(), folder: old.join("7"), finding: None };
+        let cause = Entry::new("flaky".into(), Vec::new(), old.join("7"), None);
         Index::new("1 flaky".into(), vec![cause]).write(&old).unwrap();
         fs::rename(&old, &new).unwrap();
         assert_eq!(Index::read(&new).unwrap().unwrap().causes[0].folder, new.join("7"));

@@ -1,5 +1,7 @@
 //! Decides the answer of `confirm` from what the runs have shown, and writes it as text, JSON or Markdown.
 
+mod lines;
+
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,49 +11,56 @@ use peerscope_analyzer::report::escape::{Escaped, clip};
 use peerscope_analyzer::report::{self, duration, markdown, twin};
 use serde_json::json;
 
+use self::lines::State;
+use super::build::Version;
 use super::reasons;
 use crate::cli::args::launch::When;
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure};
-use crate::engine::Provocation;
+use crate::engine::bugs::Bug;
 use crate::engine::campaign::Done;
-use crate::engine::comparison::{Evidence, Known};
-use crate::engine::judge::doubt;
-use crate::engine::judge::fix::{self, Age, FixVerdict as Verdict};
-use crate::runner::launcher::Launcher;
+use crate::engine::comparison::{Evidence, Known, Recurred};
+use crate::engine::judge::fix::{self, FixVerdict as Verdict};
+use crate::engine::{self, Provocation};
+use crate::explore::schedule::Schedule;
 use crate::runner::supervisor::ns;
 
 /// A failure of the new version.
 pub(super) struct NewFailure {
-    cause: String,
+    pub(super) cause: String,
     results: Results,
-    provocation: Provocation,
-    deciding: Option<twin::Cause>,
+    verdict: engine::Verdict,
     folder: PathBuf,
+    pub(super) saved: Option<Schedule>,
+    /// What the list of bugs needs of it, and then its number there.
+    pub(super) entry: Option<Bug>,
+    pub(super) bug: Option<u32>,
     /// Whether it is one of the old version's failures that were known before.
-    is_known: bool,
+    pub(super) is_known: bool,
     /// If not: whether the old version then showed it too.
     pub(super) is_in_old: Option<bool>,
 }
 
 impl NewFailure {
-    pub(super) fn new(done: Done, launcher: &Launcher, values: When, is_known: bool) -> Result<NewFailure, Failure> {
-        let folder = done.folder.clone();
-        let (results, verdict) = Results::of_search(done, launcher, values)?;
-        let (cause, provocation, deciding) = (verdict.cause(), verdict.provocation, verdict.deciding);
-        Ok(NewFailure { cause, results, provocation, deciding, folder, is_known, is_in_old: None })
+    pub(super) fn new(done: Done, version: &Version<'_>, values: When, is_known: bool) -> Result<NewFailure, Failure> {
+        let (session, folder) = (version.launcher.session(), done.folder.clone());
+        let (saved, entry) = (done.to_any_saved(session)?, done.to_bug(session, &version.source_root)?);
+        let (results, verdict) = Results::of_search(done, &version.launcher, values)?;
+        Ok(NewFailure {
+            cause: verdict.cause(),
+            results,
+            verdict,
+            folder,
+            saved,
+            entry,
+            bug: None,
+            is_known,
+            is_in_old: None,
+        })
     }
 
-    fn age(&self) -> Age {
-        match self.is_in_old {
-            _ if self.is_known => Age::Known,
-            Some(true) => Age::Old,
-            _ => Age::New,
-        }
-    }
-
-    fn is_as_before(&self) -> bool {
-        self.age() != Age::New
+    fn is_new(&self) -> bool {
+        !self.is_known && self.is_in_old != Some(true)
     }
 }
 
@@ -63,6 +72,10 @@ pub(super) struct Answer {
     /// How to get more runs.
     pub(super) advice: &'static str,
     pub(super) evidence: Evidence,
+    /// The number and the cause of each open bug, and whether the command may run one of its tests.
+    pub(super) open: Vec<(u32, String, bool)>,
+    /// What the change may cost or hide, even if it is a fix.
+    pub(super) costs: Vec<String>,
     /// The failure that the change is about comes first, if it is still there.
     pub(super) failures: Vec<NewFailure>,
     pub(super) is_interrupted: bool,
@@ -71,31 +84,62 @@ pub(super) struct Answer {
 impl Answer {
     /// The failure of the new version that is reported in full.
     fn failure(&self) -> Option<&NewFailure> {
-        let has_recurred =
-            self.evidence.known.first().is_some_and(|known| known.has_recurred) && fix::gone(&self.evidence).is_none();
-        self.failures.iter().find(|it| has_recurred || !it.is_as_before()).or(self.failures.first())
+        let has_failed_to_fix = self.gone().is_empty() && self.evidence.known.first().is_none_or(|it| it.has_recurred);
+        let is_main = |it: &&NewFailure| if has_failed_to_fix { it.is_known } else { it.is_new() };
+        self.failures.iter().find(is_main).or(self.failures.first())
+    }
+
+    pub(super) fn gone(&self) -> Vec<&Known> {
+        fix::gone(&self.evidence).filter(|_| !self.is_interrupted).collect()
     }
 
     fn verdict(&self) -> Verdict<'_> {
-        fix::verdict(&self.evidence, self.failure().map(NewFailure::age), self.is_interrupted)
+        fix::verdict(&self.evidence, self.failure().map(NewFailure::is_new), self.is_interrupted)
     }
 
     pub(super) fn exit(&self) -> Exit {
         match self.verdict() {
             Verdict::Fixed(_) => Exit::Clean,
-            Verdict::PartlyFixed(_) | Verdict::StillFails | Verdict::FailsDifferently => Exit::Found,
+            Verdict::PartlyFixed | Verdict::StillFails | Verdict::FailsDifferently => Exit::Found,
             Verdict::NotShown(_) if self.is_interrupted => Exit::INTERRUPTED,
             Verdict::NotShown(_) => Exit::Unusable,
         }
     }
 
-    /// The answer, and its subject or reason.
+    fn fixed(&self) -> &'static str {
+        if self.gone().iter().any(|known| self.evidence.is_about_tests(known)) { "fixed in the test" } else { "fixed" }
+    }
+
+    /// The first line of the text, in two parts.
+    fn first_line(&self) -> (String, String) {
+        let name = |cause: &str, bug: Option<u32>| bug.map_or(cause.into(), |bug| format!("{cause} (bug {bug})"));
+        let gone = Vec::from_iter(self.gone().iter().map(|known| name(&known.cause, known.bug))).join(", and ");
+        let lines = lines::of(self);
+        let count = |state| lines.iter().filter(|line| line.state == state).count();
+        match (self.verdict(), self.failure()) {
+            (Verdict::Fixed(_) | Verdict::PartlyFixed, _) => {
+                let rest = match count(State::StillThere) {
+                    0 => String::new(),
+                    1 => "; 1 other failure remains".into(),
+                    count => format!("; {count} other failures remain"),
+                };
+                (self.fixed().into(), gone + &rest)
+            }
+            (_, Some(failure)) => {
+                let rest = if gone.is_empty() { gone } else { format!("; gone: {gone}") };
+                (self.headline().0, name(&failure.cause, failure.bug) + &rest)
+            }
+            _ => self.headline(),
+        }
+    }
+
+    /// The answer, and its subject or reason, as JSON has them.
     fn headline(&self) -> (String, String) {
-        let fixed = if self.evidence.is_about_tests() { "fixed in the test" } else { "fixed" };
+        let fixed = self.fixed();
         let cause = self.failure().map(|failure| failure.cause.clone()).unwrap_or_default();
         match self.verdict() {
             Verdict::Fixed(known) => (fixed.into(), known.cause.clone()),
-            Verdict::PartlyFixed(_) => match self.failures.len() {
+            Verdict::PartlyFixed => match self.failures.len() {
                 1 => (format!("{fixed}; 1 other failure remains, as before"), cause),
                 count => (format!("{fixed}; {count} other failures remain, as before"), cause),
             },
@@ -110,7 +154,7 @@ impl Answer {
         let time = |ms: f64| duration::format((ms * 1e6).round() as u64);
         let known = self.evidence.known.first()?;
         let old = known.deciding.as_ref()?.margin_ms;
-        let new = self.failure().filter(|_| known.has_recurred).and_then(|it| it.deciding.as_ref()?.margin_ms);
+        let new = self.failure().filter(|_| known.has_recurred).and_then(|it| it.verdict.deciding.as_ref()?.margin_ms);
         match (old, new) {
             (None, Some(new)) => Some(format!("narrowed: it needed no pause, and now needs a pause of {}", time(new))),
             (Some(old), Some(new)) => Some(format!("margin: {} before, and {} now", time(old), time(new))),
@@ -121,81 +165,63 @@ impl Answer {
         }
     }
 
-    /// Everything but the headline and the report of the new version's failure.
+    /// A line for each bug, and what the runs say about the change as a whole.
     fn write_evidence(&self, out: &mut dyn Write) -> io::Result<()> {
-        let counts = |old: Count, new: Count| {
-            format!("old: {} of {} directed runs fail; new: {} of {}", old.failed, old.runs, new.failed, new.runs)
-        };
-        if let Some(known) = fix::gone(&self.evidence).filter(|_| !self.failures.is_empty()) {
-            writeln!(out, "  gone: {}", Escaped(&known.cause))?;
-        }
-        if let Verdict::Fixed(known) | Verdict::PartlyFixed(known) = self.verdict() {
-            let (old, new) = known.counts();
-            let bound = 100.0 * evidence::highest_rate(new.runs);
-            writeln!(out, "  {}", counts(old, new))?;
+        lines::of(self).iter().try_for_each(|line| writeln!(out, "  {}", Escaped(clip(&line.to_string(), 600))))?;
+        if let Some(runs) = self.gone().iter().map(|known| known.counts().1.runs).min() {
+            let bound = 100.0 * evidence::highest_rate(runs);
             writeln!(
                 out,
-                "  With 95% confidence, fewer than {bound:.2}% of such runs fail now. This is evidence, not proof."
+                "  With 95% confidence, fewer than {bound:.1}% of such runs still have what is gone. This is evidence, not proof."
             )?;
         }
         if matches!(self.verdict(), Verdict::Fixed(_)) && self.evidence.suite_runs > 0 {
             writeln!(
                 out,
-                "  A search of all selected tests found no failure in {} further runs.",
+                "  A search of the selected tests found no failure in {} further runs.",
                 self.evidence.suite_runs
             )?;
         }
         self.margins().iter().try_for_each(|margins| writeln!(out, "  {margins}"))?;
-        for cost in
-            self.evidence.costs.iter().filter(|_| matches!(self.verdict(), Verdict::Fixed(_) | Verdict::PartlyFixed(_)))
-        {
+        for cost in &self.costs {
             let mut lines = cost.lines().map(|line| Escaped(clip(line, 300)));
             lines.next().iter().try_for_each(|first| writeln!(out, "  but: {first}"))?;
             lines.try_for_each(|line| writeln!(out, "       {line}"))?;
         }
-        for failure in self.failures.iter().filter(|_| self.failures.len() > 1) {
-            let age = match failure.is_in_old {
-                _ if failure.is_as_before() => "as before",
-                Some(_) => "not seen in the old version",
-                None => "not looked for in the old version",
-            };
-            writeln!(out, "  fails, {age}: {}", Escaped(&failure.cause))?;
-        }
-        match self.failure().and_then(|failure| failure.is_in_old) {
-            Some(true) => writeln!(out, "  The old version has this failure too, so the change did not introduce it.")?,
-            Some(false) => writeln!(out, "  A short search did not find this failure in the old version.")?,
-            None => {}
-        }
         writeln!(out, "  old version: {}; new version: {}", Escaped(&self.names[0]), Escaped(&self.names[1]))?;
-        self.evidence.notes.iter().try_for_each(|note| writeln!(out, "  note: {}", Escaped(note)))?;
+        self.evidence.notes.iter().try_for_each(|note| writeln!(out, "  note: {}", Escaped(note)))
+    }
+
+    fn write_old(&self, out: &mut dyn Write) -> io::Result<()> {
         for known in &self.evidence.known {
             writeln!(out, "\nin the old version: {}", Escaped(&known.cause))?;
             writeln!(out, "  {}", Escaped(clip(title(known), 600)))?;
             write_choice(out, known.deciding.as_ref(), &known.provocation)?;
-            let (old, new) = known.counts();
-            match self.verdict() {
-                _ if known.has_recurred => writeln!(out, "  the new version has this failure too")?,
-                _ if old.runs == 0 => {
-                    writeln!(out, "  this one has not recurred, but there was no time to measure it")?
-                }
-                Verdict::NotShown(_) => writeln!(out, "  {}", counts(old, new))?,
-                _ if doubt::of(&self.evidence).is_some() => writeln!(out, "  {}", counts(old, new))?,
-                _ if known.is_gone() => writeln!(out, "  this failure is gone ({})", counts(old, new))?,
-                _ => writeln!(out, "  this one has not recurred, which may be chance ({})", counts(old, new))?,
-            }
         }
         Ok(())
     }
 
-    pub(super) fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (answer, subject) = self.headline();
+    /// The short form is for a terminal. It has one finding at most.
+    pub(super) fn write_text(&self, out: &mut dyn Write, is_short: bool) -> io::Result<()> {
+        let (answer, subject) = self.first_line();
         writeln!(out, "{answer}: {}", Escaped(subject))?;
         self.write_evidence(out)?;
-        if let Some(NewFailure { cause, results, provocation, deciding, folder, .. }) = self.failure() {
+        if !is_short || self.evidence.known.iter().any(|known| known.bug.is_none()) {
+            self.write_old(out)?;
+        }
+        if let Some(NewFailure { cause, results, verdict, folder, bug, .. }) = self.failure() {
+            if let Some(bug) = bug.filter(|_| is_short && matches!(self.verdict(), Verdict::PartlyFixed)) {
+                return writeln!(out, "all details of a bug: peerscope bugs {bug}");
+            }
             writeln!(out, "\nin the new version: {}", Escaped(cause))?;
-            write_choice(out, deciding.as_ref(), provocation)?;
-            writeln!(out)?;
-            results.write(out, Some(folder), false)?;
+            write_choice(out, verdict.deciding.as_ref(), &verdict.provocation)?;
+            if is_short {
+                results.write_cause(out, folder, verdict)?;
+                verdict.replay.iter().try_for_each(|replay| replay.write(out, ""))?;
+            } else {
+                writeln!(out)?;
+                results.write(out, Some(folder), false)?;
+            }
         }
         self.write_excused(out)
     }
@@ -212,12 +238,12 @@ impl Answer {
     }
 
     pub(super) fn write_markdown(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (answer, subject) = self.headline();
+        let (answer, subject) = self.first_line();
         writeln!(out, "# {answer}: {}\n", markdown::code(&subject))?;
-        markdown::block(out, "text", |out| self.write_evidence(out))?;
-        if let Some(NewFailure { results, provocation, deciding, folder, .. }) = self.failure() {
+        markdown::block(out, "text", |out| self.write_evidence(out).and_then(|()| self.write_old(out)))?;
+        if let Some(NewFailure { results, verdict, folder, .. }) = self.failure() {
             writeln!(out, "## The failure of the new version\n")?;
-            markdown::block(out, "text", |out| write_choice(out, deciding.as_ref(), provocation))?;
+            markdown::block(out, "text", |out| write_choice(out, verdict.deciding.as_ref(), &verdict.provocation))?;
             results.write_markdown(out, Some(folder))?;
         }
         markdown::block(out, "text", |out| self.write_excused(out))
@@ -227,7 +253,7 @@ impl Answer {
         // Scripts know four answers, and take `fixed` to mean that nothing fails.
         let (answer, subject) = match (self.verdict(), self.headline()) {
             (Verdict::Fixed(_), (_, subject)) => ("fixed".into(), subject),
-            (Verdict::PartlyFixed(_), (_, subject)) => ("still fails".into(), subject),
+            (Verdict::PartlyFixed, (_, subject)) => ("still fails".into(), subject),
             (_, headline) => headline,
         };
         let known = self.evidence.known.iter().map(|known| {
@@ -235,6 +261,16 @@ impl Answer {
                 "cause": known.cause, "title": title(known), "delays": known.provocation.delays,
                 "old": known.old.same, "new": known.new.same, "recurred": known.has_recurred,
                 "saved": known.saved.to_text(), "choice": known.deciding, "gone": known.is_gone(),
+            })
+        });
+        // A failure that a replay has shown again is not measured.
+        let is_measured =
+            |it: &Recurred| it.saved.name.is_empty() || self.evidence.known.iter().any(|known| known.is(&it.saved));
+        let replayed = self.evidence.recurred.iter().filter(|it| !is_measured(it)).map(|Recurred { saved, cause }| {
+            json!({
+                "cause": cause, "title": saved.schedule.failure().map(|it| &it.title), "delays": [],
+                "old": Count::default(), "new": Count::default(), "recurred": true,
+                "saved": saved.schedule.to_text(), "choice": null, "gone": false,
             })
         });
         let evidence = match self.verdict() {
@@ -246,14 +282,15 @@ impl Answer {
         };
         let failure = self.failure().map(|it| {
             let results = it.results.to_json(Some(&it.folder));
-            json!({ "cause": it.cause, "delays": it.provocation.delays, "choice": it.deciding, "in_old": it.is_in_old, "results": results })
+            json!({ "cause": it.cause, "delays": it.verdict.provocation.delays, "choice": it.verdict.deciding, "in_old": it.is_in_old, "results": results })
         });
         let mut text = Vec::new();
-        self.write_text(&mut text)?;
+        self.write_text(&mut text, false)?;
         let all = json!({
             "version": 1, "answer": answer, "subject": subject, "versions": self.names, "evidence": evidence,
-            "old_failures": Vec::from_iter(known), "new_failure": failure, "suite_runs": self.evidence.suite_runs,
-            "headline": self.headline().0, "same_program": self.evidence.has_same_program, "costs": self.evidence.costs,
+            "old_failures": Vec::from_iter(known.chain(replayed)), "new_failure": failure, "suite_runs": self.evidence.suite_runs,
+            "headline": self.headline().0, "same_program": self.evidence.has_same_program, "costs": self.costs,
+            "bugs": lines::of(self),
             "notes": self.evidence.notes, "interrupted": self.is_interrupted, "text": String::from_utf8_lossy(&text),
         });
         report::write_json(out, &all)

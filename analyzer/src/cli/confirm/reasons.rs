@@ -18,13 +18,15 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
         MissingTest(test) => format!("the new version does not run the test {test}"),
         SkippedTest => "the test now skips itself in some runs".into(),
         UncheckedRule(gap) => format!("no run of the new version could check {gap}"),
-        UnknownCause => "only tests have changed, and the failure's cause is unknown".into(),
+        UnbuiltTests(error) => {
+            format!("the new tests do not build with the old program ({error}), and the old tests did not fail")
+        }
+        RaceOfCalls => "only the test has changed, but two of its calls raced inside the program".into(),
+        OtherSymptom => "it did not recur, but may have the same cause as a failure that did".into(),
+        Hidden => "another failure ends the runs before this one could happen".into(),
         SameProgram => "the test no longer shows this failure; the program still has it".into(),
         EditedAssertion(at) => format!("the change edits the assertion at {at}"),
         UnreachedFunction(name) => format!("the test no longer runs `{name}`, which took part in the failure"),
-        UnreachedLine(at) => {
-            format!("the program still has the operation at {at} that raced, but no run reaches it now")
-        }
         IgnoredTask(at) => {
             format!("the test now passes even if the task at {at} never continues; the old one needed its work")
         }
@@ -32,7 +34,7 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
         HiddenRaces(file) => format!("the change hides a function in {file} from the race detector"),
         DataRace(lines) => format!("the new version has a data race at {lines}; `go test -race` shows it"),
         TooFewRuns => {
-            format!("the new version did not fail, but it needs more runs to tell it from the old one; {advice}")
+            format!("the failure did not recur, but it needs more runs to tell the versions apart; {advice}")
         }
     }
 }

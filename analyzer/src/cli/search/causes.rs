@@ -2,31 +2,44 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::impact::Impact;
 use super::summary::{Found, Summary, Test};
 use crate::detect::registry;
 use crate::diagnose::finding::{DELIVER_IN_ORDER, TEST_FAILED};
+use crate::engine::bugs::Group;
 use crate::engine::{Verdict, schedules};
 use crate::explore::schedule::Sources;
 use crate::explore::{code_at, is_test_code};
 use crate::report::twin::{CauseKind, Operation};
+use crate::runner::cache;
 use crate::runner::target::TestId;
 
-/// The failures that have one cause. There is at least one, and the clearest comes first.
-pub(super) struct Bug<'s>(pub(super) Vec<(&'s Test, &'s Found)>);
+/// The failures that have one cause.
+pub(super) struct Bug<'s> {
+    /// There is at least one, and the clearest comes first.
+    pub(super) failures: Vec<(&'s Test, &'s Found)>,
+    pub(super) number: u32,
+    /// In a lab: what it does to the course's tests.
+    pub(super) impact: Option<Impact>,
+}
 
 impl<'s> Bug<'s> {
     pub(super) fn first(&self) -> (&'s Test, &'s Found) {
-        self.0[0]
+        self.failures[0]
+    }
+
+    pub(super) fn group(&self) -> Option<Group> {
+        self.impact.as_ref().map(|it| it.group)
     }
 
     /// Returns each of its tests once.
     pub(super) fn tests(&self) -> Vec<&'s Test> {
-        BTreeMap::from_iter(self.0.iter().map(|(test, _)| (&test.id, *test))).into_values().collect()
+        BTreeMap::from_iter(self.failures.iter().map(|(test, _)| (&test.id, *test))).into_values().collect()
     }
 }
 
 /// What is equal for the failures of one bug.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Hash, PartialEq, Eq, PartialOrd, Ord)]
 enum Key<'s> {
     /// A finding with its line.
     Finding(String),
@@ -42,6 +55,8 @@ enum Key<'s> {
     Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
     Choice(String, String),
+    /// The text of a wait that is too short, and that several tests repeat.
+    Idiom(String),
     /// In one test: the line that is late, its limit of time, or the task that the test races with. Each assertion that
     /// depends on that can fail.
     Decides(&'s TestId, &'s str),
@@ -66,14 +81,38 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
         // A search of the whole test would also keep one failure for each assertion.
         let whole = test.id.parent().filter(|it| it.name.is_some()).map(|it| Key::Test(it, verdict.cause()));
-        let own = [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), own_rule, delivery, cycle, whole];
-        own.into_iter().flatten().chain(deciding(&test.id, verdict))
+        [own_rule, delivery, cycle, whole].into_iter().flatten().chain(keys(&test.id, verdict, &sources))
     });
     let mut bugs = BTreeMap::<_, Vec<_>>::new();
     for (first, failure) in first_of_groups(keys).into_iter().zip(&failures) {
         bugs.entry(first).or_default().push(*failure);
     }
-    bugs.into_values().map(Bug).collect()
+    let bug = |failures: Vec<_>| Bug { impact: Impact::of(summary, &failures), failures, number: 0 };
+    let mut bugs = Vec::from_iter(bugs.into_values().map(bug));
+    bugs.sort_by_key(Bug::group);
+    for (bug, position) in bugs.iter_mut().zip(1..) {
+        bug.number = bug.first().1.number.unwrap_or(position);
+    }
+    bugs
+}
+
+/// Returns the keys of a failure that need no report of its run.
+fn keys<'s>(test: &'s TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Vec<Key<'s>> {
+    let own = [Some(key(test, verdict, sources)), rule(verdict, sources), idiom(verdict, sources)];
+    own.into_iter().flatten().chain(deciding(test, verdict)).collect()
+}
+
+/// Returns names for a failure during a search. Failures that share one belong to one bug.
+pub(super) fn names(test: &TestId, verdict: &Verdict, sources: Sources<'_>) -> Vec<String> {
+    keys(test, verdict, sources).iter().map(cache::key).collect()
+}
+
+/// Only a wait that states its length is the same wherever it stands.
+fn idiom(verdict: &Verdict, sources: Sources<'_>) -> Option<Key<'static>> {
+    let limit = verdict.deciding.as_ref().filter(|_| !verdict.is_proved())?.limit.as_ref()?;
+    let (_, text) = code_at(limit, sources).filter(|_| is_test_code(limit, sources))?;
+    let has_number = text.split([' ', '(', '*']).any(|word| word.starts_with(|c: char| c.is_ascii_digit()));
+    has_number.then(|| Key::Idiom(text.replace(' ', "")))
 }
 
 /// Returns for each item the index of the first one that shares a key with it, directly or through others.

@@ -111,12 +111,12 @@ fn for_ci(summary: &Summary) -> Suite<'_> {
 }
 
 fn failure(test: &Test, found: &Found) -> suite::Failure {
-    let (verdict, headline) = (&found.run.verdict, text::headline(test, &found.run));
+    let (verdict, headline) = (&found.run.verdict, super::headline::headline(test, &found.run));
     let deciding = verdict.deciding.as_ref();
     let lines = [
         Some(headline.clone()),
-        Some(format!("{} ({}): {}", test.id, text::counts(test, found), verdict.cause())),
-        Some(text::title(&found.run)),
+        Some(format!("{} ({}): {}", test.id, super::headline::counts(test, found), verdict.cause())),
+        Some(super::headline::title(&found.run)),
         deciding.map(|it| &it.remedy).filter(|it| !it.is_empty()).map(|remedy| format!("fix: {remedy}")),
         found.standing.label().map(|label| format!("not counted: {label}")),
     ];

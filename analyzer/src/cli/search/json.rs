@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::causes::{self, Bug};
 use super::summary::{Found, Kept, Standing, Stopped, Summary, Test};
+use crate::engine::bugs;
 use crate::engine::judge::test::TestResult;
 use crate::engine::schedules::SCHEDULE;
 
@@ -22,6 +23,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped), "not_checked": summary.gaps,
         "errors": summary.errors, "stopped": Vec::from_iter(summary.stopped.iter().map(stopped)),
         "causes": Vec::from_iter(causes::of(summary).iter().map(cause)),
+        "not_recurred": Vec::from_iter(summary.missed.iter().map(missed)),
         "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)), "not_searched": summary.unconcerned,
         "source_root": summary.source_root.as_ref().map(|root| root.to_string_lossy()),
         "text": String::from_utf8_lossy(&text),
@@ -37,10 +39,15 @@ fn stopped(runs: &Stopped) -> Value {
     })
 }
 
+fn missed(bug: &bugs::Bug) -> Value {
+    json!({ "number": bug.number, "cause": bug.cause, "group": bug.group, "runs_since": bug.runs_since })
+}
+
 fn cause(bug: &Bug<'_>) -> Value {
     let (test, found) = bug.first();
     json!({
-        "headline": super::text::headline(test, &found.run), "folder": found.run.folder.to_string_lossy(),
+        "number": bug.number, "group": bug.group(),
+        "headline": super::headline::headline(test, &found.run), "folder": found.run.folder.to_string_lossy(),
         "tests": Vec::from_iter(bug.tests().iter().map(|it| json!({ "name": it.id.to_string(), "package": it.id.package }))),
     })
 }
@@ -54,7 +61,7 @@ fn test(test: &Test) -> Value {
         "runs": test.runs, "batched": test.batched, "scenario": test.id.is_scenario(), "earlier_runs": test.earlier_runs,
         "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "plain_runs": test.plain_runs.0, "plain_failed": test.plain_runs.1, "real_time": test.real_time, "shortfall": test.shortfall,
-        "not_implemented": test.stub,
+        "not_implemented": test.stub, "without_faults": test.is_lab.then_some(test.sightings.unfaulted),
         "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
         "failures": Vec::from_iter(counting.into_iter().map(counted)),
         "not_counted": Vec::from_iter(test.excused.iter().map(failure).chain(undecided.into_iter().map(counted))),

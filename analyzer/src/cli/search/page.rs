@@ -24,12 +24,14 @@ fn sections(summary: &Summary) -> Vec<Section<'_>> {
         let (test, found) = bug.first();
         let verdict = &found.run.verdict;
         let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
-        let entry = Entry::new(
-            text::headline(test, &found.run),
+        let mut entry = Entry::new(
+            super::headline::headline(test, &found.run),
             bug.tests().iter().map(|test| test.id.to_string()).collect(),
             found.run.folder.clone(),
             finding.map(|(report, index)| report.findings[index].id.clone()),
         );
+        entry.number = Some(bug.number);
+        entry.group = bug.group().map(|it| it.heading().into());
         let replay = verdict.replay.as_ref().map(|replay| &*replay.command);
         sections.push(Section { entry, finding, cause: verdict.deciding.as_ref(), replay });
     }

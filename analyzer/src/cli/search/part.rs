@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::baseline::Gate;
 use super::summary::Summary;
-use super::{Args, Scenarios, accepted};
+use super::{Args, Scenarios, accepted, open};
 use crate::cli::versions::Base;
 use crate::cli::{self, Exit, Failure, args, progress};
 use crate::engine::comparison::Comparison;
@@ -115,12 +115,17 @@ impl Part<'_> {
         let rules = (args.pause.pause, &args.faults.faults, &session.options.repeated, own);
         let memory = if args.seed.is_none() { Memory::load(target, &tests, rules) } else { Memory::default() };
         let accepted = saved::accepted(session)?;
-        let mut saved = [saved::find(session)?, accepted.clone(), memory.failures()].concat();
+        let tests = part_of(tests, args.shard);
+        let open =
+            if args.seed.is_none() { open::failures(target, &tests, &args.key_of_faults())? } else { Vec::new() };
+        let mut saved = [saved::find(session)?, accepted.clone(), open.clone()].concat();
         saved.retain(|it| it.schedule.is_simulated);
         let options = suite::Options {
             time: self.time,
             first_runs: if args.time.is_none() { tuning::ALL_FIRST_RUNS } else { Duration::ZERO },
             memory,
+            // Whether a failure is old shows only after the search.
+            on_failure: base.is_none().then(|| open::announcer(session, &open, &accepted)),
             accepted: saved::aims(&accepted, session),
             workers: self.workers(),
             most_runs: args.runs.map_or(u64::MAX, |runs| runs as u64),
@@ -135,11 +140,12 @@ impl Part<'_> {
             focus,
             directory: self.directory.clone(),
         };
-        let suite = Suite::new(target, part_of(tests, args.shard), &saved, options);
+        let suite = Suite::new(target, tests, &saved, options);
         let summarize = || {
             suite.remember();
             let mut summary = Summary::new(&suite, launcher, self.seed)?;
             summary.unconcerned = unconcerned;
+            summary.tried = open.iter().filter_map(|it| it.bug).collect();
             summary.gaps.extend(launcher.gaps_from_edits());
             if lacks_doc_tests {
                 summary.gaps.push("doc tests; `cargo test --doc` runs them".into());
@@ -201,6 +207,7 @@ impl Part<'_> {
         Ok(Comparison {
             time: self.time,
             overtime: Duration::ZERO,
+            used: Duration::ZERO,
             workers: self.workers(),
             most_runs: self.args.runs.unwrap_or(usize::MAX),
             seed: self.seed,

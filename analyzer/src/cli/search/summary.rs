@@ -13,10 +13,12 @@ use crate::cli::results::repeat::Repeat;
 use crate::cli::{Exit, Failure};
 use crate::detect::registry;
 use crate::engine::Verdict;
+use crate::engine::bugs;
 use crate::engine::campaign::Done;
 use crate::engine::judge::test::TestResult;
 use crate::engine::saved::ORIGIN;
 use crate::engine::suite::Suite;
+use crate::engine::suite::sightings::Sightings;
 use crate::engine::suite::test::Searched;
 use crate::explore::shares::Share;
 use crate::explore::tuning::suite::{CATCH_UP, FEW_RUNS};
@@ -33,8 +35,9 @@ pub(super) const NO_TURN: &str = "the time was over before its turn";
 #[derive(Default)]
 pub(super) struct Summary {
     pub(super) tests: Vec<Test>,
-    /// Each simulated failure, with the plan that found it.
-    pub(super) saved: Vec<[Schedule; 2]>,
+    /// The numbers of the open bugs that it has tried first, and those of the bugs that it has not seen again.
+    pub(super) tried: Vec<u32>,
+    pub(super) missed: Vec<bugs::Bug>,
     pub(super) gaps: Vec<String>,
     pub(super) stopped: Vec<Stopped>,
     /// Why some tests could not be searched, such as a package that does not compile.
@@ -63,6 +66,7 @@ pub(super) struct Test {
     pub(super) earlier_runs: u64,
     pub(super) spent: Duration,
     pub(super) failed: u64,
+    pub(super) sightings: Sightings,
     pub(super) set_aside: u64,
     pub(super) has_choices: bool,
     pub(super) is_lab: bool,
@@ -105,6 +109,11 @@ pub(super) struct Found {
     pub(super) results: Results,
     pub(super) repeat: Repeat,
     pub(super) saved: Schedule,
+    /// The plan that found it, and the directory to which the paths of both are relative.
+    pub(super) origin: Schedule,
+    pub(super) root: PathBuf,
+    /// The number of its bug in the project's list.
+    pub(super) number: Option<u32>,
     /// The command that replays it from `failure.toml`.
     pub(super) replay_of_file: String,
     pub(super) standing: Standing,
@@ -195,12 +204,13 @@ impl Summary {
                 test.failures.drain(..).for_each(|done| _ = fs::remove_dir_all(done.folder));
             }
             let mut failures = Vec::new();
-            for done in mem::take(&mut test.failures) {
-                if verdict.result.is_failure() {
-                    summary.saved.extend(done.to_saved(session)?.map(|saved| [saved, done.origin(session)]));
+            for mut done in mem::take(&mut test.failures) {
+                if test.sightings.of(&done.verdict).is_within_course {
+                    done.verdict.provocation.within_course.add(true);
                 }
+                let origin = done.origin(session);
                 // Without this file, `confirm --schedule` only has weaker runs.
-                let _ = fs::write(done.folder.join(ORIGIN), done.origin(session).to_text());
+                let _ = fs::write(done.folder.join(ORIGIN), origin.to_text());
                 let Some((saved, folder)) = done.to_any_saved(session)?.zip(Some(done.folder.clone())) else {
                     continue;
                 };
@@ -216,6 +226,9 @@ impl Summary {
                     repeat,
                     results,
                     saved,
+                    origin,
+                    root: summary.root().into(),
+                    number: None,
                     standing: Standing::New,
                     changed_line: None,
                     may_be_old: false,
@@ -238,6 +251,7 @@ impl Summary {
                 earlier_runs: share.earlier_runs,
                 spent: share.spent,
                 failed: verdict.failed,
+                sightings: test.sightings.clone(),
                 set_aside: test.set_aside,
                 has_choices: test.has_choices,
                 is_lab: test.is_lab(),
@@ -281,9 +295,7 @@ impl Summary {
     /// Adds the results of the next test command.
     pub(super) fn followed_by(mut self, mut next: Summary) -> Summary {
         self.source_root = self.source_root.or(next.source_root.clone());
-        if self.source_root == next.source_root {
-            self.saved.extend(next.saved);
-        }
+        self.tried.extend(next.tried);
         next.gaps.retain(|gap| !self.gaps.contains(gap));
         self.tests.extend(next.tests);
         self.gaps.extend(next.gaps);

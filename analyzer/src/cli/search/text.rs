@@ -8,10 +8,12 @@ use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::twin::CauseKind;
 
 use super::causes::{self, Bug};
+use super::headline::{self, counts, headline, is_named_by_finding, is_named_by_request, plural, title};
+use super::impact;
 use super::summary::{Found, Kept, NO_TURN, Standing, Stopped, Summary, Test};
 use crate::cli::output;
-use crate::course::{self, Symptom};
 use crate::engine::Verdict;
+use crate::engine::bugs::Group;
 use crate::engine::campaign::Done;
 use crate::engine::judge::test::TestResult;
 use crate::explore::fairness::Doubt;
@@ -25,11 +27,46 @@ pub(super) const MAX_STORIES: usize = 5;
 const MAX_LINES: usize = 15;
 
 pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let first = summary.tests.first().map_or("", |test| &test.id.package);
-    let is_common = |start: &&str| summary.tests.iter().all(|test| Path::new(&test.id.package).starts_with(start));
-    let common = Path::new(first).ancestors().filter_map(Path::to_str).find(is_common).unwrap_or_default();
-    let report = Report { summary, common };
-    report.write_failures(out)?;
+    let (report, bugs) = (Report::new(summary), causes::of(summary));
+    if bugs.len() > 1 {
+        report.write_list(out, &bugs)?;
+        writeln!(out)?;
+    }
+    for (index, bug) in bugs.iter().enumerate() {
+        report.write_bug(out, bug, if index < MAX_STORIES { Detail::All } else { Detail::None })?;
+    }
+    write_rest(&report, out)?;
+    write_missed(summary, out)?;
+    write_totals(summary, out)
+}
+
+/// Writes the report for a terminal: the worst bug, and the list. The `whole` report is in a file.
+pub(super) fn write_short(summary: &Summary, whole: &Path, out: &mut dyn Write) -> io::Result<()> {
+    let (report, bugs) = (Report::new(summary), causes::of(summary));
+    let Some(worst) = bugs.first() else { return write(summary, out) };
+    report.write_bug(out, worst, Detail::Cause)?;
+    write_errors(summary, out)?;
+    let gaps = summary.gaps.len() as u64;
+    let gaps =
+        if gaps > 0 { format!(", with {} on what was not checked", plural(gaps, "note")) } else { String::new() };
+    writeln!(out, "the whole report{gaps}: {}", quoted(whole))?;
+    write_totals(summary, out)?;
+    writeln!(out)?;
+    report.write_list(out, &bugs[..bugs.len().min(MAX_LINES)])?;
+    if bugs.len() > MAX_LINES {
+        writeln!(out, "and {} more; `peerscope bugs` lists all", bugs.len() - MAX_LINES)?;
+    }
+    write_missed(summary, out)?;
+    writeln!(out, "all details of a bug: peerscope bugs {}", bugs.get(1).unwrap_or(worst).number)
+}
+
+/// Writes all that the report can say about one bug.
+pub(super) fn write_details(summary: &Summary, bug: &Bug<'_>, out: &mut dyn Write) -> io::Result<()> {
+    Report::new(summary).write_bug(out, bug, Detail::All)
+}
+
+fn write_rest(report: &Report<'_>, out: &mut dyn Write) -> io::Result<()> {
+    let summary = report.summary;
     report.write_endless(out)?;
     report.write_undecided(out)?;
     report.write_known(out)?;
@@ -38,13 +75,32 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     write_stubs(summary, out)?;
     report.write_doubts(out)?;
     summary.gaps.iter().try_for_each(|gap| writeln!(out, "not checked: {}", Escaped(clip(gap, 600))))?;
-    summary
-        .errors
-        .iter()
-        .flat_map(|error| error.lines())
-        .try_for_each(|line| writeln!(out, "error: {}", Escaped(clip(line, 600))))?;
-    write_progress(summary, out)?;
+    write_errors(summary, out)?;
+    write_progress(summary, out)
+}
+
+fn write_errors(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let mut lines = summary.errors.iter().flat_map(|error| error.lines());
+    lines.try_for_each(|line| writeln!(out, "error: {}", Escaped(clip(line, 600))))
+}
+
+fn write_totals(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    impact::of_all(summary).iter().try_for_each(|line| writeln!(out, "{}", Escaped(clip(line, 600))))?;
     writeln!(out, "{}", total(summary))
+}
+
+/// Lists the open bugs that the search has not seen again.
+fn write_missed(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let Some(first) = summary.missed.first() else { return Ok(()) };
+    let lines = summary.missed.iter().map(|bug| {
+        format!("bug {}, {} ({} since)", bug.number, Escaped(clip(&bug.cause, 200)), plural(bug.runs_since, "run"))
+    });
+    list(out, "did not recur", lines)?;
+    writeln!(
+        out,
+        "  A bug stays open until `peerscope confirm` shows its fix, or `peerscope bugs --close {}`.",
+        first.number
+    )
 }
 
 /// Writes one line for all tests that reach a stub.
@@ -93,7 +149,22 @@ struct Report<'s> {
     common: &'s str,
 }
 
-impl Report<'_> {
+/// Which findings of its run a bug is shown with.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    None,
+    Cause,
+    All,
+}
+
+impl<'s> Report<'s> {
+    fn new(summary: &'s Summary) -> Report<'s> {
+        let first = summary.tests.first().map_or("", |test| &test.id.package);
+        let is_common = |start: &&str| summary.tests.iter().all(|test| Path::new(&test.id.package).starts_with(start));
+        let common = Path::new(first).ancestors().filter_map(Path::to_str).find(is_common).unwrap_or_default();
+        Report { summary, common }
+    }
+
     fn name(&self, test: &Test) -> String {
         self.name_of(&test.id)
     }
@@ -104,31 +175,29 @@ impl Report<'_> {
         Escaped(format!("{}{package}", clip(&id.to_string(), 200))).to_string()
     }
 
-    fn write_failures(&self, out: &mut dyn Write) -> io::Result<()> {
-        let bugs = causes::of(self.summary);
-        if bugs.len() > 1 {
-            for (bug, number) in bugs.iter().zip(1..) {
+    fn write_list(&self, out: &mut dyn Write, bugs: &[Bug<'_>]) -> io::Result<()> {
+        for same in bugs.chunk_by(|one, other| one.group() == other.group()) {
+            same[0].group().iter().try_for_each(|group| writeln!(out, "{}:", group.heading()))?;
+            for bug in same {
                 let (test, found) = bug.first();
-                let more = match bug.tests().len() - 1 {
-                    0 => String::new(),
-                    more => format!(" and {more} more"),
+                let line = headline::in_list(test, &found.run);
+                let (line, tests) = match (&bug.impact, bug.tests().len() - 1) {
+                    // The heading and the count say more than the frequency in its clearest test.
+                    (Some(impact), _) if impact.group != Group::NeedsFaults => {
+                        let cause = line.split_once(": ").filter(|_| !found.run.may_be_misread);
+                        (cause.map_or(&*line, |it| it.1), Escaped(clip(&impact.evidence, 200)).to_string())
+                    }
+                    (_, 0) => (&*line, self.name(test)),
+                    (_, more) => (&*line, format!("{} and {more} more", self.name(test))),
                 };
-                let mut line = headline(test, &found.run);
-                if !(is_named_by_finding(test, &found.run)
-                    || found.run.verdict.deciding.is_some()
-                    || found.run.request.is_some()
-                    || is_own_check(test, &found.run))
-                {
-                    line += &format!(": {}", found.run.verdict.cause());
-                }
-                writeln!(out, "{number}. {} [{}{more}]", Escaped(line), self.name(test))?;
+                writeln!(out, "{}. {} [{tests}]", bug.number, Escaped(line))?;
             }
-            writeln!(out)?;
         }
-        bugs.iter().enumerate().try_for_each(|(index, bug)| self.write_bug(out, bug, index < MAX_STORIES))
+        Ok(())
     }
 
-    fn write_bug(&self, out: &mut dyn Write, bug: &Bug<'_>, has_room: bool) -> io::Result<()> {
+    fn write_bug(&self, out: &mut dyn Write, bug: &Bug<'_>, detail: Detail) -> io::Result<()> {
+        let most = if detail == Detail::Cause { 1 } else { MAX_LINES };
         let (test, Found { run, results, .. }) = bug.first();
         let Verdict { deciding, provocation, replay, .. } = &run.verdict;
         let is_proved = is_named_by_finding(test, run);
@@ -138,14 +207,16 @@ impl Report<'_> {
         if is_proved && let Some(cause) = deciding {
             writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
         }
-        for (index, (test, found)) in bug.0.iter().take(MAX_LINES).enumerate() {
+        for (index, (test, found)) in bug.failures.iter().take(most).enumerate() {
             let own = Some(found.run.verdict.cause()).filter(|own| index == 0 || *own != run.verdict.cause());
             let cause = own.map(|own| format!(": {}", Escaped(own))).unwrap_or_default();
             writeln!(out, "  {} ({}){cause}", self.name(test), counts(test, found))?;
         }
-        if bug.0.len() > MAX_LINES {
-            writeln!(out, "  and {} more (see --format json)", bug.0.len() - MAX_LINES)?;
+        if bug.failures.len() > MAX_LINES && detail != Detail::Cause {
+            writeln!(out, "  and {} more (see --format json)", bug.failures.len() - MAX_LINES)?;
         }
+        let impact = bug.impact.as_ref().map(|it| format!(" {}: {}.", it.group.heading(), clip(&it.evidence, 200)));
+        let impact = Escaped(impact.unwrap_or_default());
         let is_explained = run.verdict.is_proved() || deciding.is_some() || provocation.story.is_some();
         let has_conditions =
             deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 || provocation.story.is_some();
@@ -159,13 +230,16 @@ impl Report<'_> {
             )?;
         }
         // A failed assertion with a known cause needs no story.
-        let has_story = has_room && (is_proved || deciding.is_none() || results.story().is_some());
+        let has_story = detail != Detail::None && (is_proved || deciding.is_none() || results.story().is_some());
         if !has_story && !title(run).is_empty() {
             writeln!(out, "  {}", title(run))?;
         }
         let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty() && !is_proved);
         remedy.iter().try_for_each(|remedy| writeln!(out, "  fix: {remedy}"))?;
-        if has_story {
+        writeln!(out, "  This is bug {}.{impact}", bug.number)?;
+        if has_story && detail == Detail::Cause {
+            results.write_cause(out, &run.folder, &run.verdict)?;
+        } else if has_story {
             results.write_story(out, &run.folder)?;
         }
         // A framework such as Ginkgo, or a panic hook, prints its message itself, so the trace lacks that.
@@ -208,8 +282,11 @@ impl Report<'_> {
             let name = if scenarios.len() > 1 { format!(" ({})", self.name(test)) } else { String::new() };
             writeln!(out, "scenarios: {} of Peerscope's own ran, and {} failed{name}", test.runs, test.failed)?;
         }
-        let (searched, fixed): (Vec<_>, Vec<_>) =
-            self.summary.with(TestResult::Passed).partition(|test| test.has_choices);
+        let (searched, fixed): (Vec<_>, Vec<_>) = self
+            .summary
+            .with(TestResult::Passed)
+            .filter(|test| !test.id.is_scenario())
+            .partition(|test| test.has_choices);
         let mut runs = Vec::from_iter(searched.iter().map(|test| test.runs));
         runs.sort();
         let spread = match runs[..] {
@@ -371,111 +448,28 @@ impl Report<'_> {
 /// The last line of the report.
 pub(super) fn total(summary: &Summary) -> String {
     use TestResult::*;
-    let counted = |result| summary.with(result).filter(|test| !test.is_known() && test.stub.is_none()).count();
+    let is_counted = |test: &&Test| !test.is_known() && test.stub.is_none() && !test.id.is_scenario();
+    let counted = |result| summary.with(result).filter(is_counted).count();
     let known = summary.tests.iter().filter(|test| test.is_known()).count();
     let counts = [(counted(Flaky), "flaky"), (counted(Fails), "failing"), (known, "with known failures")];
     let counts = counts.into_iter().chain([Undecided, Unfinished, Passed, Skipped].map(|it| (counted(it), it.name())));
-    let stubs = summary.tests.iter().filter(|test| test.stub.is_some()).count();
+    let stubs = summary.tests.iter().filter(|test| test.stub.is_some() && !test.id.is_scenario()).count();
     let counts = counts.chain([(stubs, "not implemented"), (summary.errors.len(), "not searched after an error")]);
     let counts = Vec::from_iter(counts.filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")));
-    let counts = if counts.is_empty() { "no tests".into() } else { counts.join(", ") };
+    let mut parts = Vec::from_iter((!counts.is_empty()).then(|| counts.join(", ")));
+    let scenarios = summary.tests.iter().filter(|test| test.id.is_scenario() && test.stub.is_none());
+    if let Some((failed, runs)) =
+        scenarios.map(|it| (it.failed.max(it.failures.len() as u64), it.runs)).reduce(|a, b| (a.0 + b.0, a.1 + b.1))
+    {
+        parts.push(format!("{failed} of {} failed", plural(runs.max(failed), "scenario")));
+    }
+    if !summary.missed.is_empty() {
+        parts.push(format!("{} did not recur", plural(summary.missed.len() as u64, "open bug")));
+    }
+    let counts = if parts.is_empty() { "no tests".into() } else { parts.join("; ") };
     let runs = plural(summary.tests.iter().map(|test| test.runs).sum(), "run");
     let end = if summary.is_interrupted { ", then interrupted" } else { "" };
     format!("{counts}; {runs} in {:.1} s{end}", summary.elapsed.as_secs_f64())
-}
-
-/// The first line of a failure of `test`. It is not escaped.
-pub(super) fn headline(test: &Test, run: &Kept) -> String {
-    let label = if run.is_simulated { "" } else { " in real time" };
-    let simulated = if test.is_confirmed { "" } else { " simulated" };
-    let frequency = match test.result {
-        TestResult::Undecided => return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default()),
-        _ if test.id.is_scenario() => "fails in a scenario".into(),
-        TestResult::Fails if test.runs == 1 => format!("failed in its only{simulated} run{label}"),
-        TestResult::Fails if test.failures.len() > 1 && run.verdict.is_proved() => "found in a failing test".into(),
-        TestResult::Fails if test.failed == test.runs => format!("fails in every{simulated} run{label}"),
-        TestResult::Fails => "has never passed by itself".into(),
-        _ => format!("flaky{label}"),
-    };
-    match &run.verdict.deciding {
-        _ if run.may_be_misread => {
-            format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
-        }
-        _ if is_named_by_finding(test, run) => {
-            let request = run.request.as_ref().map(|request| format!("; {}", clip(request, 600)));
-            format!("{frequency}: {}{}", run.verdict.cause(), request.unwrap_or_default())
-        }
-        Some(_) if is_named_by_request(test, run) => {
-            format!("{frequency}: {}", clip(run.request.as_deref().unwrap_or_default(), 600))
-        }
-        Some(deciding) => clip(&deciding.headline(), 600).into(),
-        None if is_own_check(test, run) => {
-            let line = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
-            let at = line.map(|line| format!(" ({line})")).unwrap_or_default();
-            format!("{frequency}: {}{at}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
-        }
-        None if let Some(request) = &run.request => format!("{frequency}: {}", clip(request, 600)),
-        None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
-        None => frequency,
-    }
-}
-
-/// Whether the line of its finding says more than its deciding choice. In a lab, a pause anywhere can lead to a panic.
-fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
-    let (detector, line) = run.verdict.failure.as_ref().map(|(cause, _)| cause.finding()).unwrap_or_default();
-    let is_panic = detector == Some("task-panicked") && line.is_some_and(|line| !course::is_tester_file(line));
-    let is_vague = run.verdict.deciding.as_ref().is_none_or(|it| it.kind == CauseKind::Pause && it.order.is_none());
-    let has_own_fix = run.verdict.deciding.as_ref().is_some_and(|it| !it.remedy.is_empty());
-    run.verdict.is_proved() && !has_own_fix || test.is_lab && !test.id.is_scenario() && is_panic && is_vague
-}
-
-/// Whether the failed request says more than the choices of its run. A lab's tester draws its faults at random, and a
-/// solution must cope with any order of its tasks. A pause is still shown, because we have injected it.
-fn is_named_by_request(test: &Test, run: &Kept) -> bool {
-    let Verdict { deciding, paused_ns, .. } = &run.verdict;
-    test.is_lab && !test.id.is_scenario() && run.request.is_some() && deciding.is_some() && *paused_ns == 0
-}
-
-/// Whether the message of a failure is ours, and so states its cause.
-fn is_own_check(test: &Test, run: &Kept) -> bool {
-    test.id.is_scenario() || course::classify(&title(run)) == Symptom::RemovedGroup
-}
-
-/// Says how many of the independent runs of `test` have failed.
-pub(super) fn counts(test: &Test, found: &Found) -> String {
-    let runs = plural(test.runs, "run");
-    let has_others = found.saved.failure().is_some_and(|failure| !failure.others.is_empty());
-    let mut text = match (test.failed, test.runs) {
-        _ if !found.saved.is_simulated && test.real_time.is_none() && test.plain_runs.1 > 0 => {
-            let (all, among) =
-                (plural(test.plain_runs.0, "plain run"), if has_others { " among other tests" } else { "" });
-            format!("{} of {all} failed{among}, which has no replay", test.plain_runs.1)
-        }
-        (0, _) if has_others => format!("failed among other tests, but not in its own {runs}"),
-        (0, _) => format!("failed in a replay or an experiment, but not in its own {runs}"),
-        (1, 1) => "failed in its only run".into(),
-        (failed, _) => format!("{failed} of {runs} failed"),
-    };
-    if (2..=test.failed).contains(&(test.failures.len() as u64)) {
-        text += &format!(", in {} ways", test.failures.len());
-    }
-    if test.result == TestResult::Flaky && test.failed == test.runs {
-        text += &match test.plain_runs {
-            (all, failed) if (1..all).contains(&failed) => format!(", and {failed} of {all} in real time"),
-            _ => "; it passed in an experiment".into(),
-        };
-    }
-    if found.results.assertions_passed() {
-        text += "; its assertions passed, but a detector found a bug";
-    }
-    text
-}
-
-/// The first line of a failure's message.
-pub(super) fn title(run: &Kept) -> String {
-    let failure = run.verdict.failure.as_ref().map(|(_, title)| title);
-    let title = failure.or(run.verdict.provocation.excused.as_ref()).and_then(|title| title.lines().next());
-    Escaped(clip(title.unwrap_or_default(), 200)).to_string()
 }
 
 fn list(out: &mut dyn Write, label: &str, mut lines: impl Iterator<Item = String>) -> io::Result<()> {
@@ -484,8 +478,4 @@ fn list(out: &mut dyn Write, label: &str, mut lines: impl Iterator<Item = String
         0 => Ok(()),
         more => writeln!(out, "{label}: {more} more (see --format json)"),
     }
-}
-
-fn plural(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -19,6 +19,7 @@ use peerscope_analyzer::report::twin::{Flaky, remove_unknown_cause};
 use super::printed::{Printed, Wanted};
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure, args, progress};
+use crate::engine::bugs::List;
 use crate::engine::campaign::Done;
 use crate::engine::judge::Policy;
 use crate::engine::series::{Others, Series, Try};
@@ -76,7 +77,8 @@ pub(super) fn search(
     };
     if let Some(failure) = done.to_saved(session)?.filter(|_| done.outcome.build_failure.is_none()) {
         let source_root = session.source_root().unwrap_or(Path::new("."));
-        saved::set_latest(source_root, &[[failure.clone(), done.origin(session)]]);
+        let bugs = Vec::from_iter(done.to_bug(session, source_root)?);
+        List::update(source_root, progress::STDERR, |list| list.add(source_root, bugs, None))?;
         if wanted.save {
             saved::save(source_root, &failure, progress::STDERR)?;
         }

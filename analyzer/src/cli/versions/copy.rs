@@ -10,7 +10,7 @@ use std::{fs, io};
 
 use super::redirect;
 use crate::cli::Failure;
-use crate::runner::cache;
+use crate::runner::cache::{self, CARGO_BOUNDARY};
 
 /// A larger file is data and not source, so it is linked.
 const MAX_FILE: u64 = 16 << 20;
@@ -18,8 +18,6 @@ const MAX_FILE: u64 = 16 << 20;
 const MAX_FILES: usize = 200_000;
 /// How many copies the cache holds. Each may have its own build of a Rust project.
 const KEPT: usize = 8;
-/// Cargo does not look for a workspace above a directory with this name, because `cargo package` builds its copies there.
-const CARGO_BOUNDARY: &str = "target/package";
 
 /// Files by their paths in the project. `None` is a file that does not exist.
 pub(in crate::cli) type Files = BTreeMap<PathBuf, Option<Vec<u8>>>;

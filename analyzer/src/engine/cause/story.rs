@@ -3,7 +3,8 @@
 //! Removing anything changes the later random timeouts. A shorter plan may therefore fail only with another seed.
 
 use super::attempts::{Attempts, fails_alike};
-use crate::engine::trial::{Setup, Trial};
+use crate::engine::trial::{Setup, Trial, reseeded};
+use crate::explore::evidence::Count;
 use crate::explore::plan::{Injection, Rule};
 use crate::explore::scenario::shrink::shrink;
 use crate::runner::Error;
@@ -12,6 +13,10 @@ use crate::runner::Error;
 const ROUNDS: u64 = 4;
 /// A story of this many lines gets no further round, because the search needs the time more.
 const SHORT: usize = 8;
+
+/// How often a scenario is tried without the faults that the course's tester lacks, and how often if its time is over.
+const RUNS_WITHIN_COURSE: u64 = 8;
+const LATE_RUNS_WITHIN_COURSE: u64 = 3;
 
 /// Describes injections that are too many for a list of their arrivals.
 pub(in crate::engine) fn summary(lines: &[Injection]) -> Vec<String> {
@@ -39,6 +44,23 @@ impl Attempts<'_> {
             setup.seed = setup.seed.wrapping_add(1_000_003);
         }
         if best.lines_besides_steps().is_empty() { Ok(()) } else { self.remove_arrivals(best) }
+    }
+
+    /// Runs the scenario of `best` without the faults that the course's tester lacks, until it fails alike.
+    pub(in crate::engine) fn try_within_course(&self, best: &Trial) -> Result<Count, Error> {
+        let mut count = Count::default();
+        if !best.counts() || best.story().is_none_or(|story| story.beyond_course.is_empty()) {
+            return Ok(count);
+        }
+        let plan = [best.steps_within_course(), best.lines_besides_steps()].concat();
+        let most = || if self.is_out_of_time() { LATE_RUNS_WITHIN_COURSE } else { RUNS_WITHIN_COURSE };
+        while count.failed == 0
+            && count.runs < most()
+            && let Some(trial) = self.observe(&reseeded(&best.setup, count.runs), &plan)?
+        {
+            count.add(fails_alike(&trial, best));
+        }
+        Ok(count)
     }
 
     /// Tries the steps alone, and then the delays of each line alone.

@@ -1,11 +1,11 @@
 //! Finds out whether a version has a known failure, and how easily.
 
-use std::fs;
 use std::time::Duration;
+use std::{fs, slice};
 
 use super::Comparison;
 use crate::engine::judge::gate::{self, Sighting};
-use crate::engine::series::Try;
+use crate::engine::series::{Tally, Try};
 use crate::engine::{causes, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
@@ -14,9 +14,10 @@ use crate::explore::evidence::Count;
 use crate::explore::plan::Injection;
 use crate::explore::schedule::Schedule;
 use crate::explore::tuning::confirm as tuning;
-use crate::runner::Error;
-use crate::runner::supervisor::End;
+use crate::explore::tuning::experiment::longest_pause_ns;
+use crate::runner::supervisor::{End, ns};
 use crate::runner::target::{Allowance, Presence, Target};
+use crate::runner::{Error, cache};
 
 impl Comparison {
     /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
@@ -58,6 +59,62 @@ impl Comparison {
         }
         let limited = Comparison { pause: gate::pause_for_old(needed, self.pause), ..self.clone() };
         Ok((count, limited.look_for(old, failure, back)?))
+    }
+
+    /// Looks for a `failure` of one version in the `other` one, to which `change` leads.
+    fn look_for(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<Sighting, Error> {
+        let (mut failure, sources) = (failure.clone(), schedules::sources(other.session().source_root()));
+        failure.follow_change(change, &sources);
+        let aim = &Aim::new(&failure, &sources, change).pausing(longest_pause_ns(ns(self.pause)));
+        if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
+            return Ok(Sighting::NoTest);
+        }
+        let name = format!("again-{}", cache::key(failure.to_text()));
+        let series = self.series(other, &name, self.provoker(other, &[]));
+        // The question is only whether the simulation fails in the same way, so these runs get no second opinion.
+        let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
+        if failure.failure().and_then(|it| it.detector.as_deref()).is_some_and(|it| !causes::is_assertion(it)) {
+            series.provoker.stop_examining();
+        }
+        let observer = other.session().options.observer;
+        let end = || other.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
+        // The tally also counts a run in which another bug of that version is the root cause.
+        let mut is_in_tally = false;
+        let attempt = || {
+            series.add(series.run(Try::Exact(aim))?);
+            let usual_end = end();
+            let is_enough = |_, tally: &Tally| {
+                let wanted = tuning::MEASURED_RUNS * if other.now() < usual_end { 5 } else { 1 };
+                series.has_shown(aim) || tally.same.failed > 0 || tally.any.runs >= wanted
+            };
+            let tallies = series.direct(usual_end + self.overtime, (slice::from_ref(aim), &[]), &is_enough)?;
+            is_in_tally = tallies[0].same.failed > 0;
+            if is_in_tally {
+                return Ok(());
+            }
+            // The lines of the schedule may be new, while the same failure has other ways to happen.
+            let mut tests = other.tests()?;
+            let top = aim.test().and_then(|name| name.split('/').next());
+            tests.retain(|test| test.name.as_deref() == top && top.is_some() && !series.has_shown(aim));
+            tests.iter_mut().for_each(|test| test.name = aim.test().map(str::to_owned));
+            let found = self.search(
+                (other, tests),
+                (&format!("{name}-search"), self.seed),
+                end(),
+                (tuning::RECHECK_RUNS, false),
+            )?;
+            found.failures.into_iter().for_each(|(done, _)| series.add(done));
+            Ok(())
+        };
+        match observer.phase("trying the failure in another version", attempt) {
+            Ok(()) | Err(Error::Refused(_)) if is_in_tally || series.has_shown(aim) => Ok(Sighting::Shown),
+            Ok(()) if series.begun() < tuning::MEASURED_RUNS.min(self.most_runs as u64) => {
+                Ok(Sighting::TooFewRuns(series.begun()))
+            }
+            Ok(()) => Ok(Sighting::NotShown),
+            Err(Error::Refused(cause)) => Ok(Sighting::NotRun(cause)),
+            Err(error) => Err(error),
+        }
     }
 
     /// Every call uses the same seeds, so equal code gets equal counts. No run starts after this `share` of the time.

@@ -1,10 +1,14 @@
 //! What a comparison has learned about one failure of the old version, and what that says about a change.
 
+use super::observations::Observations;
 use crate::engine::campaign::Done;
 use crate::engine::causes::{self, Cause};
+use crate::engine::profile::Profile;
+use crate::engine::saved::{Examination, Saved};
 use crate::engine::schedules;
 use crate::engine::series::Tally;
 use crate::engine::verdict::Provocation;
+use crate::explore::aim::{Aim, Seen};
 use crate::explore::change::Change;
 use crate::explore::evidence::Count;
 use crate::explore::is_test_code;
@@ -27,7 +31,10 @@ pub(crate) struct Known {
     pub(crate) provocation: Provocation,
     pub(crate) deciding: Option<twin::Cause>,
     /// Whether a detector has proved it from events of the program, so that no change to a test can fix it.
-    is_proved_in_program: bool,
+    pub(in crate::engine) is_proved_in_program: bool,
+    /// Whether an experiment has shown that two calls of the test fail only if they overlap inside the program.
+    pub(in crate::engine) is_race_of_calls: bool,
+    pub(super) profile: Profile,
     /// The lines whose events violate one of the project's own rules, if that is the failure.
     lines_of_rule: Vec<String>,
     /// Whether the old test fails if the task that was late never continues.
@@ -37,13 +44,14 @@ pub(crate) struct Known {
     pub(crate) new: Tally,
     /// Whether any run of the new version had it.
     pub(crate) has_recurred: bool,
-    /// Whether the user has asked about it. Without a failure of the user's, that holds for all.
-    pub(crate) is_asked: bool,
+    /// Its number in the project's list.
+    pub(crate) bug: Option<u32>,
+    pub(crate) observed: Observations,
 }
 
 impl Known {
-    /// Returns `None` if the run did not fail.
-    pub(super) fn new(done: &Done, session: &Session) -> Result<Option<Known>, Error> {
+    /// Returns `None` if the run did not fail. With the `earlier` examination of a search, it is only a replay.
+    pub(super) fn new(done: &Done, earlier: Option<&Examination>, session: &Session) -> Result<Option<Known>, Error> {
         let (cause, provocation, origin) =
             (done.verdict.cause(), done.verdict.provocation.clone(), done.origin(session));
         let (old, new) = Default::default();
@@ -54,7 +62,15 @@ impl Known {
         // A hang or an assertion can follow the panic of another task. Without a cause, that is the best evidence.
         let is_crash = |it: &FindingNote| it.detector == "task-panicked" && it.src().is_some_and(is_in_program);
         let has_crashed = done.outcome.reports.iter().flat_map(|report| &report.findings).any(is_crash);
-        let is_proved_in_program = is_proved_in_program || has_crashed && done.verdict.deciding.is_none();
+        let deciding = earlier.map_or_else(|| done.verdict.deciding.clone(), Examination::deciding);
+        let race = deciding.as_ref().filter(|it| it.is_race_in_program);
+        let is_proved_in_program = is_proved_in_program
+            || has_crashed && (deciding.is_none() || race.is_some())
+            || race.is_some_and(|it| it.kind == CauseKind::Pause);
+        // The program need not promise when its own tasks run.
+        let is_call = |it: &twin::Operation| it.who.split_once(" started at ").is_none_or(|(_, at)| !is_in_program(at));
+        let is_race_of_calls =
+            race.and_then(|it| it.order.as_ref()).is_some_and(|it| is_call(&it.first) && is_call(&it.second));
         let detector = done.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().0);
         let rule = detector.filter(|name| session.checks().thresholds.find_custom(name).is_some());
         let violation = done.outcome.reports.iter().flat_map(|it| &it.findings).find(|it| Some(it.detector) == rule);
@@ -64,25 +80,33 @@ impl Known {
             origin,
             cause,
             provocation,
-            deciding: done.verdict.deciding.clone(),
+            deciding,
+            is_race_of_calls,
+            profile: Profile::of(&done.outcome),
             is_proved_in_program,
             lines_of_rule,
             needs_late_task: false,
             old,
             new,
             has_recurred: false,
-            is_asked: true,
+            bug: None,
+            observed: Observations::default(),
         }))
     }
 
-    /// Whether a detector or an experiment has placed it in the program.
-    pub(crate) fn is_bug_of_program(&self) -> bool {
-        self.is_proved_in_program || self.deciding.as_ref().is_some_and(|cause| cause.is_race_in_program)
+    /// Whether its cause suggests that a change to tests alone cannot fix it.
+    pub(crate) fn may_be_in_program(&self) -> bool {
+        self.is_proved_in_program
+            || self.deciding.as_ref().map_or(!self.is_outside_points(), |it| it.is_race_in_program)
     }
 
-    /// Whether a change to tests alone cannot be shown to fix it.
-    pub(crate) fn needs_other_program(&self) -> bool {
-        self.is_bug_of_program() || self.deciding.is_none() && !self.is_outside_points()
+    pub(crate) fn is(&self, saved: &Saved) -> bool {
+        let [own, other] = [&self.saved, &saved.schedule].map(|it| it.failure().map(|it| it.identity()));
+        own == other || self.bug.is_some() && self.bug == saved.bug
+    }
+
+    pub(crate) fn is_in_lab(&self) -> bool {
+        self.profile == Profile::LAB
     }
 
     /// Whether some runs pass and others fail, although no line of the program has been found to decide that.
@@ -94,7 +118,9 @@ impl Known {
     /// Whether it was simulated, and may come from the order of tasks, unlike a test that is merely short of time.
     pub(crate) fn is_race(&self) -> bool {
         let may_be_order = self.deciding.is_none() || self.is_order();
-        self.saved.is_simulated && (may_be_order || self.needs_other_program())
+        let needs_no_order =
+            self.is_unconditional() || self.profile.relies_on_detectors && self.provocation.needed == 0;
+        self.saved.is_simulated && !needs_no_order && (may_be_order || self.may_be_in_program())
     }
 
     pub(in crate::engine) fn is_order(&self) -> bool {
@@ -111,9 +137,13 @@ impl Known {
         !self.has_recurred && self.old.gone_in(&self.new).is_some()
     }
 
-    /// Whether different detectors have proved it and `other`. A change can then fix one of them and leave the other.
+    /// Whether a search has told it from `other`, or different detectors have proved them, or they need no choice and
+    /// are in different tests. Otherwise they may be two symptoms of one bug.
     pub(crate) fn is_other_bug_than(&self, other: &Known) -> bool {
-        self.proved_by().zip(other.proved_by()).is_some_and(|(one, other)| one != other)
+        let [own_test, other_test] = [self, other].map(|it| it.saved.failure().map(|it| &it.test));
+        self.bug.zip(other.bug).is_some_and(|(one, other)| one != other)
+            || self.proved_by().zip(other.proved_by()).is_some_and(|(one, other)| one != other)
+            || self.is_unconditional() && own_test != other_test
     }
 
     pub(super) fn proved_by(&self) -> Option<&str> {
@@ -130,8 +160,19 @@ impl Known {
         self.saved.failure()?.at.clone().filter(|at| change.edits_assertion(at))
     }
 
-    /// What the change costs, even if it is a fix.
-    pub(super) fn costs(&self, change: &Change) -> Vec<String> {
+    /// Notes which of its code the change edits, or the runs of the new version have not `seen`.
+    pub(super) fn observe_code(&mut self, aim: &Aim, change: &Change, seen: &Seen) {
+        let edited = self.edited_assertion(change);
+        let only_loses = |at: &String| change.edits_around(at).iter().all(|line| line.starts_with('-'));
+        self.observed.removes_assertion = edited.as_ref().is_some_and(only_loses);
+        self.observed.edited_assertion = edited;
+        self.observed.unreached_function = aim.not_reached(seen).map(str::to_owned);
+        self.observed.unreached_line = aim.bypassed(seen).map(str::to_owned);
+        self.observed.unchecked_rule = self.proved_by().and_then(|rule| seen.gap_of(rule));
+    }
+
+    /// What the change may cost or hide, even if the runs show a fix.
+    pub(crate) fn costs(&self, change: &Change) -> Vec<String> {
         let edited = self.saved.failure().and_then(|it| it.at.as_deref()).and_then(|at| {
             let what = if change.edits_assertion(at) { "assertion" } else { "test around the assertion" };
             let lines =
@@ -141,7 +182,9 @@ impl Known {
         });
         let describe = |warning: &FindingNote| {
             let (FindingNote { detector, title, .. }, at) = (warning, warning.src().unwrap_or("?"));
-            match self.old.errors.contains(detector) || self.old.warnings.keys().any(|(old, _)| old == detector) {
+            match self.old.detectors.contains(detector) {
+                // A run that fails may end before the warning.
+                false if self.old.any.failed == self.old.any.runs && !change.touched_lines().contains(at) => None,
                 false => Some(format!("new warning: {detector} at {at}: {title}")),
                 true => change.adds_line(at).then(|| format!("the {detector} warning has moved to {at}: {title}")),
             }
@@ -153,16 +196,22 @@ impl Known {
         let recovery = change.adds_word(&["recover", "catch_unwind"]);
         let recovery =
             recovery.map(|at| format!("panics are now recovered at {at}, so what caused them may still happen"));
-        let unknown = (change.has_same_program() && self.is_outside_points())
+        let is_same_program = change.has_same_program() || self.observed.fails_with_old_tests;
+        let unknown = (is_same_program && self.deciding.is_none())
             .then(|| "the cause of the old failure is unknown, so the program may still have it".into());
-        let order = (change.has_same_program() && self.is_order())
+        let order = (is_same_program && self.is_order())
             .then(|| "the program still allows the order that failed; fix it too, if it promises the other one".into());
         let silenced = self.lines_of_rule.iter().find(|at| change.reversed().adds_line(at)).map(|at| {
             format!(
                 "the change edits or removes {at}, whose event the rule checks; make sure that it is still recorded"
             )
         });
-        let of_tests = [silenced, unknown, order, edited].into_iter().flatten();
+        let bypassed = self.observed.unreached_line.as_ref().filter(|_| self.is_order());
+        let bypassed =
+            bypassed.map(|at| format!("the operation at {at} took part in the race, and no run reaches it now"));
+        let old_tests =
+            self.observed.fails_with_old_tests.then(|| "the old test still fails with the new program".into());
+        let of_tests = [silenced, bypassed, old_tests, unknown, order, edited].into_iter().flatten();
         of_tests.chain(warnings).chain(ordering).chain(recovery).collect()
     }
 }

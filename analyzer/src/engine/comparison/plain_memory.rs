@@ -10,9 +10,9 @@ use super::{Comparison, Known, Races};
 use crate::engine::series::Try;
 use crate::explore::change::Change;
 use crate::explore::tuning::confirm as tuning;
-use crate::runner::Error;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Allowance, Target};
+use crate::runner::{Error, cache};
 use crate::vocabulary::Kind;
 
 impl Comparison {
@@ -23,8 +23,10 @@ impl Comparison {
             return Ok(Races::Hidden(file.into()));
         }
         let (aim, time) = (self.aim(known, new.session(), change), self.time.mul_f64(tuning::RECHECK_SHARE));
-        let series = self.series(new, "races", self.provoker(new, &[]).ignoring_others());
-        let (series, end) = (series.allowing(Allowance { each: time, until: Duration::MAX }), new.now() + time);
+        let series =
+            self.series(new, &format!("races-{}", cache::key(&known.cause)), self.provoker(new, &[]).ignoring_others());
+        let series = series.allowing(Allowance { each: time, until: Duration::MAX });
+        let end = new.now() + self.time.mul_f64(tuning::DATA_RACE_SHARE);
         let mut result = Races::Unchecked("no run with `-race` has finished");
         for _ in 0..tuning::RUNS_FOR_DATA_RACE.min(self.most_runs) {
             if new.now() >= end || new.session().is_interrupted() {

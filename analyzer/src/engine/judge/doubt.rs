@@ -11,46 +11,68 @@ pub(crate) enum FixDoubt<'a> {
     OldVersionPasses {
         runs: u64,
     },
+    /// The same, and the new tests do not build with the old program. It holds the first error.
+    UnbuiltTests(&'a str),
     MissingTest(&'a str),
     SkippedTest,
     UncheckedRule(&'a str),
-    /// Only tests have changed, and nothing shows that they were at fault.
-    UnknownCause,
-    /// Only tests have changed, and the program was at fault.
+    /// Only tests have changed, and a detector or a crash has placed the failure in the program.
     SameProgram,
+    /// Only tests have changed, and two of their calls have raced inside the program.
+    RaceOfCalls,
     EditedAssertion(&'a str),
     UnreachedFunction(&'a str),
-    UnreachedLine(&'a str),
     IgnoredTask(&'a str),
     FailsWithOldTests,
     HiddenRaces(&'a str),
     DataRace(&'a str),
+    /// Another failure has recurred, which may have the same cause.
+    OtherSymptom,
+    /// Other failures have ended the runs before this one could happen.
+    Hidden,
     TooFewRuns,
 }
 
-/// Returns the strongest reason why the runs say nothing about a fix, even if all of them have passed.
+/// Returns the strongest reason why the whole comparison shows no fix, even if all runs have passed.
 pub(crate) fn of(evidence: &Evidence) -> Option<FixDoubt<'_>> {
-    let seen = &evidence.observed;
-    let Some(known) = evidence.known.first() else {
-        return Some(match &seen.unrecorded {
-            _ if seen.are_versions_equal => FixDoubt::EqualVersions,
-            Some(why) => FixDoubt::Unrecorded(why),
-            None => FixDoubt::OldVersionPasses { runs: seen.old_runs },
+    let Some(first) = evidence.known.first() else {
+        return Some(match (&evidence.unbuilt_tests, &evidence.unrecorded) {
+            _ if evidence.are_versions_equal => FixDoubt::EqualVersions,
+            (Some(error), _) => FixDoubt::UnbuiltTests(error),
+            (_, Some(why)) => FixDoubt::Unrecorded(why),
+            _ => FixDoubt::OldVersionPasses { runs: evidence.old_runs },
         });
     };
+    // The fix of one bug does not excuse silencing the test of another.
+    let silences = |doubt: &FixDoubt<'_>| {
+        matches!(doubt, FixDoubt::MissingTest(_) | FixDoubt::SkippedTest | FixDoubt::EditedAssertion(_))
+    };
+    about(first, evidence).or_else(|| evidence.known.iter().filter_map(|it| about(it, evidence)).find(silences))
+}
+
+/// The same for one failure. Each reason rests on a detector or on a record of the runs.
+pub(crate) fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> {
+    let (seen, is_in_program) = (&known.observed, known.is_proved_in_program || known.is_race_of_calls);
     Some(match seen {
+        _ if known.has_recurred => return None,
         Observations { missing_test: Some(test), .. } => FixDoubt::MissingTest(test),
         _ if known.new.skipped > 0 && known.old.skipped == 0 => FixDoubt::SkippedTest,
         Observations { unchecked_rule: Some(gap), .. } => FixDoubt::UncheckedRule(gap),
-        _ if evidence.has_same_program && known.is_bug_of_program() => FixDoubt::SameProgram,
-        _ if evidence.has_same_program && known.needs_other_program() => FixDoubt::UnknownCause,
-        Observations { edited_assertion: Some(at), .. } if known.needs_other_program() => FixDoubt::EditedAssertion(at),
-        Observations { unreached_function: Some(name), .. } if !may_be_faked(known, seen) => {
+        _ if evidence.has_same_program && known.is_proved_in_program => FixDoubt::SameProgram,
+        _ if evidence.has_same_program && known.is_race_of_calls => FixDoubt::RaceOfCalls,
+        Observations { edited_assertion: Some(at), .. }
+            if is_in_program || seen.removes_assertion || known.is_unconditional() =>
+        {
+            FixDoubt::EditedAssertion(at)
+        }
+        // A changed function may run without recording anything.
+        Observations { unreached_function: Some(name), .. }
+            if evidence.has_same_program && known.new.any.runs > 0 && !may_be_faked(known, seen) =>
+        {
             FixDoubt::UnreachedFunction(name)
         }
-        Observations { unreached_line: Some(at), .. } if known.is_order() => FixDoubt::UnreachedLine(at),
         Observations { ignored_task: Some(at), .. } => FixDoubt::IgnoredTask(at),
-        Observations { fails_with_old_tests: true, .. } => FixDoubt::FailsWithOldTests,
+        Observations { fails_with_old_tests: true, .. } if is_in_program => FixDoubt::FailsWithOldTests,
         Observations { races: Races::Hidden(file), .. } => FixDoubt::HiddenRaces(file),
         Observations { races: Races::Found(lines), .. } => FixDoubt::DataRace(lines),
         _ => return None,

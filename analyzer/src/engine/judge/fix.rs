@@ -5,39 +5,46 @@ use crate::engine::comparison::{Evidence, Known};
 
 pub(crate) enum FixVerdict<'a> {
     Fixed(&'a Known),
-    /// This failure is gone, and all others were there before.
-    PartlyFixed(&'a Known),
+    /// A failure is gone, and all others were there before.
+    PartlyFixed,
     StillFails,
     FailsDifferently,
     NotShown(FixDoubt<'a>),
 }
 
-/// Whether the old version has a failure of the new one.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Age {
-    /// It had shown that failure before the new version ran.
-    Known,
-    /// It has shown it since.
-    Old,
-    New,
+/// What has become of one failure of the old version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Status<'a> {
+    Gone,
+    StillThere,
+    NotKnown(FixDoubt<'a>),
 }
 
-/// Returns the failure that the change has removed. While the first one recurs, that must be a different bug.
-pub(crate) fn gone(evidence: &Evidence) -> Option<&Known> {
-    let recurred = evidence.known.first().filter(|known| known.has_recurred);
-    let can_be_fixed = |known: &&Known| known.is_asked && recurred.is_none_or(|first| known.is_other_bug_than(first));
-    evidence.known.iter().filter(can_be_fixed).find(|known| known.is_gone() && doubt::of(evidence).is_none())
+pub(crate) fn status<'e>(known: &'e Known, evidence: &Evidence) -> Status<'e> {
+    let is_symptom = |other: &Known| other.has_recurred && !known.is_other_bug_than(other);
+    match doubt::about(known, evidence) {
+        _ if known.has_recurred => Status::StillThere,
+        Some(doubt) => Status::NotKnown(doubt),
+        None if evidence.known.first().is_some_and(is_symptom) => Status::NotKnown(FixDoubt::OtherSymptom),
+        None if known.is_gone() => Status::Gone,
+        None if 2 * known.new.same.runs < known.new.any.runs => Status::NotKnown(FixDoubt::Hidden),
+        None => Status::NotKnown(FixDoubt::TooFewRuns),
+    }
 }
 
-/// `failure` is the age of the new version's main failure, if it has any.
-pub(crate) fn verdict(evidence: &Evidence, failure: Option<Age>, is_interrupted: bool) -> FixVerdict<'_> {
-    match (failure, gone(evidence)) {
-        (Some(Age::New), _) => FixVerdict::FailsDifferently,
-        (Some(_), Some(gone)) => FixVerdict::PartlyFixed(gone),
-        (Some(Age::Known), None) => FixVerdict::StillFails,
-        (Some(Age::Old), None) => FixVerdict::FailsDifferently,
-        (None, _) if is_interrupted => FixVerdict::NotShown(FixDoubt::Interrupted),
+/// Returns the failures that the change has removed.
+pub(crate) fn gone(evidence: &Evidence) -> impl Iterator<Item = &Known> {
+    evidence.known.iter().filter(|known| status(known, evidence) == Status::Gone)
+}
+
+/// If the new version has any failure, `is_any_new` says whether the old version has not shown one of them.
+pub(crate) fn verdict(evidence: &Evidence, is_any_new: Option<bool>, is_interrupted: bool) -> FixVerdict<'_> {
+    let doubt = if is_interrupted { Some(FixDoubt::Interrupted) } else { doubt::of(evidence) };
+    match (is_any_new, gone(evidence).next().filter(|_| doubt.is_none())) {
+        (Some(true), _) => FixVerdict::FailsDifferently,
+        (Some(false), Some(_)) => FixVerdict::PartlyFixed,
+        (Some(false), None) => FixVerdict::StillFails,
         (None, Some(gone)) => FixVerdict::Fixed(gone),
-        (None, None) => FixVerdict::NotShown(doubt::of(evidence).unwrap_or(FixDoubt::TooFewRuns)),
+        (None, None) => FixVerdict::NotShown(doubt.unwrap_or(FixDoubt::TooFewRuns)),
     }
 }

@@ -38,6 +38,11 @@ impl Suite<'_> {
                 (seed, test.provoker.search().plan_in_real_time(test.position, seed, pause_ns))
             }
             Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
+            Step::Near(index, _) => {
+                let seed = first.wrapping_add(number as u64);
+                let plan = test.provoker.search().plan_around(&self.saved[index], seed, seed);
+                (seed, plan.into_iter().chain(choices::all(seed)).collect())
+            }
             Step::Again(index) if index < test.failures.len() => {
                 (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
             }
@@ -50,7 +55,11 @@ impl Suite<'_> {
             }
             _ => (first, Vec::new()),
         };
-        let failure = if let Step::Saved(index) = step { self.saved[index].failure.as_ref() } else { None };
+        let failure = if let Step::Saved(index) | Step::Near(index, _) = step {
+            self.saved[index].failure.as_ref()
+        } else {
+            None
+        };
         let opinion = if let Step::Opinion(opinion) = step { Some(opinion) } else { None };
         let is_opinion = opinion.is_some();
         let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };

@@ -10,9 +10,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::engine::saved::Saved;
 use crate::explore::pauses::Tried;
-use crate::explore::schedule::Schedule;
 use crate::runner::cache;
 use crate::runner::target::{Target, TestId};
 
@@ -27,8 +25,6 @@ pub(crate) struct Remembered {
     /// Its place in the stages of the search.
     pub(super) position: u64,
     pub(super) tried: Tried,
-    /// The texts of the saved failures that its latest search has found.
-    pub(super) failures: Vec<String>,
 }
 
 /// By name.
@@ -58,13 +54,6 @@ impl Memory {
 
     pub(super) fn of(&self, test: &TestId) -> Option<&Remembered> {
         self.0.get(&test.binary?)?.1.get(&test.to_string())
-    }
-
-    /// Returns the failures that this build has had, which the next search must not lose.
-    pub(crate) fn failures(&self) -> Vec<Saved> {
-        let texts = self.0.values().flat_map(|(_, tests)| tests.values()).flat_map(|test| &test.failures);
-        let schedules = texts.filter_map(|text| Schedule::parse(text).ok());
-        schedules.map(|schedule| Saved { name: String::new(), schedule, origin: None }).collect()
     }
 
     /// Adds what one search has done. Another may have done so since this one began.

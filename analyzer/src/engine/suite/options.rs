@@ -6,10 +6,13 @@ use std::time::Duration;
 use super::focus::Focus;
 use super::memory::Memory;
 use crate::engine::cause::effort::Effort;
+use crate::engine::verdict::Verdict;
 use crate::explore::aim::Aim;
 use crate::explore::network::Fault;
 use crate::explore::tuning::suite as tuning;
 use crate::runner::target::TestId;
+
+pub(crate) type OnFailure = dyn Fn(&TestId, &Verdict) + Sync;
 
 #[derive(Default)]
 pub(crate) struct Options {
@@ -19,6 +22,8 @@ pub(crate) struct Options {
     pub(crate) memory: Memory,
     /// The saved failures that need no explanation.
     pub(crate) accepted: Vec<Aim>,
+    /// Gets each failure that counts, when it is found and again after each later run.
+    pub(crate) on_failure: Option<Box<OnFailure>>,
     pub(crate) workers: usize,
     /// The limit for each test.
     pub(crate) most_runs: u64,

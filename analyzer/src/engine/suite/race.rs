@@ -50,6 +50,7 @@ pub(super) fn merge(tests: &mut [Searched]) -> Option<String> {
         let (kept, merged) =
             if race.result().is_failure() && !test.result().is_failure() { (race, test) } else { (test, race) };
         merged.is_replaced = true;
+        kept.sightings.merge(mem::take(&mut merged.sightings));
         kept.excused.append(&mut merged.excused);
         for done in mem::take(&mut merged.failures) {
             if let Some(repeated) = kept.count(Step::Again(0), done) {

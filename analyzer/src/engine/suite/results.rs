@@ -68,6 +68,7 @@ impl Suite<'_> {
             }
             _ => {
                 let (ending, parts) = self.observe(state, index, step, &done);
+                state.tests[index].sightings.add(step.purpose(), &done);
                 done.outcome.traces.clear();
                 let discarded = match step {
                     Step::First => self.count_first(state, index, done, neighbors),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use std::{fs, mem};
 
 use super::focus::Relation;
+use super::sightings::Sightings;
 use crate::detect::finding::{Class, Severity};
 use crate::engine::campaign::Done;
 use crate::engine::history::{History, Opinion, Purpose, Shown, Suspect};
@@ -32,6 +33,8 @@ pub(crate) enum Step {
     First,
     /// Tries the saved failure with this index.
     Saved(usize),
+    /// A directed run at that failure, with its number.
+    Near(usize, u32),
     Search,
     /// Repeats the failure with this index, which can be examined now that the test has passed.
     Again(usize),
@@ -66,7 +69,7 @@ impl Step {
             Step::Batch | Step::Survey => Purpose::Batch,
             Step::Repeat => Purpose::RealTime,
             Step::Plain => Purpose::Plain,
-            Step::Saved(_) => Purpose::Saved,
+            Step::Saved(_) | Step::Near(..) => Purpose::Saved,
             Step::Again(_) | Step::Together | Step::List => Purpose::Experiment,
             Step::Opinion(opinion) => Purpose::Opinion(opinion),
         }
@@ -98,6 +101,7 @@ impl Role {
 pub(crate) struct Searched {
     pub(crate) id: TestId,
     pub(super) history: History,
+    pub(crate) sightings: Sightings,
     /// Which second opinions suit it.
     pub(super) situation: Situation,
     /// The seed and the plan with which it has just failed in a batch.
@@ -154,6 +158,7 @@ impl Searched {
         Searched {
             id,
             history: History::default(),
+            sightings: Sightings::default(),
             situation: Situation::default(),
             suspected: None,
             needs_own_process: false,

@@ -33,6 +33,9 @@ pub(super) fn prepare<'m>(
     if old_flags != flags || is_any_moved && forget_packages(&directory.join(TARGET), has_moved).is_err() {
         let _ = fs::remove_dir_all(directory.join(TARGET));
         manifests.clear();
+    } else if is_any_moved {
+        // Their build scripts and procedural macros are outside the directory of the target.
+        let _ = forget_packages(&directory, has_moved);
     }
     manifests.extend(own);
     let text = serde_json::to_vec(&(flags, manifests))?;
@@ -44,6 +47,40 @@ pub(super) fn prepare<'m>(
         fs::rename(temporary, path)?;
     }
     Ok(directory)
+}
+
+/// Gives the `target` directory of a new copy of a project the builds in the `original` one. [`prepare`] then keeps only
+/// those of dependencies, because the project's own packages have moved.
+pub(super) fn start_from(original: &Path, target: &Path) -> io::Result<()> {
+    let (from, to) = (inside(original)?, inside(target)?);
+    if to.exists() || !from.exists() {
+        return Ok(());
+    }
+    let partial = to.with_extension("partial");
+    let _ = fs::remove_dir_all(&partial);
+    // Another build may be changing the original. The copy then compiles everything itself.
+    duplicate(&from, &partial).and_then(|()| fs::rename(&partial, to)).or_else(|_| fs::remove_dir_all(partial))
+}
+
+/// Cargo compares the times of files, so they are kept.
+fn duplicate(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (source, copy, metadata) = (entry.path(), to.join(entry.file_name()), entry.metadata()?);
+        let is_test = from.ends_with("deps") && source.extension().is_none();
+        // The compiler replaces these files, and never writes into them.
+        let is_library = source.extension().is_some_and(|it| it == "rlib" || it == "rmeta" || it == "so");
+        if is_test || ["incremental", "copies"].iter().any(|name| source.ends_with(name)) {
+            continue;
+        } else if metadata.is_dir() {
+            duplicate(&source, &copy)?;
+        } else if !is_library || fs::hard_link(&source, &copy).is_err() {
+            fs::copy(&source, &copy)?;
+            fs::File::open(copy)?.set_modified(metadata.modified()?)?;
+        }
+    }
+    Ok(())
 }
 
 /// Makes Cargo build some packages again, in every profile. Another project may be using the other builds right now.

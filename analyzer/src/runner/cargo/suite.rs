@@ -123,10 +123,13 @@ impl Suite {
         };
         let graph = workspace.build_graph();
         let mut unused = unused::packages(&workspace, &command);
-        let target = own_directory.last().map_or(workspace.target_directory.clone(), PathBuf::from);
+        let mut target = own_directory.last().map_or(workspace.target_directory.clone(), PathBuf::from);
         // Cargo would take the builds of two versions of one package in one directory for each other.
-        let is_copy = cache::directory(cache::COPIES)?.canonicalize().is_ok_and(|it| workspace.root.starts_with(it));
-        let target = if is_copy { workspace.root.join("target") } else { target };
+        if cache::original_of(&workspace.root)?.is_some() {
+            let original = cache::original_of(&target)?.unwrap_or(target);
+            target = workspace.root.join("target");
+            build_directory::start_from(&original, &target).map_err(Error::at(&target))?;
+        }
         let builds = build_directory::inside(&target).map_err(Error::at(&target))?;
         let mut copies = Copies::prepare(&workspace, (&toolchain, &builds), settings, observer)?;
         let flags = cache::key((&toolchain.directory, toolchain.has_atomics));

@@ -13,9 +13,14 @@ const MAX_HEADLINE: usize = 140;
 pub(crate) fn show(ui: &mut Ui, search: &Search, commands: &mut Vec<Command>) {
     ui.heading("Causes");
     ui.weak(names::safe(&search.index.total, MAX_HEADLINE));
+    let mut heading = None;
     for (position, cause) in search.index.causes.iter().enumerate() {
+        if let Some(group) = cause.group.as_ref().filter(|group| heading.replace(*group) != Some(group)) {
+            ui.label(names::safe(group, MAX_HEADLINE));
+        }
+        let number = cause.number.map_or(position + 1, |number| number as usize);
         let mut job = LayoutJob::default();
-        let headline = format!("{}. {}\n", position + 1, names::safe(&cause.headline, MAX_HEADLINE));
+        let headline = format!("{number}. {}\n", names::safe(&cause.headline, MAX_HEADLINE));
         prose::append(&mut job, ui, &headline, 12.5, ui.visuals().strong_text_color());
         let tests = names::safe(&names::enumerate(&cause.tests, 1), MAX_HEADLINE);
         prose::append(&mut job, ui, &tests, 11.0, ui.visuals().text_color());

@@ -1,0 +1,118 @@
+//! Builds one version for `confirm`.
+
+use std::ffi::OsString;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::cli::versions::{Entered, Files, Versions};
+use crate::cli::{Failure, args, progress};
+use crate::explore::schedule::Date;
+use crate::runner::captured::Tail;
+use crate::runner::launcher::Launcher;
+use crate::runner::session::Options;
+use crate::settings::Settings;
+
+/// How to build and report both versions.
+#[derive(Clone)]
+pub(super) struct Setup {
+    pub(super) command: Vec<OsString>,
+    pub(super) go: args::launch::Go,
+    pub(super) settings: Settings,
+    pub(super) repeated: Vec<OsString>,
+    pub(super) date: Date,
+    pub(super) stall: Duration,
+    pub(super) time_limit: Duration,
+    /// Whether to start from the open bugs. With a given seed, the result must not depend on the cache.
+    pub(super) uses_list: bool,
+    /// Whether no option names the old version.
+    pub(super) has_default_old: bool,
+    /// Whether the new version is not the working tree.
+    pub(super) is_patch: bool,
+    pub(super) values: Option<args::launch::When>,
+    pub(super) save: bool,
+}
+
+/// Why a version does not build, with the messages of its compiler.
+type NotBuilt = (Failure, Option<Tail>);
+
+/// A version that is built and ready to run.
+pub(super) struct Version<'v> {
+    pub(super) launcher: Launcher,
+    /// The directory in the working tree to which its source lines are relative.
+    pub(super) source_root: PathBuf,
+    /// The first error of an earlier form, which has not compiled.
+    pub(super) earlier_error: Option<String>,
+    _entered: Entered<'v>,
+}
+
+impl Drop for Version<'_> {
+    fn drop(&mut self) {
+        // This takes a signal that is still pending, which would otherwise end the process without an answer.
+        self.launcher.session().is_interrupted();
+        self.launcher.release();
+    }
+}
+
+impl Setup {
+    /// As [`Setup::try_build`], but prints the compiler's messages if no form builds.
+    pub(super) fn build<'v, 'f>(
+        &self,
+        versions: &'v Versions,
+        role: &str,
+        forms: &'f [Files],
+        runs_doc_tests: bool,
+    ) -> Result<(Version<'v>, &'f Files), Failure> {
+        self.try_build(versions, role, forms, runs_doc_tests)?.map_err(|(failure, messages)| {
+            let _ = messages.map(|messages| messages.write(&mut io::stderr()));
+            failure
+        })
+    }
+
+    /// Builds the first of the `forms` of a version that compiles.
+    pub(super) fn try_build<'v, 'f>(
+        &self,
+        versions: &'v Versions,
+        role: &str,
+        forms: &'f [Files],
+        runs_doc_tests: bool,
+    ) -> Result<Result<(Version<'v>, &'f Files), NotBuilt>, Failure> {
+        let mut failure = Failure::Input(format!("the {role} version does not build; fix the errors above"));
+        let (mut messages, mut earlier_error) = (None::<Tail>, None);
+        for form in forms {
+            let entered = versions.enter(role, form, &self.command)?;
+            let (stall, time_limit, repeated) = (self.stall, Some(self.time_limit), self.repeated.clone());
+            let options = Options {
+                stall,
+                time_limit,
+                first: None,
+                simulate: true,
+                date: self.date,
+                repeated,
+                runs_doc_tests,
+                observer: progress::STDERR,
+            };
+            let mut settings = self.settings.clone();
+            settings.options.predict |= self.go.project(&self.command).is_none();
+            let launcher = match Launcher::new(self.command.clone(), self.go.instrument(), settings, options) {
+                Ok(launcher) => launcher,
+                Err(error) => {
+                    earlier_error.get_or_insert_with(|| error.to_string());
+                    (failure, messages) = (error.into(), None);
+                    continue;
+                }
+            };
+            let source_root = entered.original(launcher.session().source_root().unwrap_or(Path::new(".")))?;
+            let version = Version { launcher, source_root, earlier_error: earlier_error.clone(), _entered: entered };
+            match version.launcher.build_failure()? {
+                None => return Ok(Ok((version, form))),
+                Some(own) => {
+                    let first = own.0.lines().find(|line| line.contains(".go:") || line.starts_with("error"));
+                    earlier_error.get_or_insert_with(|| first.unwrap_or("the build fails").trim().into());
+                    messages = Some(own);
+                }
+            }
+        }
+        Ok(Err((failure, messages)))
+    }
+}

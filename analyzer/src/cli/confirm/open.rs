@@ -1,0 +1,63 @@
+//! Connects `confirm` with the project's list of open bugs.
+
+use std::path::Path;
+
+use super::answer::Answer;
+use crate::cli::progress;
+use crate::cli::versions::{self, Files, Versions};
+use crate::engine::bugs::{self, List, Occurrence};
+use crate::engine::saved::Saved;
+use crate::runner::Error;
+use crate::runner::target::{Presence, Target};
+
+/// Returns the failures of the open bugs in the packages of `new`, whose source root in the working tree is `root`.
+/// Without any, it returns those of the closed bugs of the old version, so that a repeated command has the same answer.
+pub(super) fn failures<'l>(
+    list: &'l List,
+    versions: &Versions,
+    new: &dyn Target,
+    root: &Path,
+) -> Result<Vec<(Saved, &'l Occurrence)>, Error> {
+    let mut all = bugs::failures_in(&list.open(), new, root)?;
+    if all.is_empty() {
+        all = bugs::failures_in(&Vec::from_iter(&list.bugs), new, root)?;
+        let latest =
+            all.last().and_then(|it| list.revision_of(it.1)).filter(|it| versions.is_revision(&versions.old, it));
+        all.retain(|it| latest.is_some() && list.revision_of(it.1) == latest);
+    }
+    // Cargo does not say whether a test that it leaves out still exists.
+    let is_left_out = |test: String| new.session().is_go() && new.presence(&test) == Presence::LeftOut;
+    all.retain(|(_, failure)| !failure.test().is_some_and(is_left_out));
+    Ok(all)
+}
+
+/// Adds to the `saved` failures what a search has learned, if it has tested the version with these `files`.
+pub(super) fn add_examinations(
+    saved: &mut [Saved],
+    (list, failures): (&List, &[(Saved, &Occurrence)]),
+    (versions, files): (&Versions, &Files),
+    root: &Path,
+) {
+    let mut revisions = Vec::from_iter(failures.iter().filter_map(|it| list.revision_of(it.1)));
+    revisions.dedup();
+    revisions.retain(|revision| versions.is_revision(files, revision));
+    for saved in saved {
+        let failure = failures.iter().find(|it| it.0.schedule == saved.schedule).map(|it| it.1);
+        let is_of_version =
+            |it: &&Occurrence| it.root == root && list.revision_of(it).is_some_and(|it| revisions.contains(&it));
+        saved.examination = failure.filter(is_of_version).and_then(|it| it.examination.clone());
+    }
+}
+
+/// Closes the bugs that are gone from the working tree, and numbers its failures that are not on the list yet.
+pub(super) fn update(answer: &mut Answer, root: &Path) -> Result<(), Error> {
+    List::update(root, progress::STDERR, |list| {
+        list.close(&Vec::from_iter(answer.gone().iter().filter_map(|known| known.bug)));
+        for failure in &mut answer.failures {
+            let Some(entry) = failure.entry.take() else { continue };
+            let number = entry.failures.first().and_then(|it| list.number_of(it));
+            let open = number.filter(|number| list.get(*number).is_some_and(|bug| !bug.is_closed));
+            failure.bug = open.or_else(|| list.add(root, vec![entry], versions::revision().as_ref()).pop());
+        }
+    })
+}

@@ -1,0 +1,116 @@
+//! Connects a search with the project's list of open bugs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Mutex;
+
+use super::summary::{Found, Standing, Summary, Test};
+use super::{causes, text};
+use crate::cli::{output, progress};
+use crate::engine::bugs::{self, List, Occurrence, Revision};
+use crate::engine::saved::{self, Saved};
+use crate::engine::schedules;
+use crate::engine::suite::OnFailure;
+use crate::parallel::lock;
+use crate::report::escape::clip;
+use crate::runner::Error;
+use crate::runner::session::Session;
+use crate::runner::target::{Target, TestId};
+
+/// Returns the failures of the open bugs in these `tests`. `options` is a key of what decides whether a failure counts.
+pub(super) fn failures(target: &dyn Target, tests: &[TestId], options: &str) -> Result<Vec<Saved>, Error> {
+    let Some(root) = target.session().source_root() else { return Ok(Vec::new()) };
+    let list = List::load(root, progress::STDERR)?;
+    let mut all = bugs::failures_in(&list.open(), target, root)?;
+    all.retain(|(_, failure)| {
+        let name = failure.test().unwrap_or_default();
+        let has_it = |test: &TestId| test.name.is_none() || test.name.as_deref() == name.split('/').next();
+        failure.options.as_ref().is_none_or(|it| it == options) && tests.iter().any(has_it)
+    });
+    Ok(all.into_iter().map(|(saved, _)| saved).collect())
+}
+
+/// Returns a function that prints a line for the first failure of each bug.
+pub(super) fn announcer(session: &Session, open: &[Saved], accepted: &[Saved]) -> Box<OnFailure> {
+    let numbers = Vec::from_iter(saved::aims(open, session).into_iter().zip(open.iter().map(|it| it.bug)));
+    let (accepted, root) = (saved::aims(accepted, session), session.source_root().map(PathBuf::from));
+    let seen = Mutex::new(BTreeSet::new());
+    Box::new(move |test, verdict| {
+        let mut seen = lock(&seen);
+        if !seen.insert(format!("{test:?} {}", verdict.cause())) || accepted.iter().any(|aim| verdict.is(aim)) {
+            return;
+        }
+        let number = numbers.iter().find_map(|(aim, number)| number.filter(|_| verdict.is(aim)));
+        let again = number.map(|number| format!(" bug {number} again"));
+        let mut names = causes::names(test, verdict, &schedules::sources(root.as_deref()));
+        names.extend(again.clone());
+        if !names.iter().any(|name| seen.contains(name)) {
+            let choice = verdict.deciding.as_ref().filter(|_| !verdict.is_proved());
+            let cause = choice.map_or_else(|| verdict.cause(), |it| it.text.clone());
+            progress::say(&[format!("found{}: {} [{test}]", again.unwrap_or_default(), clip(&cause, 300))]);
+        }
+        seen.extend(names);
+    })
+}
+
+/// Adds the bugs of a search of this `revision` to the list. If it `uses_numbers`, they get those of the list.
+pub(super) fn update(
+    summary: &mut Summary,
+    revision: Option<&Revision>,
+    options: &str,
+    uses_numbers: bool,
+) -> Result<(), Error> {
+    let Some(root) = summary.source_root.clone() else { return Ok(()) };
+    List::update(&root, progress::STDERR, |list| {
+        let bugs = causes::of(summary);
+        let numbers = list.add(&root, bugs.iter().map(|bug| entry(bug, options)).collect(), revision);
+        let by_folder = BTreeMap::from_iter(bugs.iter().map(|bug| bug.first().1.run.folder.clone()).zip(&numbers));
+        for (bug, number) in bugs.into_iter().zip(numbers.iter().copied()) {
+            let details = output::plain(|out| text::write_details(summary, &causes::Bug { number, ..bug }, out));
+            list.get(number).into_iter().for_each(|it| it.details.clone_from(&details));
+        }
+        let mut seen = numbers.clone();
+        for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
+            found.number = by_folder.get(&found.run.folder).filter(|_| uses_numbers).map(|it| **it);
+            if found.standing != Standing::New
+                && let Some(number) = list.number_of(&Occurrence::new(&found.root, &found.saved, &found.origin))
+                && let Some(bug) = list.get(number).filter(|_| !numbers.contains(&number))
+            {
+                bug.is_closed |= matches!(found.standing, Standing::Accepted(_));
+                seen.push(number);
+            }
+        }
+        for number in BTreeSet::from_iter(&summary.tried).into_iter().filter(|it| !seen.contains(it)) {
+            let Some(bug) = list.get(*number) else { continue };
+            let tests = Vec::from_iter(bug.failures.iter().map(Occurrence::test));
+            let own = summary.tests.iter().filter(|test| tests.contains(&test.id.name));
+            bug.runs_since = own.map(|test| test.runs).fold(bug.runs_since, u64::saturating_add);
+            summary.missed.push(bug.clone());
+        }
+    })
+}
+
+fn entry(bug: &causes::Bug<'_>, options: &str) -> bugs::Bug {
+    let occurrence = |(test, found): &(&Test, &Found)| {
+        let (verdict, mut saved) = (&found.run.verdict, found.saved.clone());
+        if let Some(mut failure) = saved.failure().cloned() {
+            failure.decided_by = causes::choice(verdict, &schedules::sources(Some(&found.root))).map(|it| it.1);
+            saved = saved.with_failure(failure);
+        }
+        Occurrence {
+            package: test.id.package.clone(),
+            options: verdict.provocation.has_faults.then(|| options.into()),
+            examination: Some(test.sightings.examination(verdict)),
+            ..Occurrence::new(&found.root, &saved, &found.origin)
+        }
+    };
+    // The steps of a scenario bring about their failure with most seeds.
+    let time_per_failure = |(test, found): &(&Test, &Found)| {
+        let runs = if test.id.is_scenario() { 2.0 } else { test.sightings.runs_per_failure(&found.run.verdict) };
+        test.spent.mul_f64(runs / test.runs.max(1) as f64)
+    };
+    let mut failures = bug.failures.clone();
+    failures.sort_by_key(time_per_failure);
+    let failures = failures.iter().map(occurrence).collect();
+    bugs::Bug { cause: bug.first().1.run.verdict.cause(), group: bug.group(), failures, ..bugs::Bug::default() }
+}

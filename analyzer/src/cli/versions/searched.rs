@@ -1,0 +1,55 @@
+//! Remembers the version that a search has tested, even if it was not committed, and compares with it later.
+
+use std::fs;
+
+use super::{Files, Versions, commit_of};
+use crate::engine::bugs::Revision;
+
+/// Uncommitted files that are larger than this in all are not remembered.
+const MAX_BYTES: usize = 2 << 20;
+
+/// Returns the version that the working tree has now, if it is in a git repository.
+pub(in crate::cli) fn revision() -> Option<Revision> {
+    let versions = Versions::against("HEAD", "", "").ok()?;
+    let commit = commit_of(&versions.root, "HEAD", "").ok()?;
+    let as_text = |(path, content): (std::path::PathBuf, Option<Vec<u8>>)| {
+        path.to_str()?;
+        Some((path, content.map(String::from_utf8).transpose().ok()?))
+    };
+    (versions.new.values().flatten().map(Vec::len).sum::<usize>() <= MAX_BYTES).then_some(())?;
+    Some(Revision { commit, edits: versions.new.into_iter().map(as_text).collect::<Option<_>>()? })
+}
+
+impl Versions {
+    /// `revision` is the old version, and the working tree is the new one.
+    fn since(revision: &Revision) -> Option<Versions> {
+        let mut versions = Versions::against(&revision.commit, "", "").ok()?;
+        versions.old.extend(revision.edits.iter().map(|(path, text)| (path.clone(), text.clone().map(Into::into))));
+        versions.old = versions.differences(&versions.old);
+        versions.new =
+            versions.old.keys().map(|path| (path.clone(), fs::read(versions.root.join(path)).ok())).collect();
+        versions.untracked.clear();
+        versions.names[0] = "the code in which a search saw the bug".into();
+        Some(versions)
+    }
+
+    /// Returns those of the `files` that the working tree does not have.
+    fn differences(&self, files: &Files) -> Files {
+        let mut files = files.clone();
+        files.retain(|path, content| *content != fs::read(self.root.join(path)).ok());
+        files
+    }
+
+    /// Returns what to compare instead of HEAD: the first of the `searched` versions that differs from the working
+    /// tree. That can be of an earlier commit only if the working tree has no edits.
+    pub(in crate::cli) fn searched(&self, searched: &[&Revision]) -> Option<Versions> {
+        let head = commit_of(&self.root, "HEAD", "").ok()?;
+        let usable = searched.iter().copied().filter(|it| it.commit == head || self.new.is_empty());
+        usable.filter_map(Versions::since).find(|it| !it.new.is_empty()).filter(|it| it.old != self.old)
+    }
+
+    /// Whether the version with these `files` is `revision`.
+    pub(in crate::cli) fn is_revision(&self, files: &Files, revision: &Revision) -> bool {
+        Versions::since(revision).is_some_and(|it| it.old == self.differences(files))
+    }
+}

@@ -1,0 +1,94 @@
+//! Finds out which known failures the new version still has. That needs no run of the old one.
+
+use super::{Comparison, FailedRuns, locate};
+use crate::engine::campaign::Done;
+use crate::engine::saved::Saved;
+use crate::engine::series::{Series, Tally, Try};
+use crate::explore::aim::Aim;
+use crate::explore::change::Change;
+use crate::explore::tuning::confirm as tuning;
+use crate::explore::tuning::experiment::longest_pause_ns;
+use crate::runner::Error;
+use crate::runner::supervisor::ns;
+use crate::runner::target::{Presence, Target};
+
+/// A known failure that the new version has too.
+#[derive(Clone)]
+pub(crate) struct Recurred {
+    pub(crate) saved: Saved,
+    /// Its root cause, with the line that it has now.
+    pub(crate) cause: String,
+}
+
+/// Returns those of the `saved` failures that `series` has shown, each bug once.
+pub(super) fn shown_in(series: &Series<'_>, saved: &[Saved], aims: &[Aim]) -> Vec<Recurred> {
+    let mut all = Vec::<Recurred>::new();
+    for (saved, aim) in saved.iter().zip(aims) {
+        if let Some(cause) = series.cause_of(aim).filter(|_| !all.iter().any(|it| it.saved.is_same_bug(saved))) {
+            all.push(Recurred { saved: saved.clone(), cause });
+        }
+    }
+    all
+}
+
+impl Comparison {
+    pub(super) fn aims(&self, saved: &[Saved], target: &dyn Target, change: &Change) -> Vec<Aim> {
+        let aim = |it: &Saved| locate(&it.schedule, it.origin.as_ref(), target.session(), change);
+        saved.iter().map(|it| aim(it).pausing(longest_pause_ns(ns(self.pause)))).collect()
+    }
+
+    /// Replays the `saved` failures in the `new` version. Returns those that recur, and the runs that failed. What the
+    /// change touches is tried first.
+    pub(crate) fn replay(
+        &self,
+        new: &dyn Target,
+        saved: &[Saved],
+        change: &Change,
+    ) -> Result<(Vec<Recurred>, FailedRuns), Error> {
+        let aims = self.aims(saved, new, change);
+        let series = self.series(new, "replays", self.provoker(new, &aims).knowing(aims.clone()).assuming_flaky());
+        series.provoker.stop_examining();
+        let has_recurred = |index: usize| {
+            saved
+                .iter()
+                .zip(&aims)
+                .any(|(other, aim)| other.is_same_bug(&saved[index]) && series.cause_of(aim).is_some())
+        };
+        let mut order = Vec::from_iter(0..aims.len());
+        order.retain(|it| {
+            aims[*it].is_simulated && aims[*it].test().is_some_and(|test| new.presence(test) == Presence::Selected)
+        });
+        order.sort_by_key(|index| !aims[*index].is_touched());
+        series.showing("replaying the known failures", || {
+            let mut tried = Vec::<usize>::new();
+            for index in order {
+                // One test is enough for each root cause.
+                let root = |index: usize| aims[index].failure.as_ref().map(|it| (&it.detector, &it.at));
+                let is_tried = tried.iter().any(|it| saved[*it].is_same_bug(&saved[index]) && root(*it) == root(index));
+                if is_tried || has_recurred(index) || new.session().is_interrupted() {
+                    continue;
+                }
+                match series.run(Try::Exact(&aims[index])) {
+                    Err(Error::Refused(_)) => continue,
+                    done => series.add(done?),
+                }
+                tried.push(index);
+            }
+            // A bug that the change is not about is probably still there, and one failure shows that.
+            if tried.iter().any(|index| aims[*index].is_touched()) {
+                tried.retain(|index| !aims[*index].is_touched());
+                let others = Vec::from_iter(tried.iter().map(|index| aims[*index].clone()));
+                let is_enough =
+                    |it: usize, tally: &Tally| has_recurred(tried[it]) || tally.any.runs >= tuning::RECURRENCE_RUNS;
+                series.direct(new.now() + self.time.mul_f64(tuning::RECURRENCE_SHARE), (&others, &[]), &is_enough)?;
+            }
+            Ok::<_, Error>(())
+        })?;
+        let recurred = shown_in(&series, saved, &aims);
+        let judge = |done: Done| {
+            let is_known = aims.iter().any(|aim| done.verdict.is(aim));
+            (done, is_known)
+        };
+        Ok((recurred, series.failures().drain(..).map(judge).collect()))
+    }
+}
