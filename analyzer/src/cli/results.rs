@@ -226,9 +226,10 @@ impl Results {
         let only = Report { findings: vec![report.findings[index].clone()], ..report.clone() };
         let mut text = Vec::new();
         only.write_story_with(&aside.unwrap_or_default(), &mut text, output::style())?;
-        // The first paragraph counts the findings.
+        // The first paragraph counts the findings, and the last has commands that the full report repeats.
         let text = String::from_utf8_lossy(&text);
-        writeln!(out, "\n{}\n", text.split_once("\n\n").map_or(&*text, |(_, rest)| rest).trim_end())
+        let finding = text.trim_end().split_once("\n\n").and_then(|(_, rest)| rest.rsplit_once("\n\n"));
+        writeln!(out, "\n{}\n", finding.map_or(&*text, |(finding, _)| finding))
     }
 
     /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows.

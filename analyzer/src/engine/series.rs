@@ -60,8 +60,8 @@ pub(crate) struct Tally {
     pub(crate) skipped: u64,
     /// By detector and line, the first warning of the runs that passed without delays.
     pub(crate) warnings: BTreeMap<(&'static str, Option<String>), FindingNote>,
-    /// The detectors that have reported an error or a warning in any run.
-    pub(crate) detectors: BTreeSet<&'static str>,
+    /// By detector, the runs in which it has reported an error or a warning.
+    pub(crate) detectors: BTreeMap<&'static str, u64>,
 }
 
 impl Tally {
@@ -364,7 +364,8 @@ impl Strategy for Directing<'_> {
             tally.recipes.extend(recipe.or(done.run.seed).filter(|_| has_failed));
             tally.skipped +=
                 u64::from(done.outcome.tests.iter().any(|test| test.verdict == verdicts::Verdict::Skipped));
-            tally.detectors.extend(findings.clone().filter(|it| it.severity != Severity::Info).map(|it| it.detector));
+            let detectors = findings.clone().filter(|it| it.severity != Severity::Info).map(|it| it.detector);
+            BTreeSet::from_iter(detectors).into_iter().for_each(|it| *tally.detectors.entry(it).or_default() += 1);
             let is_plain = !has_failed && done.verdict.provocation.injected == 0;
             for warning in findings.filter(|it| is_plain && it.severity == Severity::Warning) {
                 tally

@@ -16,7 +16,7 @@ use super::build::Version;
 use super::reasons;
 use crate::cli::args::launch::When;
 use crate::cli::results::Results;
-use crate::cli::{Exit, Failure};
+use crate::cli::{Exit, Failure, output};
 use crate::engine::bugs::Bug;
 use crate::engine::campaign::Done;
 use crate::engine::comparison::{Evidence, Known, Recurred};
@@ -44,8 +44,15 @@ pub(super) struct NewFailure {
 impl NewFailure {
     pub(super) fn new(done: Done, version: &Version<'_>, values: When, is_known: bool) -> Result<NewFailure, Failure> {
         let (session, folder) = (version.launcher.session(), done.folder.clone());
-        let (saved, entry) = (done.to_any_saved(session)?, done.to_bug(session, &version.source_root)?);
+        let (saved, mut entry) = (done.to_any_saved(session)?, done.to_bug(session, &version.source_root)?);
         let (results, verdict) = Results::of_search(done, &version.launcher, values)?;
+        if let Some(entry) = &mut entry {
+            entry.details = output::plain(|out| {
+                writeln!(out, "{}", Escaped(verdict.cause()))?;
+                write_choice(out, verdict.deciding.as_ref(), &verdict.provocation)?;
+                results.write(out, Some(&folder), false)
+            });
+        }
         Ok(NewFailure {
             cause: verdict.cause(),
             results,

@@ -129,12 +129,13 @@ fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     }
     let is_behind =
         |test: &&Test| test.shortfall.is_some() && test.failures.is_empty() && test.runs + test.earlier_runs < FEW_RUNS;
-    let behind = summary.tests.iter().filter(|test| test.stub.is_none()).filter(is_behind).count();
+    let tests = || summary.tests.iter().filter(|test| !test.id.is_scenario());
+    let behind = tests().filter(|test| test.stub.is_none()).filter(is_behind).count();
     if behind > 0 {
         let seconds = summary.time_for_more.as_secs() + 1;
         let time = if seconds < 100 { format!("{seconds}s") } else { format!("{}min", seconds.div_ceil(60)) };
         let bound = if summary.unfinished().next().is_some() { "more than" } else { "about" };
-        let all = plural(summary.tests.len() as u64, "test");
+        let all = plural(tests().count() as u64, "test");
         writeln!(
             out,
             "so far: fewer than {FEW_RUNS} runs for {behind} of {all}; the next search needs {bound} --for {time} to get there"

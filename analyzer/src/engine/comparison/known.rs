@@ -182,9 +182,14 @@ impl Known {
         });
         let describe = |warning: &FindingNote| {
             let (FindingNote { detector, title, .. }, at) = (warning, warning.src().unwrap_or("?"));
-            match self.old.detectors.contains(detector) {
-                // A run that fails may end before the warning.
-                false if self.old.any.failed == self.old.any.runs && !change.touched_lines().contains(at) => None,
+            // A rare warning may be missing from the old runs by chance, and a run that fails may end before it.
+            let now = Count { failed: self.new.detectors.get(detector).copied().unwrap_or(0), ..self.new.any };
+            let is_new = now.is_gone_in(Count { failed: 0, runs: self.old.any.runs - self.old.any.failed });
+            match self.old.detectors.contains_key(detector) {
+                false if !is_new && change.touched_lines().contains(at) => {
+                    Some(format!("a changed function has a warning: {detector} at {at}: {title}"))
+                }
+                false if !is_new => None,
                 false => Some(format!("new warning: {detector} at {at}: {title}")),
                 true => change.adds_line(at).then(|| format!("the {detector} warning has moved to {at}: {title}")),
             }
