@@ -341,6 +341,13 @@ impl Report {
         text::without_coverage(self, aside, out, style)
     }
 
+    /// The same, with nothing but the finding at `place`.
+    #[doc(hidden, alias = "internal")]
+    pub fn write_brief(&self, place: usize, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
+        let only = Report { findings: Vec::from_iter(self.findings.get(place).cloned()), ..self.clone() };
+        text::brief(&only, aside, out, style)
+    }
+
     /// The lines of the program that [`Report::write_story_with`] shows before its aside, and those of the further
     /// errors that may have caused the failure just as well. The aside leaves room for both.
     #[doc(hidden)]

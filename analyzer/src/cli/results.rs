@@ -223,13 +223,7 @@ impl Results {
             return self.write_story(out, folder);
         };
         let aside = self.detailed.as_ref().filter(|it| it.is_about(report)).map(|it| it.text(output::style()));
-        let only = Report { findings: vec![report.findings[index].clone()], ..report.clone() };
-        let mut text = Vec::new();
-        only.write_story_with(&aside.unwrap_or_default(), &mut text, output::style())?;
-        // The first paragraph counts the findings, and the last has commands that the full report repeats.
-        let text = String::from_utf8_lossy(&text);
-        let finding = text.trim_end().split_once("\n\n").and_then(|(_, rest)| rest.rsplit_once("\n\n"));
-        writeln!(out, "\n{}\n", finding.map_or(&*text, |(finding, _)| finding))
+        report.write_brief(index, &aside.unwrap_or_default(), out, output::style())
     }
 
     /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows.

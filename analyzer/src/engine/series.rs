@@ -87,7 +87,7 @@ impl Tally {
 
 /// Returns the finding of `aim` in a failed run. A detector's finding counts wherever it is in the report, but any
 /// error can lead to an assertion.
-fn proof<'d>(done: &'d Done, aim: &Aim) -> Option<&'d FindingNote> {
+pub(super) fn proof<'d>(done: &'d Done, aim: &Aim) -> Option<&'d FindingNote> {
     let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
     let is_proof = |it: &&FindingNote| done.verdict.has_failed() && !causes::is_assertion(it.detector);
     findings.filter(is_proof).find(|it| aim.is_same(Some(it.detector), it.src()))

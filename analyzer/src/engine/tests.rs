@@ -453,6 +453,30 @@ fn a_test_that_no_longer_needs_the_late_task_is_no_fix() {
 }
 
 #[test]
+fn a_failure_that_remains_takes_one_replay() {
+    let tests = [FakeTest::new("A", race)];
+    let saved = [Saved::new(String::new(), compare(&tests, &tests, &[]).0.known[0].saved.clone(), None)];
+    let (directory, new) = (tempfile::tempdir().unwrap(), Fake::new(&tests));
+    let (recurred, _) = comparison(directory.path()).replay(&new, &saved, &Change::default()).unwrap();
+    assert_eq!((recurred.len(), new.now()), (1, tests[0].cost));
+}
+
+#[test]
+fn the_runs_of_a_search_in_which_a_test_always_failed_are_not_repeated() {
+    let (tests, mut saved) = ([FakeTest::new("A", |_| Some(10))], Vec::new());
+    search(&tests, |tests, target| {
+        let done = &tests[0].failures[0];
+        let failure = Saved::new(String::new(), done.to_saved(target.session()).unwrap().unwrap(), None);
+        saved.push(Saved { examination: Some(tests[0].sightings.examination(&done.verdict)), ..failure });
+    });
+    let (directory, old, mut change) = (tempfile::tempdir().unwrap(), Fake::new(&tests), Change::default());
+    change.has_other_program_files = true;
+    let evidence = comparison(directory.path()).examine_old(&old, &saved, true, &change).unwrap();
+    assert!(evidence.known[0].old.same.is_measured());
+    assert_eq!(old.now(), tests[0].cost);
+}
+
+#[test]
 fn a_comparison_follows_every_failure_of_a_search() {
     let second = FakeTest::new("B", |now| race(now).map(|_| 20));
     let (old, mut saved) = ([FakeTest::new("A", race), second.clone()], Vec::new());

@@ -55,6 +55,13 @@ pub(super) fn without_coverage(report: &Report, aside: &str, out: &mut dyn Write
     next_steps(&mut pen, report, &groups)
 }
 
+/// The same, without the counts before the findings and the commands after them.
+pub(super) fn brief(report: &Report, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
+    let mut pen = Pen::new(out, style);
+    findings(&mut pen, report, &report.groups(), false, aside)?;
+    pen.end()
+}
+
 /// The findings alone.
 pub(super) fn only_findings(pen: &mut Pen<'_>, report: &Report) -> io::Result<()> {
     findings(pen, report, &report.groups(), true, "")

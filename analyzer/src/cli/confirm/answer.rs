@@ -113,6 +113,15 @@ impl Answer {
         }
     }
 
+    /// Returns the bug that a failed run shows, with its number. A known one need not be the root cause of that run.
+    fn subject<'a>(&'a self, failure: &'a NewFailure) -> (&'a str, Option<u32>) {
+        let recurred = &self.evidence.recurred;
+        match recurred.iter().find(|it| it.cause == failure.cause).or(recurred.first().filter(|_| failure.is_known)) {
+            Some(known) => (&known.cause, known.saved.bug.or(failure.bug)),
+            None => (&failure.cause, failure.bug),
+        }
+    }
+
     fn fixed(&self) -> &'static str {
         if self.gone().iter().any(|known| self.evidence.is_about_tests(known)) { "fixed in the test" } else { "fixed" }
     }
@@ -134,7 +143,8 @@ impl Answer {
             }
             (_, Some(failure)) => {
                 let rest = if gone.is_empty() { gone } else { format!("; gone: {gone}") };
-                (self.headline().0, name(&failure.cause, failure.bug) + &rest)
+                let (cause, bug) = self.subject(failure);
+                (self.headline().0, name(cause, bug) + &rest)
             }
             _ => self.headline(),
         }
@@ -143,7 +153,7 @@ impl Answer {
     /// The answer, and its subject or reason, as JSON has them.
     fn headline(&self) -> (String, String) {
         let fixed = self.fixed();
-        let cause = self.failure().map(|failure| failure.cause.clone()).unwrap_or_default();
+        let cause = self.failure().map(|failure| self.subject(failure).0.to_owned()).unwrap_or_default();
         match self.verdict() {
             Verdict::Fixed(known) => (fixed.into(), known.cause.clone()),
             Verdict::PartlyFixed => match self.failures.len() {
@@ -161,7 +171,8 @@ impl Answer {
         let time = |ms: f64| duration::format((ms * 1e6).round() as u64);
         let known = self.evidence.known.first()?;
         let old = known.deciding.as_ref()?.margin_ms;
-        let new = self.failure().filter(|_| known.has_recurred).and_then(|it| it.verdict.deciding.as_ref()?.margin_ms);
+        let new =
+            self.failure().filter(|_| known.has_same_symptom).and_then(|it| it.verdict.deciding.as_ref()?.margin_ms);
         match (old, new) {
             (None, Some(new)) => Some(format!("narrowed: it needed no pause, and now needs a pause of {}", time(new))),
             (Some(old), Some(new)) => Some(format!("margin: {} before, and {} now", time(old), time(new))),

@@ -12,6 +12,7 @@ use crate::cli::{Failure, progress};
 use crate::engine::bugs::{self, List};
 use crate::engine::campaign::Done;
 use crate::engine::comparison::{Comparison, Evidence, Known, Races};
+use crate::engine::judge::doubt::{self, FixDoubt};
 use crate::engine::judge::fix::{self, Status};
 use crate::engine::saved::{self, Saved};
 use crate::explore::change::Change;
@@ -77,7 +78,7 @@ pub(super) fn compare(
         ..Answer::default()
     };
     let mut steps = Steps { setup, comparison: comparison.clone(), versions, answer };
-    let result = steps.take_all(list, &here, given);
+    let result = steps.take_all(list, &here, given).and_then(|()| steps.repeat_with_race_detector(&here));
     // A signal can arrive during any step. It also makes a build fail, which is then no error of the user's.
     steps.answer.is_interrupted = was_any_interrupted();
     if steps.answer.is_interrupted { Ok(steps.answer) } else { result.map(|()| steps.answer) }
@@ -147,6 +148,33 @@ impl<'s> Steps<'s> {
         if setup.uses_list && !setup.is_patch && !was_any_interrupted() {
             open::update(&mut self.answer, &root)?;
         }
+        Ok(())
+    }
+
+    /// A simulation never splits two plain accesses. So if the old version passes, the change may fix a data race.
+    fn repeat_with_race_detector(&mut self, here: &Path) -> Result<(), Failure> {
+        let Answer { evidence, failures, names, pause, advice, .. } = &self.answer;
+        let has_passed =
+            matches!(doubt::of(evidence), Some(FixDoubt::OldVersionPasses { runs: 1.. })) && failures.is_empty();
+        let change = self.versions.change(&self.versions.old, here);
+        let is_due = has_passed && (!change.has_same_program() || change.edits_tests()) && self.may_go_on();
+        let Some(command) = go::with_race_detector(&self.setup.command).filter(|_| is_due) else { return Ok(()) };
+        // A later search without `-race` could not repeat what this finds.
+        let setup = &Setup { command, uses_list: false, ..self.setup.clone() };
+        if setup.try_build(self.versions, "new", slice::from_ref(&self.versions.new), false)?.is_err() {
+            self.answer.evidence.notes.push("not checked: data races, because `-race` does not build here".into());
+            return Ok(());
+        }
+        let answer = Answer { names: names.clone(), pause: *pause, advice, ..Answer::default() };
+        let mut steps = Steps { setup, comparison: self.comparison.part("race", 1.0), versions: self.versions, answer };
+        steps.take_all(List::default(), here, None)?;
+        let note = if steps.answer.evidence.known.is_empty() {
+            format!("the old version has also passed {} runs with `-race`", steps.answer.evidence.old_runs)
+        } else {
+            self.answer = Answer { open: std::mem::take(&mut self.answer.open), ..steps.answer };
+            "the old version passed without `-race`, so these runs had that flag".into()
+        };
+        self.answer.evidence.notes.push(note);
         Ok(())
     }
 

@@ -54,7 +54,9 @@ pub(super) fn update(answer: &mut Answer, root: &Path) -> Result<(), Error> {
     List::update(root, progress::STDERR, |list| {
         list.close(&Vec::from_iter(answer.gone().iter().filter_map(|known| known.bug)));
         for failure in &mut answer.failures {
-            let Some(entry) = failure.entry.take() else { continue };
+            let is_beside_known =
+                failure.is_known && answer.evidence.recurred.iter().all(|it| it.cause != failure.cause);
+            let Some(entry) = failure.entry.take().filter(|_| !is_beside_known) else { continue };
             let number = entry.failures.first().and_then(|it| list.number_of(it));
             let open = number.filter(|number| list.get(*number).is_some_and(|bug| !bug.is_closed));
             failure.bug = open.or_else(|| list.add(root, vec![entry], versions::revision().as_ref()).pop());

@@ -15,6 +15,10 @@ use crate::runner::target::{Meeting, Target};
 
 /// Returns the exit status and the report of a search in the default mode.
 fn search(target: &Fake, time: Duration) -> (u8, String) {
+    search_as(target, time, false)
+}
+
+fn search_as(target: &Fake, time: Duration, is_lab: bool) -> (u8, String) {
     let directory = tempfile::tempdir().unwrap();
     let options = Options {
         time,
@@ -31,7 +35,8 @@ fn search(target: &Fake, time: Duration) -> (u8, String) {
     let results = |done: Done| {
         Ok((Results::new(done.outcome, Tail(String::new()), Default::default(), target.session())?, done.verdict))
     };
-    let summary = Summary::of(&suite, target.session(), results).ok().unwrap();
+    let mut summary = Summary::of(&suite, target.session(), results).ok().unwrap();
+    summary.tests.iter_mut().for_each(|test| test.is_lab = is_lab);
     assert!(summary.stopped.iter().all(|runs| runs.longest.folder.is_dir()), "a run that was cut off is kept");
     let mut text = Vec::new();
     super::text::write(&summary, &mut text).unwrap();
@@ -139,4 +144,15 @@ fn failures_without_time_for_a_control_count() {
     let target = Fake::new(&[FakeTest { refusal: Some("it forks"), cost: Duration::from_secs(5), ..broken }]);
     let (status, text) = search(&target, Duration::from_secs(12));
     assert!(status == 1 && text.contains("2 of 2 runs failed"), "{text}");
+}
+
+#[test]
+fn a_failure_of_a_course_test_comes_before_one_that_needs_our_faults() {
+    let paused = FakeTest::new("TestA", |now| (now.paused.as_millis() >= 3).then_some(10));
+    let mut target = Fake::new(&[paused, FakeTest::new("TestB", |_| Some(20)), passing("TestC")]);
+    target.mishap = Some((0, Mishap::BreaksRuleAndHangs));
+    let (_, text) = search_as(&target, Duration::from_secs(30), true);
+    let list = r"^Fails a test of the course:\n1\. .*:20 \[TestB in \d+ of \d+ runs\]\nBreaks a rule.*\n2\. two-leaders.*\nNot seen without.*\n3\. .*TestA";
+    assert!(regex::Regex::new(list).unwrap().is_match(&text), "{text}");
+    assert!(text.contains("without Peerscope's faults: 1 of 3 failed (TestB in "), "{text}");
 }

@@ -1,8 +1,9 @@
 //! Remembers the version that a search has tested, even if it was not committed, and compares with it later.
 
 use std::fs;
+use std::path::{Path, PathBuf};
 
-use super::{Files, Versions, commit_of};
+use super::{Files, Versions, WORKING_TREE, commit_of};
 use crate::engine::bugs::Revision;
 
 /// Uncommitted files that are larger than this in all are not remembered.
@@ -12,7 +13,7 @@ const MAX_BYTES: usize = 2 << 20;
 pub(in crate::cli) fn revision() -> Option<Revision> {
     let versions = Versions::against("HEAD", "", "").ok()?;
     let commit = commit_of(&versions.root, "HEAD", "").ok()?;
-    let as_text = |(path, content): (std::path::PathBuf, Option<Vec<u8>>)| {
+    let as_text = |(path, content): (PathBuf, Option<Vec<u8>>)| {
         path.to_str()?;
         Some((path, content.map(String::from_utf8).transpose().ok()?))
     };
@@ -22,14 +23,15 @@ pub(in crate::cli) fn revision() -> Option<Revision> {
 
 impl Versions {
     /// `revision` is the old version, and the working tree is the new one.
-    fn since(revision: &Revision) -> Option<Versions> {
-        let mut versions = Versions::against(&revision.commit, "", "").ok()?;
+    fn since(&self, revision: &Revision) -> Option<Versions> {
+        let names = ["the code in which a search saw the bug".into(), WORKING_TREE.into()];
+        let mut versions = Versions::new(self.here.clone(), self.root.clone(), names);
+        versions.add_changes(Path::new(""), &commit_of(&self.root, &revision.commit, "").ok()?).ok()?;
         versions.old.extend(revision.edits.iter().map(|(path, text)| (path.clone(), text.clone().map(Into::into))));
         versions.old = versions.differences(&versions.old);
         versions.new =
             versions.old.keys().map(|path| (path.clone(), fs::read(versions.root.join(path)).ok())).collect();
         versions.untracked.clear();
-        versions.names[0] = "the code in which a search saw the bug".into();
         Some(versions)
     }
 
@@ -45,11 +47,11 @@ impl Versions {
     pub(in crate::cli) fn searched(&self, searched: &[&Revision]) -> Option<Versions> {
         let head = commit_of(&self.root, "HEAD", "").ok()?;
         let usable = searched.iter().copied().filter(|it| it.commit == head || self.new.is_empty());
-        usable.filter_map(Versions::since).find(|it| !it.new.is_empty()).filter(|it| it.old != self.old)
+        usable.filter_map(|it| self.since(it)).find(|it| !it.new.is_empty()).filter(|it| it.old != self.old)
     }
 
     /// Whether the version with these `files` is `revision`.
     pub(in crate::cli) fn is_revision(&self, files: &Files, revision: &Revision) -> bool {
-        Versions::since(revision).is_some_and(|it| it.old == self.differences(files))
+        self.since(revision).is_some_and(|it| it.old == self.differences(files))
     }
 }

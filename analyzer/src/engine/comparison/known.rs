@@ -44,6 +44,8 @@ pub(crate) struct Known {
     pub(crate) new: Tally,
     /// Whether any run of the new version had it.
     pub(crate) has_recurred: bool,
+    /// Whether that was this very failure, and not another one of its bug.
+    pub(crate) has_same_symptom: bool,
     /// Its number in the project's list.
     pub(crate) bug: Option<u32>,
     pub(crate) observed: Observations,
@@ -89,6 +91,7 @@ impl Known {
             old,
             new,
             has_recurred: false,
+            has_same_symptom: false,
             bug: None,
             observed: Observations::default(),
         }))

@@ -13,7 +13,7 @@ use crate::explore::tuning::confirm as tuning;
 use crate::report::verdicts::Verdict;
 use crate::runner::Error;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Presence, Target};
+use crate::runner::target::{Presence, Target, TestId};
 
 impl Comparison {
     /// Returns the failures of the `new` version, each with whether the old version is known to have it. Those that
@@ -47,9 +47,10 @@ impl Comparison {
             symptoms[index].iter().copied().chain([&aims[index]]).any(|aim| series.cause_of(aim).is_some())
         };
         let mark = |all: &mut [Known]| {
-            all.iter_mut()
-                .enumerate()
-                .for_each(|(index, it)| it.has_recurred = has_recurred(index) || it.new.same.failed > 0);
+            for (index, known) in all.iter_mut().enumerate() {
+                known.has_same_symptom = series.cause_of(&aims[index]).is_some() || known.new.same.failed > 0;
+                known.has_recurred = known.has_same_symptom || has_recurred(index);
+            }
         };
 
         let begin = new.now();
@@ -117,6 +118,7 @@ impl Comparison {
         }
         let old = Vec::from_iter(known.iter().map(|known| known.old.clone()));
         let usual_end = new.now() + self.time.mul_f64(tuning::TRY_MORE_SHARE);
+        let overtime_begins = new.now() + self.time.saturating_sub(self.used);
         let is_enough = |index: usize, tally: &Tally| {
             let (known, old, is_late) = (&known[index], &old[index], new.now() > usual_end);
             // Further runs of a flaky test force its deciding choice in more ways.
@@ -128,6 +130,7 @@ impl Comparison {
                 || tally.same.failed > 0
                 || tally.any.runs >= old.same.runs_to_confirm()
                 || old.is_decided_by(tally) && !wants_more
+                || old.gone_in(tally).is_some() && new.now() > overtime_begins
                 || is_late && (is_hidden || old.same.failed == 0 || index > 0 && !old.same.is_measured())
         };
         let tallies = series.direct(until, (aims, &old), &is_enough)?;
@@ -138,18 +141,18 @@ impl Comparison {
     /// Looks for anything that the change has broken. The tests of a lab take too long to wait for all.
     fn try_all_tests(&self, series: &Series<'_>, is_lab: bool, evidence: &mut Evidence) -> Result<(), Error> {
         let new = series.target;
-        let mut have_all_run = false;
-        if !is_lab && !new.session().is_interrupted() {
+        let has_run = |test: &TestId| {
+            let is_its = |known: &&Known| known.saved.failure().is_some_and(|it| it.test == test.name);
+            evidence.known.iter().filter(is_its).any(|known| known.new.any.runs > 0)
+        };
+        let mut tests = new.tests()?;
+        let mut have_all_run = tests.iter().all(has_run) && new.doc_tests().is_none();
+        tests.retain(|test| !is_lab || test.is_scenario() || !has_run(test));
+        if !is_lab && !have_all_run && !new.session().is_interrupted() {
             let done = series.showing("running all tests", || run_suite(series, &mut evidence.notes))?;
             have_all_run = done.outcome.end != End::Interrupted;
             series.add(done);
         }
-        let mut tests = new.tests()?;
-        let has_run =
-            |known: &Known, name| known.new.any.runs > 0 && known.saved.failure().is_some_and(|it| it.test == name);
-        tests.retain(|test| {
-            !is_lab || test.is_scenario() || !evidence.known.iter().any(|it| has_run(it, test.name.clone()))
-        });
         let end = new.now() + self.time.mul_f64(tuning::SUITE_SHARE);
         let search = || self.search((new, tests), ("suite", self.seed), end, (tuning::SUITE_RUNS, false));
         let searched = new.session().options.observer.phase("searching the new version", search)?;

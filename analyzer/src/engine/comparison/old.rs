@@ -142,7 +142,13 @@ impl Comparison {
                 return Ok((survey.failures, survey.runs));
             }
             let seed = self.seed.wrapping_add(tuning::SURVEY_RUNS);
-            let until = share(old, end, tuning::FIND_SHARE) + self.overtime.mul_f64(tuning::FIND_OVERTIME);
+            // A single quick test has had hundreds of runs by the usual end.
+            let overtime = if survey.runs < tuning::SURVEY_RUNS || old.tests()?.len() > 1 {
+                self.overtime
+            } else {
+                Duration::ZERO
+            };
+            let until = share(old, end, tuning::FIND_SHARE) + overtime.mul_f64(tuning::FIND_OVERTIME);
             let more = self.search((old, old.tests()?), ("search", seed), until, (tuning::MOST_TO_FIND, true))?;
             Ok::<_, Error>((more.failures, survey.runs + more.runs))
         };

@@ -3,7 +3,7 @@
 use super::{Comparison, FailedRuns, locate};
 use crate::engine::campaign::Done;
 use crate::engine::saved::Saved;
-use crate::engine::series::{Series, Tally, Try};
+use crate::engine::series::{Series, Tally, Try, proof};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::tuning::confirm as tuning;
@@ -86,7 +86,7 @@ impl Comparison {
         })?;
         let recurred = shown_in(&series, saved, &aims);
         let judge = |done: Done| {
-            let is_known = aims.iter().any(|aim| done.verdict.is(aim));
+            let is_known = aims.iter().any(|aim| done.verdict.is(aim) || proof(&done, aim).is_some());
             (done, is_known)
         };
         Ok((recurred, series.failures().drain(..).map(judge).collect()))

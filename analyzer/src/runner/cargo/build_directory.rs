@@ -101,6 +101,25 @@ fn forget_packages(builds: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Resul
 mod tests {
     use super::*;
 
+    #[cfg(unix)]
+    #[test]
+    fn a_copy_starts_with_the_builds_of_dependencies_only() {
+        let [original, copy] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let files = |target: &Path, manifest: &str| {
+            let directory = prepare(target, false, "1".into(), [("own", Path::new(manifest))].into_iter()).unwrap();
+            ["own", "other"]
+                .map(|package| directory.join(TARGET).join(format!("debug/.fingerprint/{package}-12ab/lib")))
+        };
+        for file in files(original.path(), "/a") {
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::File::create(file).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+        }
+        start_from(original.path(), copy.path()).unwrap();
+        let times = files(copy.path(), "/copy/a").map(|file| file.metadata().and_then(|it| it.modified()).ok());
+        assert_eq!(times, [None, Some(std::time::UNIX_EPOCH)]);
+        assert!(files(original.path(), "/a")[0].exists());
+    }
+
     #[test]
     fn a_build_is_kept_until_the_flags_change_or_its_package_moves() {
         let target = tempfile::tempdir().unwrap();

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::Answer;
 use crate::cli::confirm::reasons;
+use crate::engine::comparison::Known;
 use crate::engine::judge::doubt::FixDoubt;
 use crate::engine::judge::fix::{self, Status};
 
@@ -54,12 +55,17 @@ pub(super) fn of(answer: &Answer) -> Vec<Line> {
     };
     for recurred in &evidence.recurred {
         let listed = answer.failures.iter().find(|it| it.cause == recurred.cause).and_then(|it| it.bug);
-        add(recurred.saved.bug.or(listed), State::StillThere, &recurred.cause, None);
+        let is_other_symptom =
+            |known: &&Known| known.is(&recurred.saved) && known.new.any.runs > 0 && !known.has_same_symptom;
+        let detail =
+            evidence.known.iter().find(is_other_symptom).map(|it| format!("{} has not recurred so far", it.cause));
+        add(recurred.saved.bug.or(listed), State::StillThere, &recurred.cause, detail);
     }
     for known in &evidence.known {
         let (old, new) = known.counts();
+        let kind = if known.is_unconditional() { "" } else { "directed " };
         let counts =
-            format!("old: {} of {} directed runs fail; new: {} of {}", old.failed, old.runs, new.failed, new.runs);
+            format!("old: {} of {} {kind}runs fail; new: {} of {}", old.failed, old.runs, new.failed, new.runs);
         let (state, detail) = match fix::status(known, evidence) {
             Status::StillThere if evidence.recurred.iter().any(|it| known.is(&it.saved)) => continue,
             Status::StillThere => (State::StillThere, None),

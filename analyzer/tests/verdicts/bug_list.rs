@@ -1,0 +1,74 @@
+//! The loop of search, edit and `confirm`, on one list of bugs.
+
+use crate::project::{Project, folder};
+
+const LIMITS: &str = "-j 1 -n 30 --for 60min --values never";
+
+#[test]
+#[ignore = "needs Go"]
+fn bugs_keep_their_numbers_until_they_are_closed() {
+    let project = Project::new(folder("bug_list"));
+    let [search, confirm] =
+        ["search", "confirm"].map(|it| format!("peerscope {it} {LIMITS} -- $TESTS -run 'Double|Half'"));
+    // The version that the search sees is not committed.
+    project.expect(r"sed -i 's/n \* 2/n + 2/; s|n / 2|n - 2|' sums.go", 0, "");
+    project.expect(&search, 1, "found: .*TestHalf\n^1\\. .*TestDouble\n^2\\. .*TestHalf");
+    project.expect("peerscope bugs 2", 0, "wrong half\nreplay: \nnot wrong double");
+    project.expect("peerscope bugs 3", 2, "no bug 3");
+
+    let both = "^still fails: \n^  1. still there\n^  2. still there\nnot runs fail";
+    project.expect(&format!("sed -i 's/n + 2/2 + n/' sums.go && {confirm}"), 1, both);
+    let one = "^fixed: .*\\(bug 1\\); 1 other failure remains\n^  1. gone: .*old: 30 of 30 runs\n^  2. still there";
+    project.expect(&format!("sed -i 's/2 + n/2 * n/' sums.go && {confirm}"), 1, one);
+
+    project.expect("sed -i '1i // The lines move.' sums_test.go", 0, "");
+    project.expect(&search, 1, "found bug 2 again\nThis is bug 2\nnot did not recur");
+    let screen = "^2\\. .*TestHalf\npeerscope bugs 2\\s*\\z\nreport.txt\nnot ^passed: ";
+    project.expect(&format!("script -qec \"{search}\" /dev/null"), 1, screen);
+    project.expect(&search.replace("search", "search --seed 1"), 1, "This is bug 1\nnot bug 2");
+
+    for edit in ["/wrong half/d", "s/^func TestHalf.*/& t.Skip()/"] {
+        let line =
+            format!("sed -i.bak '{edit}' sums_test.go; {confirm}; status=$?; mv *.bak sums_test.go; exit $status");
+        project.expect(&line, 2, "^not shown: \n^  2. not known");
+    }
+    project.expect(&format!("sed -i 's|n - 2|n / 2|' sums.go && commit && {search}"), 0, "^did not recur: bug 2");
+    project.expect("peerscope bugs", 0, "^2\\. .*not seen for\nnot ^1\\.");
+    project.expect(&confirm, 0, "^fixed: .*\\(bug 2\\)$");
+    project.expect("peerscope bugs", 0, "^no open bugs");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn tests_with_one_idiom_are_one_bug() {
+    let search = format!("peerscope search --seed 1 {LIMITS} -- $TESTS -run Soon");
+    let project = Project::new(folder("bug_list"));
+    project.expect(&search, 1, "^2 flaky\nThis is bug 1\nnot This is bug 2");
+    project.expect("peerscope bugs --close 1", 0, "^no open bugs");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_guess_about_the_patch_does_not_override_the_runs() {
+    let project = Project::new(folder("bug_list"));
+    let confirm = |test| format!("peerscope confirm --seed 1 {LIMITS} -- $TESTS -run {test}");
+    let answer = "^fixed in the test\nbut: the program still allows";
+    project.expect(&format!("sed -i 's|// FIX ||' sums_test.go && {}", confirm("Background")), 0, answer);
+
+    project.expect("git checkout -q . && echo 'func Added() {}' >>sums.go", 0, "");
+    project.expect("echo 'func TestAdded(*testing.T) { Added() }' >>sums_test.go", 0, "");
+    project.expect(
+        &confirm("Added"),
+        2,
+        "^not shown: the new tests do not build with the old program .*undefined: Added",
+    );
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn the_fix_of_a_data_race_needs_no_flag() {
+    let line = format!(
+        r"sed -i 's/calls++/atomic.AddInt64(\&calls, 1)/' sums.go && peerscope confirm --seed 1 {LIMITS} -- $TESTS -run Count"
+    );
+    Project::new(folder("bug_list")).expect(&line, 0, "^fixed: data-race\nthese runs had that flag");
+}
