@@ -243,8 +243,8 @@ pub(crate) mod confirm {
     pub(crate) const MAX_FAILURES: usize = 3;
     /// A version lacks a failure only if it has passed this many directed runs.
     pub(crate) const MEASURED_RUNS: u64 = 60;
-    /// More runs than these would only keep the user of a small test waiting: for the first failure, for the
-    /// measurement, and for each test in the search of the new version's suite.
+    /// More runs than these would only keep the user of a small test waiting: for the first failure, for a
+    /// measurement without any, and for each test in the search of the new version's suite.
     pub(crate) const MOST_TO_FIND: u64 = 5000;
     pub(crate) const MOST_TO_MEASURE: u64 = 1000;
     pub(crate) const SUITE_RUNS: u64 = 400;

@@ -132,6 +132,8 @@ fn json_keys_are_documented() {
     let source: String =
         files(&["analyzer/src", "analyzer/trace/src", "analyzer/detect/src", "analyzer/report/src"], "rs")
             .iter()
+            // The list of bugs is a private file in the cache.
+            .filter(|file| !file.ends_with("engine/bugs.rs") && !file.ends_with("engine/saved.rs"))
             .map(read)
             .collect();
     let keys = between(&source, "Serialize)]", "}\n").flat_map(|fields| {

@@ -149,7 +149,7 @@ fn failures_without_time_for_a_control_count() {
 #[test]
 fn a_failure_of_a_course_test_comes_before_one_that_needs_our_faults() {
     let paused = FakeTest::new("TestA", |now| (now.paused.as_millis() >= 3).then_some(10));
-    let mut target = Fake::new(&[paused, FakeTest::new("TestB", |_| Some(20)), passing("TestC")]);
+    let mut target = Fake::new(&[passing("TestC"), paused, FakeTest::new("TestB", |_| Some(20))]);
     target.mishap = Some((0, Mishap::BreaksRuleAndHangs));
     let (_, text) = search_as(&target, Duration::from_secs(30), true);
     let list = r"^Fails a test of the course:\n1\. .*:20 \[TestB in \d+ of \d+ runs\]\nBreaks a rule.*\n2\. two-leaders.*\nNot seen without.*\n3\. .*TestA";

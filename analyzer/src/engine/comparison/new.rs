@@ -129,6 +129,7 @@ impl Comparison {
                 || known.observed.missing_test.is_some()
                 || tally.same.failed > 0
                 || tally.any.runs >= old.same.runs_to_confirm()
+                    && (old.gone_in(tally).is_some() || old.same.failed == 0 || is_hidden)
                 || old.is_decided_by(tally) && !wants_more
                 || old.gone_in(tally).is_some() && new.now() > overtime_begins
                 || is_late && (is_hidden || old.same.failed == 0 || index > 0 && !old.same.is_measured())

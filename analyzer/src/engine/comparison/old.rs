@@ -138,7 +138,7 @@ impl Comparison {
             let until = share(old, end, tuning::SURVEY_SHARE);
             let survey =
                 self.search((old, old.tests()?), ("survey", self.seed), until, (tuning::SURVEY_RUNS, false))?;
-            if !survey.failures.is_empty() || self.most_runs as u64 <= tuning::SURVEY_RUNS {
+            if !survey.failures.is_empty() || self.most_runs as u64 <= tuning::SURVEY_RUNS.min(survey.runs) {
                 return Ok((survey.failures, survey.runs));
             }
             let seed = self.seed.wrapping_add(tuning::SURVEY_RUNS);
@@ -171,7 +171,10 @@ impl Comparison {
             // The tests may fail only when all of them run, or may not be recorded.
             let whole = run_whole(&series)?;
             if whole.outcome.reports.is_empty() && whole.outcome.end != End::Interrupted {
-                let why = whole.outcome.unrecorded.first().map(ToString::to_string);
+                let why = match old.tests()?.is_empty() && old.doc_tests().is_some() {
+                    true => Some("the command selects no test other than doc tests, which are not compared".into()),
+                    false => whole.outcome.unrecorded.first().map(ToString::to_string),
+                };
                 evidence.unrecorded = Some(why.unwrap_or_else(|| whole.outcome.end.to_string()));
             } else {
                 series.add(whole);
@@ -204,7 +207,9 @@ impl Comparison {
         change: &Change,
     ) -> Result<(), Error> {
         if known.old.any.runs == 0 {
-            let is_enough = |_, tally: &Tally| tally.same.is_measured() || tally.any.runs >= tuning::MOST_TO_MEASURE;
+            let is_enough = |_, tally: &Tally| {
+                tally.same.is_measured() || tally.same.failed == 0 && tally.any.runs >= tuning::MOST_TO_MEASURE
+            };
             let direct = || series.direct(until, (slice::from_ref(aim), &[]), &is_enough);
             known.old = series.showing("measuring the old version", direct)?.swap_remove(0);
         }
