@@ -170,6 +170,11 @@ impl Results {
         self.outcome.end == End::Status(0) && self.outcome.tests.iter().all(|test| test.verdict == Verdict::Passed)
     }
 
+    /// Whether the command has failed, whatever the detectors say. One that was cut off has not.
+    pub(crate) fn has_failed_by_itself(&self) -> bool {
+        engine::causes::is_failure(self.outcome.end)
+    }
+
     pub(crate) fn need_attention(&self) -> bool {
         self.exit() != Exit::Clean
             || self.detailed.is_some()

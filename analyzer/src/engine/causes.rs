@@ -43,7 +43,7 @@ pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause,
 }
 
 /// Whether the command itself has failed, whatever the detectors say.
-pub(super) fn is_failure(end: End) -> bool {
+pub(crate) fn is_failure(end: End) -> bool {
     !matches!(end, End::Status(0) | End::Interrupted)
 }
 

@@ -43,7 +43,7 @@ impl Impact {
         let among_others = || {
             let (test, found) =
                 failures.iter().find(|it| !it.0.id.is_scenario() && !it.1.run.verdict.provocation.has_faults)?;
-            let group = if found.results.assertions_passed() { Group::BreaksRule } else { Group::FailsTest };
+            let group = if found.results.has_failed_by_itself() { Group::FailsTest } else { Group::BreaksRule };
             Some(Impact { group, evidence: format!("{}, among other tests", test.id) })
         };
         let impact =
@@ -68,7 +68,7 @@ fn counts(mut tests: Vec<(&Test, u64)>, most: usize) -> String {
 pub(super) fn of_all(summary: &Summary) -> Option<String> {
     course_tests(summary).find(|test| test.is_lab)?;
     let has_failed = |test: &&Test| {
-        let is_own = |it: &Found| !it.run.verdict.provocation.has_faults && !it.results.assertions_passed();
+        let is_own = |it: &Found| !it.run.verdict.provocation.has_faults && it.results.has_failed_by_itself();
         test.result.is_failure() && (test.sightings.unfaulted.failed > 0 || test.failures.iter().any(is_own))
     };
     let failed = Vec::from_iter(course_tests(summary).filter(has_failed).map(|it| (it, it.sightings.unfaulted.failed)));
