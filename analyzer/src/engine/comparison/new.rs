@@ -148,7 +148,7 @@ impl Comparison {
         };
         let mut tests = new.tests()?;
         let mut have_all_run = tests.iter().all(has_run) && new.doc_tests().is_none();
-        tests.retain(|test| !is_lab || test.is_scenario() || !has_run(test));
+        tests.retain(|test| !is_lab || have_all_run || test.is_scenario() || !has_run(test));
         if !is_lab && !have_all_run && !new.session().is_interrupted() {
             let done = series.showing("running all tests", || run_suite(series, &mut evidence.notes))?;
             have_all_run = done.outcome.end != End::Interrupted;
