@@ -1,5 +1,9 @@
 //! What a comparison has learned about one failure of the old version, and what that says about a change.
 
+use std::sync::LazyLock;
+
+use regex::Regex;
+
 use super::observations::Observations;
 use crate::engine::campaign::Done;
 use crate::engine::causes::{self, Cause};
@@ -51,6 +55,12 @@ pub(crate) struct Known {
     pub(crate) observed: Observations,
 }
 
+/// Returns the lines that have started the tasks in the `text` of a cause. Without an exact pair, only that names them.
+fn starts(text: &str) -> impl Iterator<Item = &str> {
+    static START: LazyLock<Regex> = LazyLock::new(|| Regex::new(r" started at (.+?:[0-9]+)").expect("a valid pattern"));
+    START.captures_iter(text).map(|it| it.extract::<1>().1[0])
+}
+
 impl Known {
     /// Returns `None` if the run did not fail. With the `earlier` examination of a search, it is only a replay.
     pub(super) fn new(done: &Done, earlier: Option<&Examination>, session: &Session) -> Result<Option<Known>, Error> {
@@ -70,9 +80,8 @@ impl Known {
             || has_crashed && (deciding.is_none() || race.is_some())
             || race.is_some_and(|it| it.kind == CauseKind::Pause);
         // The program need not promise when its own tasks run.
-        let is_call = |it: &twin::Operation| it.who.split_once(" started at ").is_none_or(|(_, at)| !is_in_program(at));
         let is_race_of_calls =
-            race.and_then(|it| it.order.as_ref()).is_some_and(|it| is_call(&it.first) && is_call(&it.second));
+            race.is_some_and(|it| it.kind == CauseKind::Order && !starts(&it.text).any(is_in_program));
         let detector = done.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().0);
         let rule = detector.filter(|name| session.checks().thresholds.find_custom(name).is_some());
         let violation = done.outcome.reports.iter().flat_map(|it| &it.findings).find(|it| Some(it.detector) == rule);
@@ -221,5 +230,16 @@ impl Known {
             self.observed.fails_with_old_tests.then(|| "the old test still fails with the new program".into());
         let of_tests = [silenced, bypassed, old_tests, unknown, order, edited].into_iter().flatten();
         of_tests.chain(warnings).chain(ordering).chain(recovery).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_cause_names_its_tasks_with_or_without_a_pair() {
+        let held = "fails if the goroutine started at a_test.go:26 is held up at a.go:9 while other tasks go on";
+        assert_eq!(Vec::from_iter(super::starts(held)), ["a_test.go:26"]);
+        let pair = "the thread started at a b.rs:1 runs `lock` at a.rs:7 before the thread started at a.rs:20, too";
+        assert_eq!(Vec::from_iter(super::starts(pair)), ["a b.rs:1", "a.rs:20"]);
     }
 }
