@@ -146,7 +146,7 @@ impl List {
         serde_json::from_slice(&bytes).or_else(|error| {
             let aside = file.with_extension("damaged");
             fs::rename(file, &aside).map_err(Error::at(file))?;
-            note(&format!("the list of bugs is damaged ({error}), so it starts anew; see {}", aside.display()));
+            note(&format!("the list of bugs is damaged ({error}), so it is now empty; see {}", aside.display()));
             Ok(List::default())
         })
     }
