@@ -75,9 +75,9 @@ mod runner;
 mod rust_lab;
 pub mod testing;
 
-use peerscope_detect::course;
 #[cfg(feature = "cli")]
 use peerscope_detect::diagnose;
+use peerscope_detect::{course, nodes};
 #[cfg(test)]
 use peerscope_test_support as test_support;
 #[cfg(feature = "cli")]

@@ -22,6 +22,12 @@ pub fn is_scenario(test: &str) -> bool {
     test == SCENARIO_TEST || test.rsplit("::").next() == Some("peerscope_scenario")
 }
 
+/// Whether `event` belongs to a scenario, on a lab or on nodes.
+pub(crate) fn is_in_scenario(event: Event<'_>) -> bool {
+    let (trace, test) = (event.trace(), event.test());
+    test.is_some_and(|test| is_scenario(&trace.tests().name(test))) || crate::nodes::run_in(trace, test)
+}
+
 /// Folders that hold only the course's code.
 const FOLDERS: [&str; 7] = ["labrpc", "labgob", "tester1", "kvtest1", "models1", "sockrpc", "demux"];
 /// The course's files beside a solution. A trace names them relative to where the command ran, often without a folder.

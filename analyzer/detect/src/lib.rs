@@ -8,6 +8,7 @@ pub mod detect;
 pub mod diagnose;
 pub mod facts;
 pub mod linearizability;
+pub mod nodes;
 pub(crate) mod reorder;
 #[cfg(test)]
 mod test_support;

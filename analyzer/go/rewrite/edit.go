@@ -17,6 +17,7 @@ import (
 
 // Package is a type-checked package with its in-package test files.
 type Package struct {
+	inNodes         bool // The nodes of a scenario link it.
 	Path, Name, Dir string
 	Fset            *token.FileSet
 	Files           []*File

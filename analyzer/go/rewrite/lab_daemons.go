@@ -88,21 +88,26 @@ func (r *rewriter) hostedName(u unit) string {
 // host runs after all other edits of a package, because it copies the edited initializers of its variables.
 func (r *rewriter) host(p *Package, u unit) {
 	name := r.hostedName(u)
-	if name == "" {
+	if p.inNodes {
+		name = u.path
+	} else if name == "" {
 		return
 	}
 	var inits, steps []string
 	for _, f := range p.Files {
-		if f.isTest() {
+		if f.isTest() && !p.inNodes {
 			continue
 		}
 		ast.Inspect(f.AST, func(node ast.Node) bool { return r.hostNode(p, f, node) })
+		if p.inNodes && r.isSharedFile(f.Path) {
+			continue
+		}
 		for _, decl := range f.AST.Decls {
 			fn, ok := decl.(*ast.FuncDecl)
 			if ok && fn.Recv == nil && fn.Name.Name == "init" {
 				inits = append(inits, fmt.Sprint("_psInit", len(inits)))
 				f.Replace(fn.Name.Pos(), fn.Name.End(), fmt.Sprintf("init() { %s() }; func %[1]s", inits[len(inits)-1]))
-			} else if ok && fn.Recv == nil && fn.Name.Name == "main" && p.Name == "main" {
+			} else if ok && fn.Recv == nil && fn.Name.Name == "main" && p.Name == "main" && !p.inNodes {
 				f.Insert(fn.Body.Lbrace+1, "_ps.RequireHost();")
 			}
 		}
@@ -111,16 +116,23 @@ func (r *rewriter) host(p *Package, u unit) {
 		value := initializer.Rhs
 		f := p.Files[slices.IndexFunc(p.Files, func(f *File) bool { return f.tokens == p.Fset.File(value.Pos()) })]
 		var targets []string
+		onPanic := ""
 		for _, v := range initializer.Lhs {
-			if targets = append(targets, "_"); v.Name() != "_" {
+			if targets = append(targets, "_"); v.Name() != "_" && !(p.inNodes && r.isSharedByNodes(p, v)) {
 				targets[len(targets)-1] = "*_ps.Own(&" + v.Name() + ")"
+				if p.inNodes && len(initializer.Lhs) == 1 {
+					onPanic = "defer _ps.ShareOnPanic(&" + v.Name() + "); "
+				}
 			}
+		}
+		if p.inNodes && r.isSharedFile(f.Path) {
+			continue
 		}
 		if known := p.Info.Types[value]; f.isTest() || targets[0] == "_" && (known.Value != nil || known.IsNil()) {
 			continue
 		}
 		steps = append(steps, fmt.Sprint("_psInitialize", len(steps)))
-		f.Append(fmt.Sprintf("//line %s:%d\nfunc %s() { %s = %s }", f.Path, f.line(value.Pos()), steps[len(steps)-1], strings.Join(targets, ", "), f.Edited(value)))
+		f.Append(fmt.Sprintf("//line %s:%d\nfunc %s() { %s%s = %s }", f.Path, f.line(value.Pos()), steps[len(steps)-1], onPanic, strings.Join(targets, ", "), f.Edited(value)))
 	}
 	p.Files[0].Append(fmt.Sprintf("func init() { _ps.DeclarePackage(%q, %s) }", name, strings.Join(concat(steps, inits), ", ")))
 	if p.Name == "labrpc" {
@@ -152,7 +164,7 @@ func (r *rewriter) hostVariable(p *Package, f *File, use ast.Expr, object types.
 	if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() {
 		return
 	}
-	if listed("os.Args flag.CommandLine", v.Pkg().Path()+"."+v.Name()) || r.local[v.Pkg().Path()] != nil && !isEmbedded(p, v) {
+	if listed("os.Args flag.CommandLine", v.Pkg().Path()+"."+v.Name()) || r.local[v.Pkg().Path()] != nil && !isEmbedded(p, v) && !(p.inNodes && r.isSharedByNodes(p, v)) {
 		f.Wrap(use, "(*_ps.Own(&", "))")
 	}
 }
@@ -170,7 +182,11 @@ func hostFunction(p *Package, f *File, e *ast.SelectorExpr, function *types.Func
 		f.Replace(e.Pos(), e.End(), text)
 		f.Append("var _ = " + types.ExprString(e)) // The import must stay in use.
 	}
-	switch name := function.FullName(); name {
+	name := function.FullName()
+	if p.inNodes && !strings.HasPrefix(name, "flag.") && name != "os/signal.Notify" {
+		return // The simulated standard library serves a node.
+	}
+	switch name {
 	case "(*os/exec.Cmd).Start", "(*os/exec.Cmd).Wait", "(*os.Process).Kill":
 		if selection := p.Info.Selections[e]; selection.Kind() == types.MethodVal && types.Identical(selection.Recv(), function.Type().(*types.Signature).Recv().Type()) {
 			f.Wrap(e.X, "_ps."+bareName(selection.Recv())+"(", ")")

@@ -33,7 +33,8 @@ type objectSet map[types.Object]bool
 type stateMapping struct {
 	p          *Package
 	raft       *types.TypeName
-	isNode     bool // it is not the Raft of a lab
+	needsNodes string // the gap outside a scenario, if its id or members are unknown
+	isNode     bool   // it is not the Raft of a lab
 	storeCalls []*storeCall
 	bodies     map[types.Object]*labFunc
 	pointers   map[types.Object]ast.Expr // local variables that hold the address of a field

@@ -95,6 +95,9 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 		return p.environment(), last.Mapping, nil
 	}
 	os.Remove(stampPath)
+	if err = p.supplyNodes(); err != nil {
+		return nil, "", err
+	}
 	l, err := newLoader(p)
 	if err != nil {
 		return nil, "", err
@@ -151,6 +154,14 @@ var hiddenDirectory = regexp.MustCompile(`/([._]|testdata/)`)
 
 func hashSources(roots []string) string {
 	sum := sha256.New()
+	eachSource(roots, func(path string, content []byte) {
+		fmt.Fprintln(sum, path, len(content))
+		sum.Write(content)
+	})
+	return fmt.Sprintf("%x", sum.Sum(nil))
+}
+
+func eachSource(roots []string, visit func(path string, content []byte)) {
 	// The trailing slash follows a root that is a symbolic link.
 	for _, root := range roots {
 		root += "/"
@@ -161,11 +172,9 @@ func hashSources(roots []string) string {
 				return filepath.SkipDir
 			case listed(".go .mod .sum .work .h", filepath.Ext(path)):
 				content, _ := readSource(path)
-				fmt.Fprintln(sum, path, len(content))
-				sum.Write(content)
+				visit(path, content)
 			}
 			return nil
 		})
 	}
-	return fmt.Sprintf("%x", sum.Sum(nil))
 }

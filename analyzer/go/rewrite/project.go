@@ -32,6 +32,7 @@ type project struct {
 	trees     []string // The directories of the main modules, or the root in GOPATH mode.
 	isGopath  bool
 	vendored  bool
+	hasNodes  bool              // A test runs scenarios on nodes.
 	replaced  []string          // The directories of the dependencies that can be edited, and are in none of the trees.
 	links     map[string]string // The links to the modules that the settings name, by module path.
 	options
@@ -158,7 +159,7 @@ func (p *project) installRuntime(source string) error {
 // has no Go files, and vendor itself is one.
 func (p *project) vendorRuntime(files map[string][]byte, module string) error {
 	for path, content := range files {
-		files[path] = bytes.Replace(content, []byte(strconv.Quote(runtimePath)), []byte(strconv.Quote(module+"/vendor")), 1)
+		files[path] = bytes.ReplaceAll(content, []byte(strconv.Quote(runtimePath)), []byte(strconv.Quote(module+"/vendor")))
 	}
 	entries, err := os.ReadDir(p.runtimeDir())
 	for _, entry := range entries {

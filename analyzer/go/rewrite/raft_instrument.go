@@ -166,12 +166,17 @@ func (m *stateMapping) takesRequest(fn *labFunc) bool {
 
 // nodeAccessors generates the methods that the runtime's NodeState adds.
 func (m *stateMapping) nodeAccessors() string {
-	id, members, vote := m.keys["id"].expr, m.keys["members"], "nil"
+	id, members, vote := "nil", m.keys["members"], "nil"
+	if b := m.keys["id"]; b != nil {
+		id = b.expr
+	}
 	if b := m.keys["vote"]; b != nil {
 		vote = loadExpr(b.expr, b.typ)
 	}
 	var loop string
-	if list, _, isComplete := strings.Cut(members.expr, "[peer]"); isComplete {
+	if members == nil {
+		loop = "_ = rf"
+	} else if list, _, isComplete := strings.Cut(members.expr, "[peer]"); isComplete {
 		isVoter := "true"
 		if b := m.keys["voter"]; b != nil {
 			isVoter = b.expr
@@ -183,8 +188,10 @@ func (m *stateMapping) nodeAccessors() string {
 			id, m.memberLoop(members.typ), members.expr)
 	}
 	return fmt.Sprintf(`
+func (_s *_psState) NeedsNodes() string { return %q }
+
 //go:norace
-func (_s *_psState) ID() interface{} { rf := _s.rf; return %s }
+func (_s *_psState) ID() interface{} { rf := _s.rf; _ = rf; return %s }
 
 //go:norace
 func (_s *_psState) Vote() interface{} { rf := _s.rf; _ = rf; return %s }
@@ -194,5 +201,5 @@ func (_s *_psState) Members() (_voters, _learners []interface{}) { rf := _s.rf; 
 
 //go:norace
 func (_s *_psState) LastStored() (int, int) { rf := _s.rf; _ = rf; return %s, %s }
-`, id, vote, loop, m.number("last_index"), m.number("last_term"))
+`, m.needsNodes, id, vote, loop, m.number("last_index"), m.number("last_term"))
 }

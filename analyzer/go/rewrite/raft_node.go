@@ -114,6 +114,10 @@ func instrumentNode(p *Package) {
 			missing = append(missing, "`"+key+"`")
 		}
 	}
+	if p.inNodes && missing != nil && m.keys["term"] != nil && m.keys["role"] != nil && m.keys["leader"] != nil {
+		m.needsNodes = fmt.Sprintf("Raft's rules outside scenarios, because %s has no %s; name that under [go] in peerscope.toml", declared.Name(), strings.Join(missing, ", "))
+		missing = nil
+	}
 	switch {
 	case missing != nil:
 		for _, problem := range m.problems {

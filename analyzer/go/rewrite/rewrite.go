@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 )
 
 var testMainDeclaration = regexp.MustCompile(`(?m)^func\s+TestMain\s*\(`)
@@ -25,6 +26,8 @@ type rewriter struct {
 	mapping             []string
 	withScenarios       []*listing
 	daemons             []daemonProgram
+	nodePackages        []*listing
+	sharedFiles         map[string]bool
 	statements          statementTable
 	enumerations        *enumerations
 }
@@ -33,6 +36,7 @@ func rewriteAll(l *loader) *rewriter {
 	r := &rewriter{loader: l, files: map[string][]byte{}, visited: map[*listing]bool{}, traced: map[string]bool{}, untraced: map[*listing]string{}}
 	r.original, r.rewritten = l.newView(nil, nil), l.newView(r.files, nil)
 	r.daemons, r.enumerations = l.findDaemons(), newEnumerations()
+	r.nodePackages, r.sharedFiles = l.findNodePackages(), map[string]bool{}
 	for _, pkg := range l.packages {
 		r.visit(pkg)
 	}
@@ -45,7 +49,7 @@ func rewriteAll(l *loader) *rewriter {
 }
 
 func (r *rewriter) visit(pkg *listing) {
-	if pkg == nil || r.visited[pkg] {
+	if pkg == nil || r.visited[pkg] || pkg.ImportPath == runtimePath {
 		return
 	}
 	r.visited[pkg] = true
@@ -80,6 +84,7 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		return false
 	}
 	p.Simulated, p.testPositions = r.simulated, map[string]int{}
+	p.inNodes = slices.Contains(r.nodePackages, u.pkg) && r.hostedName(u) == ""
 	p.rpcValues = r.recordsRPCValues()
 	if p.rpcValues || r.detailed {
 		p.constants = r.enumerations.read(p)

@@ -42,6 +42,8 @@ type labNet struct {
 	group       string
 	highestTerm int
 	isUnchecked bool
+	isOfNodes   bool   // Its servers are the nodes of a scenario.
+	noVote      string // The initial value of the vote, if ids are not mapped.
 }
 
 // labServer is a peer across its incarnations.

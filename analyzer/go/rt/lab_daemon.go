@@ -1,5 +1,5 @@
-// The 2026 lab's tester starts each peer as a child process, called a daemon. A simulation runs the daemons inside the
-// test's process instead. This file tracks which goroutines, variables and resources belong to each daemon.
+// Tracks which goroutines, variables and resources belong to a simulated process. The 2026 lab's tester starts each peer
+// as a child process, called a daemon, and so does a scenario with each node. A simulation runs them inside the test's.
 
 package rt
 
@@ -22,6 +22,10 @@ type daemon struct {
 
 	// Goroutines that act for no Raft have the first scope, which names the peer once it has started.
 	scope, controlScope *Scope
+
+	isNode bool // Of a scenario. Its clients have such a process too.
+	test   *TestRun
+	server *labServer // The node in the cluster of a recognized Raft.
 }
 
 // resource is what a daemon's end closes.
@@ -40,9 +44,15 @@ func (d *daemon) keep(r resource) {
 
 func inDaemon(g *G) bool { return g.daemon != nil || daemonTest != "" }
 
+// hasDaemons is set in the tests of the 2026 lab.
+var hasDaemons bool
+
 // Own returns the running process's instance of a package-level variable.
 func Own[T any](variable *T) *T {
-	d := Current().daemon
+	d := runningNode()
+	if d == nil && hasDaemons {
+		d = Current().daemon
+	}
 	if d == nil {
 		return variable
 	}
@@ -53,6 +63,13 @@ func Own[T any](variable *T) *T {
 		d.variables.put(key, own)
 	}
 	return own
+}
+
+// ShareOnPanic is deferred by the initializer of a variable. One that registers with a dependency cannot run twice.
+func ShareOnPanic[T any](variable *T) {
+	if recover() != nil {
+		*Own(variable) = *variable
+	}
 }
 
 // adopt makes all later events of the daemon those of a peer, so that its stop also explains their unfinished waits.

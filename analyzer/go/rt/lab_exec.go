@@ -29,18 +29,21 @@ type program struct {
 }
 
 var (
-	programs     table[*program] // By name.
-	initializers table[[]func()] // By package.
-	daemons      []*daemon       // By process id, from firstPid.
+	programs         table[*program] // By name.
+	initializers     table[[]func()] // By package.
+	declaredPackages []string        // In the order of their initialization.
+	daemons          []*daemon       // By process id, from firstPid.
 )
 
 // DeclarePackage gives the steps of a package's initialization, which each daemon repeats for its own variables.
 func DeclarePackage(path string, steps ...func()) {
+	declaredPackages = push(declaredPackages, path)
 	initializers.put(hashString(path), append([]func(){}, steps...))
 }
 
 // DeclareProgram makes a main function available under the name of its executable, which is that of the site.
 func DeclareProgram(site *Site, main func(), packages ...string) {
+	hasDaemons = true
 	programs.put(hashString(site.Name), &program{site, main, packages})
 }
 

@@ -151,7 +151,7 @@ func BindRaft(raft interface{}, state RaftState, applyCh interface{}) {
 // WroteState follows an assignment to mapped state.
 func WroteState(site *Site, parts Parts) {
 	g := Current()
-	p, t := labPeerOf(g), labTaskOf(g)
+	p, t := raftOfNode(g), labTaskOf(g)
 	if p == nil {
 		return
 	}
@@ -299,6 +299,7 @@ func (p *labPeer) readMatch(i int) int {
 
 func (p *labPeer) readVote() int {
 	if p.node != nil {
+		p.learnName(p.node.Vote())
 		return p.server.net.numberOf(p.node.Vote())
 	}
 	if vote := p.state.Read(PartVote, 0); vote >= 0 && vote < len(p.members) {

@@ -65,7 +65,7 @@ func proveBlocked() {
 // nextProof returns when a collection is due, or 0: after a test has waited for a second, then at doubling distances.
 func nextProof() (due uint64) {
 	for _, g := range testTasks {
-		if leakedLabels == nil || isLab || len(g.waits) == 0 || g.joining != nil || g.wakeAt != 0 || g.isProven {
+		if leakedLabels == nil || isLab || hasNodes || len(g.waits) == 0 || g.joining != nil || g.wakeAt != 0 || g.isProven {
 			continue
 		}
 		since := g.waits[0].ts
@@ -101,7 +101,7 @@ func settle() {
 	if isSimulated {
 		deadline = now() + uint64(2*time.Second)
 	}
-	if isLab || !Enabled() || trackedTasks+unstartedTasks <= 1 && callbacksDue.size == 0 {
+	if isLab || hasNodes || !Enabled() || trackedTasks+unstartedTasks <= 1 && callbacksDue.size == 0 {
 		return
 	}
 	const maxEvents = 10_000 // A busy loop would fill the trace.

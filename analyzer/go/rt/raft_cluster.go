@@ -254,7 +254,10 @@ func (net *labNet) uncheck(g *G, site *Site, why string) {
 	}
 	Gap(site, "Raft's rules after "+site.Src+test+", where "+why)
 	for _, s := range net.servers {
-		if s.peer != nil {
+		if s.peer != nil && net.isOfNodes {
+			s.peer.Mapped = 0
+			s.peer.scope.SetTerm(-1)
+		} else if s.peer != nil {
 			s.peer.detach(g, site)
 		}
 	}

@@ -8,6 +8,8 @@ import "reflect"
 // NodeState reads the state of a Raft outside the labs. Ids are integers, strings or bytes.
 type NodeState interface {
 	RaftState
+	// NeedsNodes returns a gap if the id or the members are not mapped. Only a scenario knows them then.
+	NeedsNodes() string
 	ID() interface{}
 	Vote() interface{}
 	Members() (voters, learners []interface{})
@@ -24,6 +26,7 @@ type raftNode struct {
 	applyCh          interface{}
 	isBuilt, spawned bool
 	voters, learners []int
+	process          *daemon // The node of a scenario in which it runs, if any.
 }
 
 // labMu guards these.
@@ -35,12 +38,19 @@ var (
 // NewNode follows the allocation of a Raft. Its scope has no peer until the Raft starts.
 func NewNode(site *Site, raft interface{}, state NodeState, applyCh interface{}, arguments ...interface{}) Visit {
 	g := Current()
-	if !Enabled() {
+	d := runningNode()
+	isInNode := d != nil && d.server != nil
+	if lacks := state.NeedsNodes(); lacks != "" && !isInNode {
+		Gap(site, lacks)
+		return visit(g, nil, site)
+	} else if !Enabled() {
 		return visit(g, nil, site)
 	}
 	node := &raftNode{NodeState: state, address: addressOf(reflect.ValueOf(raft)), pointer: reflect.TypeOf(raft), arguments: arguments, applyCh: applyCh}
 	p := &labPeer{server: &labServer{net: &labNet{}}, site: site, node: node, scope: NewScope(g.Scope.Test, nil, nil, 0)}
-	p.scope.Lab = p
+	if p.scope.Lab = p; isInNode {
+		p.scope.Peer, p.scope.Inc, node.process = d.scope.Peer, d.scope.Inc, d
+	}
 	labMu.Lock()
 	defer labMu.Unlock()
 	nodes.put(node.address, p)
@@ -70,6 +80,10 @@ func (p *labPeer) startNode(g *G) {
 	p.ready, p.state, p.RaftForm = true, p.node.NodeState, p.node.Form()
 	if p.applyCh = addressOf(reflect.ValueOf(p.node.applyCh)); p.applyCh != 0 {
 		p.Mapped |= partApply
+	}
+	if p.node.process != nil {
+		p.startInNode(g, p.node.process)
+		return
 	}
 	s := p.findServer(g)
 	previous, how := s.peer, "fresh"
@@ -114,7 +128,7 @@ func (p *labPeer) wrote(g *G, site *Site, parts Parts) {
 			p.startNode(g)
 		}
 	}
-	if p.ready && parts&PartMembers != 0 {
+	if p.ready && parts&PartMembers != 0 && p.node.process == nil {
 		p.recordMembers(g, site)
 	}
 }
@@ -131,7 +145,9 @@ func (p *labPeer) stopNode(g *G) {
 	flushState(g, true)
 	labMu.Lock()
 	defer labMu.Unlock()
-	if p.ready && !p.stopped {
+	if p.node.process != nil {
+		p.Mapped = 0
+	} else if p.ready && !p.stopped {
 		p.server.stop(g)
 	}
 }

@@ -28,7 +28,7 @@ func StoreArgument[T any](position int, value T) T {
 // Stored follows the call, and returns its result. A call that failed has written nothing.
 func Stored(site *Site, kind StoreCall, err error) error {
 	g := Current()
-	p, t := labPeerOf(g), labTaskOf(g)
+	p, t := raftOfNode(g), labTaskOf(g)
 	arguments := t.storeArguments
 	if t.storeArguments = [2]interface{}{}; err != nil || p == nil || p.node == nil || !p.ready {
 		return err
@@ -60,7 +60,7 @@ func (p *labPeer) storeVote(g *G, site *Site, candidate interface{}) {
 	}
 	t := labTaskOf(g)
 	t.sites[partPosition(PartVote)] = site
-	if !voteAgrees && p.server.net.find(candidate) == nil {
+	if p.learnName(candidate); (!voteAgrees || p.server.net.isOfNodes) && p.server.net.find(candidate) == nil {
 		p.fail(g, site, PartVote, "id", "the candidate of `vote_call` is not the id of a peer")
 		return
 	}

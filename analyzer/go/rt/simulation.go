@@ -5,7 +5,10 @@
 
 package rt
 
-import "runtime"
+import (
+	"runtime"
+	"time"
+)
 
 // The rewriter selects this file together with the runtime of package simulate.
 const isSimulated = true
@@ -23,7 +26,16 @@ func excuse(duration uint64)                { runtime.PeerscopeExcuse(int64(dura
 func simulatedTest() uint8                  { return runtime.PeerscopeTest() }
 func setPhase(beforeSecond, draw uint64)    { runtime.PeerscopeSetPhase(int64(beforeSecond), draw) }
 
-func init() { runtime.PeerscopeOnTimeout, runtime.PeerscopeOnPanic = noteTimeout, noteUncaughtPanic }
+func init() {
+	runtime.PeerscopeOnTimeout, runtime.PeerscopeOnPanic, runtime.PeerscopeOnSpin = noteTimeout, noteUncaughtPanic, endSpin
+}
+
+// endSpin gives a loop that has only acquired locks about the time that this takes, unless it is the recorder's.
+func endSpin() {
+	if site, _ := programCaller(); site != nil {
+		time.Sleep(time.Millisecond)
+	}
+}
 
 // noteUncaughtPanic records a panic of the user's code in a goroutine that uninstrumented code has started.
 func noteUncaughtPanic(value interface{}) {
@@ -34,7 +46,7 @@ func noteUncaughtPanic(value interface{}) {
 	if g := Current(); g.isTooLateToCrash() {
 		g.noteLatePanic(site, value)
 		select {}
-	} else if g.daemon == nil {
+	} else if g.daemon == nil || g.daemon.isNode {
 		g.crash(site, value)
 	}
 }

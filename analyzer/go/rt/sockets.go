@@ -25,6 +25,9 @@ type netSocket struct {
 
 	channel    uint64 // The id of the data that flows to this socket.
 	isDeclared bool
+
+	isGRPC      bool
+	restOfFrame int // How much of its current HTTP/2 frame it has yet to write.
 }
 
 // socketWait is a goroutine that is parked on a socket.

@@ -148,6 +148,8 @@ func newTask(site *Site, parent *G) *G {
 	g := &G{ID: taskCount, Scope: processScope, site: site}
 	if parent != nil {
 		g.Scope, g.test, g.daemon, g.lastSocket = parent.Scope, parent.test, parent.daemon, parent.lastSocket
+	} else if d := runningNode(); d != nil {
+		g.Scope, g.test, g.daemon = d.scope, d.test, d
 	}
 	return g
 }

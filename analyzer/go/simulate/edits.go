@@ -55,6 +55,9 @@ var schedulerEdits = []edit{
 	atStart("runtime/lock_sema.go", "notetsleepg", "simEndTurn()"),
 	atStart("runtime/os_darwin.go", "sigNoteSleep", "simEndTurn()"),
 
+	atStart("sync/mutex.go", "(m *Mutex) Lock", "simCountLock()"),
+	atStart("sync/rwmutex.go", "(rw *RWMutex) RLock", "simCountLock()"),
+
 	// Most simulated programs have a small heap and allocate quickly.
 	replace("runtime/mgcpacer.go", "defaultHeapMinimum = ", "${0}12<<20 + "),
 	// When and for how long a goroutine waits for the collector varies, so it keeps its turn.

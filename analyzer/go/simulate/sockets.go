@@ -7,7 +7,9 @@ func socketEdits(goos string) []edit {
 		return append(pollerEdits, atStart("syscall/syscall_unix.go", "Socket", `simRefuse("the program opens a socket, which is simulated only on Linux")`))
 	}
 	divert := func(function, arguments string) edit {
-		return atStart("syscall/syscall_linux.go", function, "if simIsSocketCall(trap, a1) { return simSocketCall(trap, a1, a2, a3, "+arguments+") }")
+		call := "(trap, a1, a2, a3, " + arguments + ") }"
+		return atStart("syscall/syscall_linux.go", function,
+			"if simIsFileCall(trap, a1) { return simFileCall"+call+"; if simIsSocketCall(trap, a1) { return simSocketCall"+call)
 	}
 	return append(pollerEdits,
 		divert("Syscall", "0, 0, 0"),

@@ -9,6 +9,7 @@ pub(super) mod effort;
 mod injections;
 pub(super) mod leftovers;
 mod limits;
+mod lost_write;
 mod other_tests;
 mod passing_setup;
 mod prevention;

@@ -19,6 +19,8 @@ pub(crate) struct Profile {
     pub(crate) moves_holds: bool,
     /// Whether further runs can check a pair of operations or a timer. Otherwise a cause needs an exact pair.
     pub(crate) cross_checks: bool,
+    /// Whether its test starts nodes, and executes the steps of a scenario on them.
+    pub(crate) has_nodes: bool,
 }
 
 impl Profile {
@@ -29,6 +31,7 @@ impl Profile {
         relies_on_detectors: false,
         moves_holds: true,
         cross_checks: true,
+        has_nodes: false,
     };
 
     pub(crate) const LAB: Profile = Profile {
@@ -38,10 +41,20 @@ impl Profile {
         relies_on_detectors: true,
         moves_holds: false,
         cross_checks: false,
+        has_nodes: false,
     };
 
+    /// Nodes draw random timeouts too.
+    pub(crate) const NODES: Profile = Profile { has_nodes: true, ..Profile::LAB };
+
     pub(crate) fn of(outcome: &Outcome) -> Profile {
-        if outcome.is_lab { Profile::LAB } else { Profile::PROGRAM }
+        if outcome.has_nodes {
+            Profile::NODES
+        } else if outcome.is_lab {
+            Profile::LAB
+        } else {
+            Profile::PROGRAM
+        }
     }
 }
 

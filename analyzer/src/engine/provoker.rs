@@ -303,7 +303,9 @@ impl Provoker {
             && !matches!(trial.outcome.end, End::TookTooLong(_) | End::Interrupted);
         let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));
         let claim = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
+        let mut lost_write = None;
         if is_repeatable {
+            lost_write = attempts.find_lost_write(&trial)?;
             note.lacked_time = attempts.is_out_of_time() && run.seed.is_some();
             note.within_course = attempts.try_within_course(&trial)?;
             self.effort.add(target.now() - attempts.begin, trial.counts().then_some(&kind.0), run.test);
@@ -314,6 +316,9 @@ impl Provoker {
             note.shrunk = !was_excused;
         }
         let replay = save(&attempts, &trial, &mut note, is_repeatable)?;
+        if let Some(story) = &mut note.story {
+            story.lost_write = lost_write;
+        }
         // If the same choices can also pass, the experiments have shown nothing.
         let claim = if replay.has_passed { None } else { claim };
         let (deciding, support) = claim.map(|it| (it.cause, it.support)).unzip();

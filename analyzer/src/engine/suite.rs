@@ -358,9 +358,9 @@ impl Strategy for Suite<'_> {
         let step = test.next_step();
         let mut job = self.job(test, step, turn.limit, number);
         if let Some(plan) =
-            job.plan.as_mut().filter(|_| test.id.is_scenario() && matches!(step, Step::First | Step::Search))
+            job.plan.as_mut().filter(|_| test.is_scenario() && matches!(step, Step::First | Step::Search))
         {
-            plan.injections.extend(scenarios::steps(&state.tests, &state.tests[turn.test].id, plan.seed));
+            plan.injections.extend(scenarios::steps(&state.tests, &state.tests[turn.test], plan.seed));
         }
         let is_timed =
             matches!(step, Step::Repeat | Step::Overlong) && state.tests[turn.test].runs() > 0 && job.plan.is_some();

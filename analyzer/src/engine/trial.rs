@@ -140,7 +140,9 @@ impl Trial {
 
     pub(super) fn is_scenario(&self) -> bool {
         // The schedule of a single run does not name its test.
-        self.setup.test.as_deref().is_some_and(course::is_scenario) || self.plan.iter().any(Injection::is_step)
+        self.setup.test.as_deref().is_some_and(course::is_scenario)
+            || self.outcome.has_nodes && self.outcome.tests.len() == 1
+            || self.plan.iter().any(Injection::is_step)
     }
 
     /// Returns what has led to its failure, if it is a scenario.

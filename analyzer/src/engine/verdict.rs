@@ -8,7 +8,7 @@ use super::causes::Cause;
 use crate::explore::aim::Aim;
 use crate::explore::evidence::Count;
 use crate::explore::fairness::Doubt;
-use crate::explore::scenario::Story;
+use crate::explore::scenario::{LostWrite, Story};
 use crate::explore::tuning::experiment as tuning;
 use crate::report::escape::{Escaped, clip};
 use crate::report::twin;
@@ -60,13 +60,25 @@ impl Provocation {
 
     /// The same, if the caller knows whether they are a cause. Otherwise they may only have shifted later events.
     pub(crate) fn write_conditions(&self, out: &mut dyn Write, indent: &str, are_cause: bool) -> io::Result<()> {
-        if let Some(Story { steps, beyond_course }) = &self.story {
+        if let Some(Story { steps, beyond_course, has_nodes, lost_write }) = &self.story {
             let start = if steps.is_empty() { " the cluster starts" } else { "" };
-            writeln!(out, "{indent}in this scenario of Peerscope's, which is no test of the course:{start}")?;
+            let whose = if *has_nodes { "" } else { " of Peerscope's, which is no test of the course" };
+            writeln!(out, "{indent}in this scenario{whose}:{start}")?;
             steps
                 .iter()
                 .zip(1..)
                 .try_for_each(|(step, number)| writeln!(out, "{indent}{number:3}. {}", Escaped(step)))?;
+            if let Some(LostWrite { src, failed, runs, .. }) = lost_write {
+                let src = Escaped(src);
+                writeln!(
+                    out,
+                    "{indent}These steps failed in {failed} of {runs} runs, and in none with {src} synced at once."
+                )?;
+                writeln!(
+                    out,
+                    "{indent}Sync that change before a reply or a rename relies on it, or let a restart cope without it."
+                )?;
+            }
             if !beyond_course.is_empty() {
                 let faults = Escaped(beyond_course.join(", or "));
                 let result = match self.within_course {
@@ -140,6 +152,10 @@ impl Verdict {
         self.failure.is_some()
     }
 
+    pub(crate) fn lost_write(&self) -> Option<&LostWrite> {
+        self.provocation.story.as_ref()?.lost_write.as_ref()
+    }
+
     /// Moves its failure to those that do not count.
     pub(super) fn excuse(&mut self, doubt: &Doubt) {
         (self.provocation.excused_cause, self.provocation.excused) = self.failure.take().unzip();
@@ -158,6 +174,9 @@ impl Verdict {
 
     /// Whether it explains a failure better than `other` does.
     pub(crate) fn improves_on(&self, other: &Verdict) -> bool {
+        if self.lost_write().is_none() && other.lost_write().is_some() {
+            return false;
+        }
         let is_better = match (&self.deciding, &other.deciding) {
             (Some(own), Some(other)) => is_better(own, other),
             (own, _) => own.is_some(),

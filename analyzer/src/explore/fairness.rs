@@ -182,7 +182,8 @@ fn doubt_of(
         return (finding.detector == TEST_FAILED && delay_events(trace).next().is_some()).then_some(Doubt::TimeLimit);
     };
     let delays: Vec<_> = delays.into_iter().filter(|delay| delay.id() < failure.id()).collect();
-    if delays.is_empty() {
+    // Nodes must survive any delay. Their deadlines only begin after the last one.
+    if delays.is_empty() || crate::nodes::run_in(trace, failure.test()) {
         return None;
     }
     if course::is_lab(trace) {

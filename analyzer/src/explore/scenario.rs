@@ -1,4 +1,4 @@
-//! Scenarios for a Raft cluster: lists of faults and commands, which a driver in the program executes.
+//! Scenarios for a cluster: lists of faults and commands, which a driver in the program executes.
 //!
 //! A step is an injection like any other, so it is shrunk, saved and replayed in the same way.
 
@@ -18,7 +18,7 @@ use crate::model::{Event, Trace};
 #[cfg(feature = "cli")]
 pub(super) const LONGEST_HOLD_NS: u64 = 4_000_000_000;
 
-/// What a step does. `docs/topics/scenarios.md` describes each.
+/// What a step does. `docs/topics/scenarios.md` and `docs/reference/nodes.md` describe each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Action {
     FivePeers,
@@ -47,10 +47,17 @@ pub(crate) enum Action {
     Join,
     Leave,
     SelectGroup,
+    Reset,
+    SlowDisk,
+    RestartAll,
+    CrashOnNewFile,
+    Admin,
+    KeepWrites,
+    PowerLoss,
 }
 
 impl Action {
-    pub(super) const ALL: [(Action, &str); 26] = [
+    pub(super) const ALL: [(Action, &str); 33] = [
         (Action::FivePeers, "five-peers"),
         (Action::Commands, "commands"),
         (Action::Isolate, "isolate"),
@@ -77,6 +84,13 @@ impl Action {
         (Action::Join, "join"),
         (Action::Leave, "leave"),
         (Action::SelectGroup, "select-group"),
+        (Action::Reset, "reset"),
+        (Action::SlowDisk, "slow-disk"),
+        (Action::RestartAll, "restart-all"),
+        (Action::CrashOnNewFile, "crash-on-new-file"),
+        (Action::Admin, "admin"),
+        (Action::KeepWrites, "keep-writes"),
+        (Action::PowerLoss, "power-loss"),
     ];
 
     pub(super) fn name(self) -> &'static str {
@@ -123,21 +137,56 @@ pub(crate) struct Story {
     pub(crate) steps: Vec<String>,
     /// The faults among them that the course's tester does not produce.
     pub(crate) beyond_course: Vec<String>,
+    /// Whether it is about the user's own nodes, and not about a lab.
+    #[serde(default)]
+    pub(crate) has_nodes: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) lost_write: Option<LostWrite>,
+}
+
+/// A change of a file without whose loss a scenario does not fail.
+#[cfg(feature = "cli")]
+#[derive(Clone, serde::Serialize, serde::Deserialize)]
+pub(crate) struct LostWrite {
+    pub(crate) src: String,
+    pub(crate) text: String,
+    /// In how many of how many runs the steps have failed. None has with that line's changes kept.
+    pub(crate) failed: u64,
+    pub(crate) runs: u64,
+}
+
+#[cfg(feature = "cli")]
+impl LostWrite {
+    pub(crate) fn of(loss: Event<'_>) -> Option<LostWrite> {
+        let text = format!("{}, because it is not synced when the power fails", loss.field::<&str>("detail")?);
+        Some(LostWrite { src: loss.src()?.into(), text, failed: 0, runs: 0 })
+    }
+}
+
+/// Returns the step that syncs each change of one line at once. Its `origin` is in the event of a lost change.
+#[cfg(feature = "cli")]
+pub(crate) fn keep_writes(origin: u64) -> Injection {
+    Injection::everywhere(Effect::Step(Step { action: Action::KeepWrites, who: 0, amount: origin, wait_ms: 0 }))
 }
 
 #[cfg(feature = "cli")]
 impl Story {
     /// Returns the phases of `trace` up to the time of its failure.
     pub(crate) fn of(trace: &Trace, until_ns: u64) -> Story {
-        let mut story = Story::default();
+        let mut story = Story { has_nodes: crate::nodes::starts(trace).next().is_some(), ..Story::default() };
         for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
             let action = phase.field("action").and_then(Action::from_name);
             let name: &str = phase.field("name").unwrap_or_default();
-            // Later phases name the new leader, or the group.
-            if !matches!(action, Some(Action::AwaitLeader | Action::SelectGroup)) {
+            // Later phases name the new leader, the group, or the crash of a node.
+            let is_announcement = match action {
+                Some(Action::AwaitLeader | Action::SelectGroup | Action::PowerLoss | Action::CrashOnNewFile) => true,
+                Some(Action::CrashOnWrite) => story.has_nodes,
+                _ => false,
+            };
+            if !is_announcement {
                 story.add(name);
             }
-            let Some(fault) = beyond_course(phase) else { continue };
+            let Some(fault) = beyond_course(phase).filter(|_| !story.has_nodes) else { continue };
             if !story.beyond_course.iter().any(|other| other == fault) {
                 story.beyond_course.push(fault.into());
             }
@@ -156,7 +205,7 @@ impl Story {
         } else if self.steps.iter().rev().take(2).filter(|it| is_election(it)).count() == 2 && is_election(step) {
             self.steps.pop();
             self.steps.push(format!("after more elections, {step}"));
-        } else if step != "no peer leads" && (step != last || step.contains("restarts")) {
+        } else if step != "no peer leads" && (step != last || step.contains("restarts") || step.starts_with("Admin")) {
             self.steps.push(step.into());
         }
     }

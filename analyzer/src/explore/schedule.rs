@@ -20,8 +20,8 @@ pub use super::source::{Anchor, Sources};
 /// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
 /// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
 /// added the date, async tasks, and the cause of a failure. Version 6 added the steps of a scenario, version 7
-/// more kinds of step, and version 8 those of a sharded service.
-const VERSION: u64 = 8;
+/// more kinds of step, version 8 those of a sharded service, and version 9 those of nodes.
+const VERSION: u64 = 9;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
 /// An hour. A longer delay is a typing error, since tests time out sooner.
@@ -312,7 +312,8 @@ fn first_version(effect: Effect) -> u64 {
         Effect::PreemptTask { .. } | Effect::PauseTask => 5,
         Effect::Step(step) if step.action <= Action::SlowService => 6,
         Effect::Step(step) if step.action <= Action::CrashOnWrite => 7,
-        Effect::Step(_) => 8,
+        Effect::Step(step) if step.action <= Action::SelectGroup => 8,
+        Effect::Step(_) => 9,
     }
 }
 

@@ -95,6 +95,8 @@ pub(crate) struct Outcome {
     pub(crate) has_written: bool,
     /// Whether it is a run of a lab's tester.
     pub(crate) is_lab: bool,
+    /// Whether one of its tests has started the nodes of a scenario.
+    pub(crate) has_nodes: bool,
     /// The full names of the Go subtests that the run reached, if it was asked for them.
     pub(crate) subtests: Vec<String>,
 }
@@ -141,6 +143,7 @@ impl Outcome {
             has_doc_tests: false,
             has_written: false,
             is_lab: false,
+            has_nodes: false,
             subtests: Vec::new(),
         }
     }
@@ -203,6 +206,7 @@ impl Outcome {
         self.build_failure = self.build_failure.take().or(other.build_failure);
         self.simulated_ns = self.simulated_ns.saturating_add(other.simulated_ns);
         self.was_slowed |= other.was_slowed;
+        self.has_nodes |= other.has_nodes;
         self.is_lab |= other.is_lab;
     }
 
@@ -327,6 +331,7 @@ impl Checker {
         if let Some(source) = trace.sources().iter().find(|source| source.header.meta("simulated").is_some()) {
             let end = trace.events().next_back().map(|last| last.ts()).max(source.stopped_ns());
             outcome.simulated_ns = outcome.simulated_ns.saturating_add(end.unwrap_or(0));
+            outcome.has_nodes |= crate::nodes::starts(&trace).next().is_some();
             outcome.was_slowed |= trace.events_saying(&[Kind::Log], "slowed").next().is_some();
         }
         outcome.reports.push(report);

@@ -13,8 +13,7 @@ use crate::course;
 use crate::model::{Event, EventId, Trace};
 
 fn is_in_scenario(trace: &Trace, linked: &Linked) -> bool {
-    let test = trace.event(linked.finding.key_event()).test();
-    test.is_some_and(|test| course::is_scenario(&trace.tests().name(test)))
+    course::is_in_scenario(trace.event(linked.finding.key_event()))
 }
 
 /// Most scenarios have some warning, so one proves nothing about a failed check.

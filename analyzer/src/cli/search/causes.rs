@@ -55,6 +55,8 @@ enum Key<'s> {
     Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
     Choice(String, String),
+    /// The line of a change to a file that a loss of power has undone.
+    LostWrite(&'s str),
     /// The text of a wait that is too short, and that several tests repeat.
     Idiom(String),
     /// In one test: the line that is late, its limit of time, or the task that the test races with. Each assertion that
@@ -98,7 +100,8 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
 
 /// Returns the keys of a failure that need no report of its run.
 fn keys<'s>(test: &'s TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Vec<Key<'s>> {
-    let own = [Some(key(test, verdict, sources)), rule(verdict, sources), idiom(verdict, sources)];
+    let lost_write = verdict.lost_write().map(|write| Key::LostWrite(&write.src));
+    let own = [Some(key(test, verdict, sources)), lost_write, rule(verdict, sources), idiom(verdict, sources)];
     own.into_iter().flatten().chain(deciding(test, verdict)).collect()
 }
 

@@ -13,7 +13,7 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
     let simulated = if test.is_confirmed { "" } else { " simulated" };
     let frequency = match test.result {
         TestResult::Undecided => return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default()),
-        _ if test.id.is_scenario() => "fails in a scenario".into(),
+        _ if test.is_scenario => "fails in a scenario".into(),
         TestResult::Fails if test.runs == 1 => format!("failed in its only{simulated} run{label}"),
         TestResult::Fails if test.failures.len() > 1 && run.verdict.is_proved() => "found in a failing test".into(),
         TestResult::Fails if test.failed == test.runs => format!("fails in every{simulated} run{label}"),
@@ -21,6 +21,7 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         _ => format!("flaky{label}"),
     };
     match &run.verdict.deciding {
+        _ if let Some(write) = run.verdict.lost_write() => format!("{frequency}: {}", clip(&write.text, 600)),
         _ if run.may_be_misread => {
             format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
         }
@@ -49,19 +50,19 @@ pub(super) fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
     let is_panic = detector == Some("task-panicked") && line.is_some_and(|line| !course::is_tester_file(line));
     let is_vague = run.verdict.deciding.as_ref().is_none_or(|it| it.kind == CauseKind::Pause && it.order.is_none());
     let has_own_fix = run.verdict.deciding.as_ref().is_some_and(|it| !it.remedy.is_empty());
-    run.verdict.is_proved() && !has_own_fix || test.is_lab && !test.id.is_scenario() && is_panic && is_vague
+    run.verdict.is_proved() && !has_own_fix || test.is_lab && !test.is_scenario && is_panic && is_vague
 }
 
 /// Whether the failed request says more than the choices of its run. A lab's tester draws its faults at random, and a
 /// solution must cope with any order of its tasks. A pause is still shown, because we have injected it.
 pub(super) fn is_named_by_request(test: &Test, run: &Kept) -> bool {
     let Verdict { deciding, paused_ns, .. } = &run.verdict;
-    test.is_lab && !test.id.is_scenario() && run.request.is_some() && deciding.is_some() && *paused_ns == 0
+    test.is_lab && !test.is_scenario && run.request.is_some() && deciding.is_some() && *paused_ns == 0
 }
 
 /// Whether the message of a failure is ours, and so states its cause.
 fn is_own_check(test: &Test, run: &Kept) -> bool {
-    test.id.is_scenario() || course::classify(&title(run)) == Symptom::RemovedGroup
+    test.is_scenario || course::classify(&title(run)) == Symptom::RemovedGroup
 }
 
 /// Says how many of the independent runs of `test` have failed.

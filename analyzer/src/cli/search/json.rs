@@ -58,7 +58,7 @@ fn test(test: &Test) -> Value {
         test.warnings.iter().map(|it| json!({ "detector": it.detector, "src": it.src(), "title": it.title }));
     json!({
         "name": test.id.to_string(), "package": test.id.package, "result": test.result.name(),
-        "runs": test.runs, "batched": test.batched, "scenario": test.id.is_scenario(), "earlier_runs": test.earlier_runs,
+        "runs": test.runs, "batched": test.batched, "scenario": test.is_scenario, "earlier_runs": test.earlier_runs,
         "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "plain_runs": test.plain_runs.0, "plain_failed": test.plain_runs.1, "real_time": test.real_time, "shortfall": test.shortfall,
         "not_implemented": test.stub, "without_faults": test.is_lab.then_some(test.sightings.unfaulted),

@@ -106,7 +106,7 @@ fn entry(bug: &causes::Bug<'_>, options: &str) -> bugs::Bug {
     };
     // The steps of a scenario bring about their failure with most seeds.
     let time_per_failure = |(test, found): &(&Test, &Found)| {
-        let runs = if test.id.is_scenario() { 2.0 } else { test.sightings.runs_per_failure(&found.run.verdict) };
+        let runs = if test.is_scenario { 2.0 } else { test.sightings.runs_per_failure(&found.run.verdict) };
         test.spent.mul_f64(runs / test.runs.max(1) as f64)
     };
     let mut failures = bug.failures.clone();

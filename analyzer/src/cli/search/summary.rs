@@ -70,6 +70,8 @@ pub(super) struct Test {
     pub(super) set_aside: u64,
     pub(super) has_choices: bool,
     pub(super) is_lab: bool,
+    /// Whether it runs scenarios, on a lab or on nodes.
+    pub(super) is_scenario: bool,
     pub(super) real_time: Option<String>,
     /// Whether its failures are known not to come from the simulator.
     pub(super) is_confirmed: bool,
@@ -255,6 +257,7 @@ impl Summary {
                 set_aside: test.set_aside,
                 has_choices: test.has_choices,
                 is_lab: test.is_lab(),
+                is_scenario: test.is_scenario(),
                 real_time: test.real_time.clone(),
                 is_confirmed: verdict.is_confirmed,
                 stub,

@@ -129,7 +129,7 @@ fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     }
     let is_behind =
         |test: &&Test| test.shortfall.is_some() && test.failures.is_empty() && test.runs + test.earlier_runs < FEW_RUNS;
-    let tests = || summary.tests.iter().filter(|test| !test.id.is_scenario());
+    let tests = || summary.tests.iter().filter(|test| !test.is_scenario);
     let behind = tests().filter(|test| test.stub.is_none()).filter(is_behind).count();
     if behind > 0 {
         let seconds = summary.time_for_more.as_secs() + 1;
@@ -278,16 +278,14 @@ impl<'s> Report<'s> {
     }
 
     fn write_passed(&self, out: &mut dyn Write) -> io::Result<()> {
-        let scenarios = Vec::from_iter(self.summary.tests.iter().filter(|it| it.id.is_scenario() && it.stub.is_none()));
+        let scenarios = Vec::from_iter(self.summary.tests.iter().filter(|it| it.is_scenario && it.stub.is_none()));
         for test in &scenarios {
             let name = if scenarios.len() > 1 { format!(" ({})", self.name(test)) } else { String::new() };
-            writeln!(out, "scenarios: {} of Peerscope's own ran, and {} failed{name}", test.runs, test.failed)?;
+            let whose = if test.id.is_scenario() { " of Peerscope's own" } else { "" };
+            writeln!(out, "scenarios: {}{whose} ran, and {} failed{name}", test.runs, test.failed)?;
         }
-        let (searched, fixed): (Vec<_>, Vec<_>) = self
-            .summary
-            .with(TestResult::Passed)
-            .filter(|test| !test.id.is_scenario())
-            .partition(|test| test.has_choices);
+        let (searched, fixed): (Vec<_>, Vec<_>) =
+            self.summary.with(TestResult::Passed).filter(|test| !test.is_scenario).partition(|test| test.has_choices);
         let mut runs = Vec::from_iter(searched.iter().map(|test| test.runs));
         runs.sort();
         let spread = match runs[..] {
@@ -449,16 +447,16 @@ impl<'s> Report<'s> {
 /// The last line of the report.
 pub(super) fn total(summary: &Summary) -> String {
     use TestResult::*;
-    let is_counted = |test: &&Test| !test.is_known() && test.stub.is_none() && !test.id.is_scenario();
+    let is_counted = |test: &&Test| !test.is_known() && test.stub.is_none() && !test.is_scenario;
     let counted = |result| summary.with(result).filter(is_counted).count();
     let known = summary.tests.iter().filter(|test| test.is_known()).count();
     let counts = [(counted(Flaky), "flaky"), (counted(Fails), "failing"), (known, "with known failures")];
     let counts = counts.into_iter().chain([Undecided, Unfinished, Passed, Skipped].map(|it| (counted(it), it.name())));
-    let stubs = summary.tests.iter().filter(|test| test.stub.is_some() && !test.id.is_scenario()).count();
+    let stubs = summary.tests.iter().filter(|test| test.stub.is_some() && !test.is_scenario).count();
     let counts = counts.chain([(stubs, "not implemented"), (summary.errors.len(), "not searched after an error")]);
     let counts = Vec::from_iter(counts.filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")));
     let mut parts = Vec::from_iter((!counts.is_empty()).then(|| counts.join(", ")));
-    let scenarios = summary.tests.iter().filter(|test| test.id.is_scenario() && test.stub.is_none());
+    let scenarios = summary.tests.iter().filter(|test| test.is_scenario && test.stub.is_none());
     if let Some((failed, runs)) =
         scenarios.map(|it| (it.failed.max(it.failures.len() as u64), it.runs)).reduce(|a, b| (a.0 + b.0, a.1 + b.1))
     {

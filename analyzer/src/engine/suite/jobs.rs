@@ -27,7 +27,7 @@ impl Suite<'_> {
             Step::Search => {
                 test.position += 1;
                 let seed = first.wrapping_add(own_seeds(test) + test.position);
-                match test.id.is_scenario() {
+                match test.is_scenario() {
                     true => (seed, test.provoker.search().plan_for_scenario(test.position, seed)),
                     false => (seed, test.provoker.plan(test.position, seed)),
                 }
@@ -63,7 +63,7 @@ impl Suite<'_> {
         let opinion = if let Step::Opinion(opinion) = step { Some(opinion) } else { None };
         let is_opinion = opinion.is_some();
         let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
-        let each = if test.id.is_scenario() { each.max(tuning::SCENARIO_OUTLIER) } else { each };
+        let each = if test.is_scenario() { each.max(tuning::SCENARIO_OUTLIER) } else { each };
         let run = Run {
             seed: Some(seed).filter(|_| step != Step::Repeat),
             date: match step {

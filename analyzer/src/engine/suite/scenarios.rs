@@ -36,8 +36,12 @@ enum Rank {
     SearchedBefore,
 }
 
-/// Returns the steps of the next run of `scenario`.
-pub(super) fn steps(tests: &[Searched], scenario: &TestId, seed: u64) -> Vec<Injection> {
+/// Returns the steps of the next run of `test`.
+pub(super) fn steps(tests: &[Searched], test: &Searched, seed: u64) -> Vec<Injection> {
+    if test.has_nodes() {
+        return generate::nodes::steps(seed);
+    }
+    let scenario = &test.id;
     let mut part = finished_part(tests, scenario).unwrap_or(Part::Elections);
     // The old edition of talent-plan has no part 2D. Go's driver sees by itself whether there are snapshots.
     if is_rust(scenario) && tests.iter().filter_map(|test| part_for(scenario, test)).max() == Some(Part::Persistence) {
@@ -74,12 +78,15 @@ impl Suite<'_> {
     pub(super) fn update_scenarios(&self, state: &mut State) {
         for index in 0..state.tests.len() {
             let id = &state.tests[index].id;
-            if id.is_scenario() && state.tests[index].role == Role::Test {
+            if state.tests[index].is_scenario() && state.tests[index].role == Role::Test {
                 let share = &mut state.shares.tests[index];
                 share.weight =
                     state.tests.iter().filter(|test| test.id.binary == id.binary && test.role != Role::Race).count()
                         as f64;
                 share.is_always_new = true;
+                if !id.is_scenario() {
+                    continue;
+                }
                 share.guess(Duration::from_millis(500));
                 let is_early = finished_part(&state.tests, id).is_none();
                 state.tests[index].is_replaced = is_early && state.tests[index].runs() == 0;

@@ -230,6 +230,16 @@ impl Searched {
         self.situation.profile == Profile::LAB
     }
 
+    /// Whether its first run has started nodes.
+    pub(crate) fn has_nodes(&self) -> bool {
+        self.situation.profile.has_nodes
+    }
+
+    /// Whether its runs get the steps of a scenario.
+    pub(crate) fn is_scenario(&self) -> bool {
+        self.id.is_scenario() || self.has_nodes()
+    }
+
     pub(crate) fn result(&self) -> TestResult {
         self.verdict().result
     }
@@ -270,7 +280,7 @@ impl Searched {
     /// Whether it has a failure that no second opinion will take back, and that further runs are unlikely to explain.
     pub(super) fn has_certain_failure(&self) -> bool {
         let is_explained = self.real_time.is_some()
-            || self.id.is_scenario()
+            || self.is_scenario()
             || self.failures.iter().any(|it| it.verdict.deciding.is_some());
         self.steps.is_empty()
             && !self.awaits_control()
@@ -306,7 +316,9 @@ impl Searched {
         self.has_passed_assertions |= outcome.end == End::Status(0);
         self.needs_own_process |= step == Step::Suspected && done.verdict.replay.is_none();
         if step == Step::First {
-            self.situation.profile = Profile::of(outcome);
+            // Nodes exist only in a simulation, so no second opinion is possible.
+            let usual = if outcome.has_nodes { Situation::default() } else { self.situation };
+            self.situation = Situation { profile: Profile::of(outcome), ..usual };
             self.simulated_time = Duration::from_nanos(outcome.simulated_ns);
             self.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
             // The names of subtests can differ from run to run.
@@ -387,7 +399,7 @@ impl Searched {
 
     /// Plans to repeat the failures from before its first passing run, which had nothing to be compared with.
     pub(super) fn repeat_early_failures(&mut self) {
-        if self.result() == TestResult::Flaky && self.real_time.is_none() && !self.id.is_scenario() {
+        if self.result() == TestResult::Flaky && self.real_time.is_none() && !self.is_scenario() {
             self.provoker.assume_passing();
             let early = 0..mem::take(&mut self.early_failures).min(self.failures.len());
             let is_proved = |done: &Done| self.situation.profile.relies_on_detectors && shown_in(done) == Shown::Proof;

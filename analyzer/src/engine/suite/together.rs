@@ -25,7 +25,7 @@ fn members(state: &State, binary: Option<usize>, also: impl Fn(&Searched) -> boo
             && test.role == Role::Test
             && test.id.name.is_some()
             && !test.is_subtest()
-            && !test.id.is_scenario();
+            && !test.is_scenario();
         let passes = test.failures.is_empty() && (test.result() == TestResult::Passed || test.awaits_control());
         is_own && test.obstacle.is_none() && (passes || test.fails_only_in_plain_runs() || also(test))
     };

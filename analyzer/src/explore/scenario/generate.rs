@@ -1,6 +1,8 @@
 //! Draws scenarios by swarm testing (Groce and others, ISSTA 2012): each has only some kinds of fault. If every run had
 //! all kinds, they would undo each other, as a restart does a long partition.
 
+pub(crate) mod nodes;
+
 use super::Action::{self, *};
 use super::Step;
 use crate::explore::plan::{Effect, Injection};
@@ -101,8 +103,9 @@ fn needed_for(action: Action) -> Part {
     match action {
         Commands | SteadyCommands | SlowService | Join | Leave | SelectGroup => Part::Log,
         Crash | CrashOnPersist | CrashOnWrite | Restart => Part::Persistence,
+        RestartAll | CrashOnNewFile | SlowDisk | KeepWrites | PowerLoss => Part::Persistence,
         Snapshot | Snapshots | LateSnapshots => Part::Snapshots,
-        FivePeers | AwaitLeader | Isolate | Split | OneWay | Heal | Lose => Part::Elections,
+        FivePeers | AwaitLeader | Isolate | Split | OneWay | Heal | Lose | Reset | Admin => Part::Elections,
         LateRequests | LateReplies | LateVotes | StaleReplies | SlowLink | SlowNetwork => Part::Elections,
     }
 }
@@ -249,6 +252,9 @@ impl Draft {
             Snapshots => &[1, 2, 3, 4, 6, 9],
             SlowService => &[5, 20, 60, 150],
             CrashOnWrite => &[1, 2, 2, 3, 4, 6],
+            CrashOnNewFile => &[1, 1, 2, 3, 4, 5, 7, 10, 14],
+            SlowDisk => &[20, 100, 300],
+            PowerLoss => &[0, 1],
             _ => &[0],
         });
         self.steps.push(Step { action, who, amount, wait_ms: self.random.below(longest_wait_ms) });

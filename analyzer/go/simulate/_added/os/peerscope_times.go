@@ -26,7 +26,7 @@ var (
 //
 //go:norace
 func simListStamped(path string) {
-	if simStampedList == "" || path == "" || path == simLastStamped {
+	if simStampedList == "" || path == "" || path == simLastStamped || runtime.PeerscopeOwnNode() != nil {
 		return
 	}
 	simLastStamped = path

@@ -54,6 +54,7 @@ func simInherit(gp, parent *g) {
 	}
 	if parent.sim.isUser {
 		gp.sim.test, gp.sim.subtest, gp.sim.killed = parent.sim.test, parent.sim.subtest, parent.sim.killed
+		gp.sim.node = parent.sim.node
 		gp.sim.seed(simDraw(&parent.sim.children))
 		return
 	}

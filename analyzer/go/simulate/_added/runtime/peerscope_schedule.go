@@ -21,6 +21,7 @@ type simG struct {
 	keepsTurn   int32 // Positive while it blocks only for the runtime.
 	test        uint8 // An index into sim.tests.
 	killed      *bool // Whether its simulated process has ended; nil in the real one.
+	node        *PeerscopeNode
 	due         int64
 	left, right guintptr // Its children in sim.due.
 

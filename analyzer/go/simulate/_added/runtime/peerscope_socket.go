@@ -32,6 +32,7 @@ type PeerscopeSocket struct {
 	ID             uint64
 	Peer, Listener *PeerscopeSocket // Of a connection: its other end, and the socket that accepts it.
 	IsDatagram     bool
+	Node           *PeerscopeNode
 	Tag            any       // For the recorder.
 	Origin         []uintptr // The stack that made it listen.
 
@@ -49,6 +50,8 @@ type PeerscopeSocket struct {
 
 	inbox     *simPacket
 	lastIn    *simPacket
+	tagged    *simPacket // Where TakeTag continues.
+	heldUntil int64
 	queued    int              // The bytes in its inbox.
 	backlog   *PeerscopeSocket // The first connection that a listener has not accepted, or the next such one.
 	nextBound *PeerscopeSocket
@@ -104,6 +107,7 @@ func PeerscopeNewSocket(isUnix, isIPv6, isDatagram bool) *PeerscopeSocket {
 func simNewSocket(isUnix, isIPv6, isDatagram bool) *PeerscopeSocket {
 	s := new(PeerscopeSocket)
 	simSockets.count++
+	s.Node = PeerscopeOwnNode()
 	s.ID, s.IsUnix, s.IsIPv6, s.IsDatagram = simSockets.count, isUnix, isIPv6, isDatagram
 	s.SendBuffer, s.ReceiveBuffer = simSocketBuffer, simSocketBuffer
 	if !isUnix && !isDatagram {
@@ -279,6 +283,7 @@ func (s *PeerscopeSocket) Connect(to PeerscopeAddress) (errno int) {
 		s.Local.IP = to.loopback().IP
 	}
 	end := simNewSocket(s.IsUnix, listener.IsIPv6, false)
+	end.Node = listener.Node
 	end.Local, end.Remote, end.isConnected = s.Remote, s.Local, true
 	end.SendBuffer, end.ReceiveBuffer, end.Options = listener.SendBuffer, listener.ReceiveBuffer, listener.Options
 	s.Peer, s.Listener, end.Peer, end.Listener = end, listener, s, listener
@@ -336,6 +341,12 @@ func (s *PeerscopeSocket) Close() {
 	if s.isConnected || s.isListening {
 		PeerscopeStep()
 	}
+	if s.release(); s.isConnected || s.isListening {
+		s.report(PeerscopeClosed)
+	}
+}
+
+func (s *PeerscopeSocket) release() {
 	index := s.Descriptor - PeerscopeFirstSocket
 	simSockets.open[index], simSockets.free, s.isClosed = nil, min(simSockets.free, index), true
 	for link := &simSockets.bound; s.isBound && *link != nil; link = &(*link).nextBound {
@@ -355,7 +366,4 @@ func (s *PeerscopeSocket) Close() {
 		s.wakeBothEnds()
 	}
 	s.inbox, s.lastIn, s.queued, s.backlog = nil, nil, 0, nil
-	if s.isConnected || s.isListening {
-		s.report(PeerscopeClosed)
-	}
 }

@@ -15,6 +15,8 @@ type simPacket struct {
 	readyAt  int64
 	endsRead bool // A read that has taken it returns, although more may be there.
 	next     *simPacket
+	tag      any
+	isBegun  bool
 }
 
 // PeerscopeFault changes what happens to one write. The zero value changes nothing.
@@ -23,6 +25,7 @@ type PeerscopeFault struct {
 	SplitAt            int   // A stream's receiver reads this many bytes first.
 	IsLost, IsRepeated bool  // Of a datagram.
 	Resets             bool  // The connection breaks instead.
+	Tag                any   // See TakeTag.
 }
 
 // PeerscopeOnSend is set by the recorder in a provoked run.
@@ -68,7 +71,17 @@ func simCopy(to, from []byte) int {
 	return n
 }
 
-func (s *PeerscopeSocket) hasPacket() bool { return s.inbox != nil && s.inbox.readyAt <= faketime }
+func (s *PeerscopeSocket) hasPacket() bool {
+	return s.inbox != nil && max(s.inbox.readyAt, s.heldUntil) <= faketime
+}
+
+// TakeTag returns the next tag of a write of which the latest read has returned the first bytes, or nil.
+func (s *PeerscopeSocket) TakeTag() (tag any) {
+	for ; tag == nil && s.tagged != nil && s.tagged.isBegun; s.tagged = s.tagged.next {
+		tag, s.tagged.tag = s.tagged.tag, nil
+	}
+	return tag
+}
 
 func (s *PeerscopeSocket) takeError() (errno int) {
 	errno, s.err = s.err, 0
@@ -128,7 +141,7 @@ func (s *PeerscopeSocket) sendStream(bytes []byte) (n, errno int) {
 	if fault.SplitAt > 0 {
 		to.deliver(bytes[:fault.SplitAt], s.Local, fault.Late).endsRead = true
 	}
-	to.deliver(bytes[fault.SplitAt:], s.Local, fault.Late)
+	to.deliver(bytes[fault.SplitAt:], s.Local, fault.Late).tag = fault.Tag
 	return len(bytes), 0
 }
 
@@ -155,7 +168,7 @@ func (s *PeerscopeSocket) sendDatagram(bytes []byte, address PeerscopeAddress) (
 	}
 	fault := s.faultOf(to, bytes)
 	if !fault.IsLost {
-		to.deliver(bytes, from, fault.Late)
+		to.deliver(bytes, from, fault.Late).tag = fault.Tag
 	}
 	if fault.IsRepeated {
 		to.deliver(bytes, from, fault.Late)
@@ -171,7 +184,7 @@ func (s *PeerscopeSocket) Receive(buffer []byte, peek bool) (n, size int, from P
 		return 0, 0, from, simENOTCONN
 	case s.hasPacket():
 		from, size = s.inbox.from, len(s.inbox.bytes)
-	case s.inbox != nil:
+	case s.inbox != nil || s.heldUntil > faketime:
 		return 0, 0, from, simEAGAIN
 	case s.err != 0:
 		return 0, 0, from, s.takeError()
@@ -181,8 +194,12 @@ func (s *PeerscopeSocket) Receive(buffer []byte, peek bool) (n, size int, from P
 	if peek && s.hasPacket() {
 		return simCopy(buffer, s.inbox.bytes), size, from, 0
 	}
+	if s.Node != nil {
+		s.tagged = s.inbox
+	}
 	for s.hasPacket() {
 		p := s.inbox
+		p.isBegun = p.isBegun || n < len(buffer)
 		s.queued -= s.cost(p)
 		copied := simCopy(buffer[n:], p.bytes)
 		if n, p.bytes = n+copied, p.bytes[copied:]; len(p.bytes) > 0 && !s.IsDatagram {

@@ -61,6 +61,13 @@ fn is_recorded_late(event: Event<'_>) -> bool {
     matches!(event.kind(), Some(Kind::ChanNew | Kind::ChanSent | Kind::TaskWake))
 }
 
+/// A simulation runs one task at a time, so the order of two writes is known even if nothing synchronizes them.
+fn is_before(facts: &Facts<'_>, earlier: EventId, event: Event<'_>) -> bool {
+    let source = facts.trace().source(event.source());
+    let is_serial = source.is_rewritten() && source.header.meta("simulated").is_some();
+    is_serial && facts.trace().event(earlier).source() == event.source() || facts.order().before(earlier, event.id())
+}
+
 /// The successive highest terms that one task recorded, each with its first event. Both terms and events ascend.
 type Stated = Vec<(Term, EventId)>;
 
@@ -103,7 +110,7 @@ impl Life {
         for line in lines {
             let stated = self.lines.get(&line).map_or(&[][..], |stated| stated);
             let larger = stated.partition_point(|(other, _)| *other <= term);
-            let known = stated[larger..].partition_point(|(_, other)| facts.order().before(*other, event.id()));
+            let known = stated[larger..].partition_point(|(_, other)| is_before(facts, *other, event));
             let Some(&(from, earlier)) = known.checked_sub(1).and_then(|last| stated.get(larger + last)) else {
                 if matches!(found, Against::Nothing) {
                     found = Against::Beside;

@@ -323,8 +323,7 @@ pub(super) fn entry_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Op
 pub(super) fn leader_campaigns(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let change = step.writes.first_role.filter(|_| step.before.role == Some(RaftRole::Leader))?;
     // A scenario allows any number of elections.
-    let test = cx.facts.trace().event(change).test().map(|test| cx.facts.trace().tests().name(test));
-    if step.after.campaigned != Some(change) || test.is_some_and(|name| course::is_scenario(&name)) {
+    if step.after.campaigned != Some(change) || course::is_in_scenario(cx.facts.trace().event(change)) {
         return None;
     }
     let (old, term, scope) = (cx.term_at(step.before.elected?)?, step.after.term?, cx.scope(step.peer));

@@ -1,0 +1,24 @@
+//! Recognizes the traces of a scenario with nodes. Its test has any name, so the driver marks it with an event.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::model::{Event, TestId, Trace};
+
+/// How the message of a test begins if its system fails before the first fault.
+pub const FAILS_WITHOUT_FAULTS: &str = "the system does not work even without faults";
+
+/// Returns the event with which each scenario of `trace` starts its nodes.
+pub fn starts(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
+    let is_simulated = |phase: &Event<'_>| trace.source(phase.source()).header.meta("simulated").is_some();
+    trace.events_of(&[Kind::TestPhase]).filter(|phase| phase.field::<u64>("nodes").is_some()).filter(is_simulated)
+}
+
+/// Whether `test` runs such a scenario.
+pub fn run_in(trace: &Trace, test: Option<TestId>) -> bool {
+    starts(trace).any(|start| start.test() == test)
+}
+
+/// Returns the changes of files that a crash has undone or interrupted. Each event has the line of its change.
+pub fn damaged_changes(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
+    trace.events_of(&[Kind::Fault]).filter(|fault| fault.field("what") == Some("disk"))
+}

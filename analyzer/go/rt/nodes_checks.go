@@ -1,0 +1,180 @@
+//go:build simulation && linux
+
+// Checks a scenario's nodes before the first fault and after the last one.
+
+package rt
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+)
+
+// patientCall is how many timeouts a check waits for one answer.
+const patientCall = 20
+
+type appliedCommand struct {
+	command string
+	by      int
+}
+
+// fail ends the test in the trace at once, so that a report shows the state of that moment.
+func (w *world) fail(site *Site, format string, args ...interface{}) {
+	if w.hasFailed {
+		return
+	}
+	w.hasFailed, w.isOver = true, true
+	why := fmt.Sprintf(format, args...)
+	TracedTest{site, w.t}.Error(why)
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	g.abortTest(site, why)
+}
+
+// lineOf gives a failed check the line of one of the test's functions. A search tells failures apart by their lines.
+func lineOf(function interface{}) *Site { return functionSite(reflect.ValueOf(function).UnsafePointer()) }
+
+func (h *host) checkApplied(index uint64, command string) {
+	first := h.commands.get(index)
+	switch h.applied = index; {
+	case command == "":
+	case first.command == "":
+		h.commands.put(index, appliedCommand{command, h.id})
+	case privateCopy(first.command) != command:
+		h.fail(userSite(Current()), "the nodes disagree: node %d applies %.60q at index %d, where node %d has applied %.60q",
+			h.id, command, index, first.by, privateCopy(first.command))
+	}
+}
+
+// patience returns how long a healthy cluster may take for one step of a check.
+func (w *world) patience() time.Duration { return max(recoveryTime, 30*w.Timeout) }
+
+// deadline paces the attempts of a check.
+type deadline struct {
+	*world
+	at    uint64
+	pause time.Duration
+}
+
+func (w *world) deadline(limit time.Duration) *deadline {
+	return &deadline{w, now() + uint64(limit), w.Timeout / 4}
+}
+
+// retry waits for the next attempt, and reports whether there is one.
+func (d *deadline) retry() bool {
+	d.sleep(d.pause)
+	d.pause = min(d.pause*5/4, 4*d.Timeout)
+	return now() < d.at && !d.hasFailed
+}
+
+// callAny tries each node in turn. If none answers, it returns their errors.
+func (w *world) callAny(first *host, key string, isPut bool) (h *host, result, errors string) {
+	h = first
+	for range w.hosts {
+		value := ""
+		if isPut {
+			key, value = w.newWrite()
+		}
+		result, err := h.call(checkingClient, key, value, patientCall)
+		if err == nil {
+			return h, result, ""
+		}
+		errors, h = errors+fmt.Sprintf("; node %d: %.100v", h.id, err), w.next(h)
+	}
+	return nil, "", errors[len("; "):]
+}
+
+// awaitCall repeats that until the deadline.
+func (d *deadline) awaitCall(first *host, key string, isPut bool) (h *host, result, errors string) {
+	for {
+		if h, result, errors = d.callAny(first, key, isPut); h != nil || !d.retry() {
+			return h, result, errors
+		}
+	}
+}
+
+// warmUp checks that the test's functions work, and then starts the clients.
+func (w *world) warmUp() {
+	const prefix = "the system does not work even without faults: "
+	site := userSite(w.driver)
+	w.areInitialized = make(chan struct{})
+	w.clients.spawn("init", w.initializeClients)
+	<-w.areInitialized
+	d := w.deadline(w.patience())
+	if h, _, errors := d.awaitCall(w.hosts[0], "", true); h == nil {
+		w.fail(site, prefix+"no Put succeeds within %v (%s)", w.patience(), errors)
+		return
+	}
+	for _, want := range [2]*request{w.written[0], {key: "k0"}} {
+		h, got, errors := d.awaitCall(w.latest, want.key, false)
+		for h != nil && got != want.value && d.retry() {
+			h, got, errors = d.awaitCall(w.latest, want.key, false)
+		}
+		if h == nil {
+			w.fail(site, prefix+"Get(%q) should return %q, but fails (%s)", want.key, want.value, errors)
+		} else if got != want.value {
+			w.fail(site, prefix+"Get(%q) should return %q, but node %d returns %.60q", want.key, want.value, h.id, got)
+		}
+	}
+	w.startClients()
+	w.sleep(2 * w.Timeout)
+}
+
+func (w *world) initializeClients() {
+	initialize()
+	close(w.areInitialized)
+}
+
+func (w *world) checkRecovery(limit time.Duration) {
+	w.sleep(2 * w.Timeout)
+	w.isOver = true
+	d := w.deadline(limit)
+	if h, _, errors := d.awaitCall(w.latest, "", true); h == nil {
+		w.fail(lineOf(w.Put), "no progress: no Put succeeds within %v after the last fault (%s)", limit, errors)
+	}
+	goal := w.latest.applied
+	for _, h := range w.hosts {
+		// A node may only learn of the last entry from a later one.
+		for d = w.deadline(limit); !h.isRemoved && (!h.canServe() || h.applied < goal) && d.retry(); {
+			w.callAny(w.latest, "", true)
+		}
+		if !h.isRemoved && !h.canServe() {
+			w.fail(lineOf(w.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
+		} else if !h.isRemoved && h.applied < goal {
+			w.fail(lineOf(w.Start), "a node stays behind: node %d has applied index %d of %d, %v after the last fault", h.id, h.applied, goal, limit)
+		}
+	}
+	for i := 0; i < len(sharedKeys) && !w.StaleReads && !w.hasFailed; i++ {
+		w.callAny(w.latest, sharedKeys[i], false)
+	}
+	for _, write := range w.written {
+		w.checkWrite(write, limit)
+	}
+}
+
+// checkWrite reads an acknowledged write back. If reads may be stale, each node that answers must come to have it.
+func (w *world) checkWrite(write *request, limit time.Duration) {
+	readers := w.hosts
+	if !w.StaleReads {
+		readers = []*host{w.latest}
+	}
+	key, value := privateCopy(write.key), privateCopy(write.value)
+	for _, reader := range readers {
+		if w.hasFailed || reader.isRemoved {
+			continue
+		}
+		d := w.deadline(limit)
+		h, got, errors := d.awaitCall(reader, key, false)
+		for h != nil && got != value && d.retry() {
+			w.callAny(w.latest, "", true)
+			h, got, errors = d.awaitCall(reader, key, false)
+		}
+		if h == nil {
+			w.fail(lineOf(w.Put), "no progress: no Get succeeds within %v after the last fault (%s)", limit, errors)
+		} else if got != value && !h.isRemoved {
+			w.fail(lineOf(w.Get), "an acknowledged write is lost: node %d has acknowledged %s = %s, but node %d returns %.60q %v after the last fault",
+				write.host.id, key, value, h.id, got, limit)
+		}
+	}
+}

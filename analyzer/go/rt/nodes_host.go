@@ -1,0 +1,195 @@
+//go:build simulation && linux
+
+// Starts and crashes the nodes of a scenario. Each runs as a simulated process, like a daemon of the 2026 lab.
+
+package rt
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"runtime"
+	"syscall"
+	"time"
+)
+
+// host is a node across its restarts.
+type host struct {
+	*world
+	id, starts int
+	disk       nodeDisk
+	process    *nodeProcess
+	node       *Node  // What the test's functions get in this incarnation.
+	starter    uint64 // The goroutine that has called Start.
+	isRemoved  bool
+	applied    uint64
+	fuse       fuse
+	slowDisk   time.Duration
+}
+
+// nodeProcess is one incarnation of a node, or the process of all clients.
+type nodeProcess struct {
+	daemon
+	simulated runtime.PeerscopeNode
+	host      *host // nil for the clients.
+	isKilled  bool  // By the scenario.
+}
+
+func (w *world) newProcess(h *host, scope *Scope) *nodeProcess {
+	p := &nodeProcess{daemon: daemon{scope: scope, test: w.driver.test, isNode: true}, host: h}
+	p.simulated.Killed, p.simulated.Tag = &p.killed, p
+	p.keep(p)
+	return p
+}
+
+func processOf(node *runtime.PeerscopeNode) *nodeProcess {
+	if node == nil {
+		return nil
+	}
+	return node.Tag.(*nodeProcess)
+}
+
+// hostOf returns nil for the clients and the test.
+func hostOf(node *runtime.PeerscopeNode) *host {
+	if p := processOf(node); p != nil {
+		return p.host
+	}
+	return nil
+}
+
+// runningNode returns the process of the caller's node, or nil. It also knows the goroutines and timers of libraries.
+func runningNode() *daemon {
+	if p := processOf(runtime.PeerscopeOwnNode()); p != nil {
+		return &p.daemon
+	}
+	return nil
+}
+
+func (p *nodeProcess) spawn(name string, body func()) {
+	g := Go(driverSite(name))
+	g.daemon, g.Scope = &p.daemon, p.scope
+	go p.run(g, body)
+}
+
+func (p *nodeProcess) run(g *G, body func()) {
+	p.simulated.Join()
+	step() // The process may have ended since.
+	g.Run(body)
+	if p.host != nil && p.host.starter == getg() {
+		select {} // See host.canServe.
+	}
+}
+
+// initialize gives the running process its own package-level variables.
+func initialize() {
+	*Own(&os.Args), *Own(&flag.CommandLine) = []string{"node"}, flag.NewFlagSet("node", flag.ContinueOnError)
+	for _, path := range declaredPackages {
+		for _, step := range initializers.get(hashString(path)) {
+			repeatInitializer(path, step)
+		}
+	}
+}
+
+func repeatInitializer(path string, step func()) {
+	defer noteFailedInitializer(path)
+	step()
+}
+
+// noteFailedInitializer recovers from a second registration with a dependency, whose variables all nodes share.
+func noteFailedInitializer(path string) {
+	if site, value := panicSite(), recover(); value != nil {
+		Gap(site, fmt.Sprintf("the rest of an init function of %s in each node, because it cannot run twice (%v)", path, value))
+	}
+}
+
+func (h *host) isUp() bool { return h.process != nil && !h.process.killed }
+
+// canServe reports whether the test's functions can be called for the node.
+func (h *host) canServe() bool {
+	if !h.isUp() || h.InProcess && h.node.State == nil {
+		return false
+	}
+	if h.InProcess {
+		runtime.PeerscopeFollow(h.starter)
+	}
+	return true
+}
+
+func (h *host) start() {
+	how := "fresh"
+	if h.starts > 0 {
+		how = "restarted"
+		h.recordFault("restart", h)
+	}
+	p := h.newProcess(h, NewScope(h.driver.Scope.Test, nil, h.id, h.starts))
+	p.server = h.rafts.servers[h.id]
+	h.process, h.applied = p, 0
+	h.node = &Node{ID: h.id, Dir: h.disk.data(), All: h.all, Restarts: h.starts, host: h}
+	h.starts++
+	// The node may have removed its directory.
+	os.Mkdir(h.node.Dir, 0o700)
+	directory, err := syscall.Open(h.node.Dir, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	refuseIf(err)
+	p.simulated.Directory = directory
+	emitIn(Current(), p.scope, nil, "peer.start", "how", how, "members", ids(h.hosts))
+	p.spawn("Start", h.boot)
+	h.sleep(startupTime)
+}
+
+func (h *host) boot() {
+	h.starter = getg()
+	os.Setenv("TMPDIR", h.disk.temp())
+	initialize()
+	h.Start(h.node)
+}
+
+// crash does not return if the caller belongs to the node.
+func (h *host) crash() {
+	h.recordFault("crash", h)
+	h.fuse = fuse{}
+	if h.losesPower {
+		h.losePower()
+	}
+	h.process.kill()
+}
+
+func (p *nodeProcess) kill() {
+	p.isKilled = true
+	p.end("killed", nil)
+}
+
+// release does what the kernel does at the end of a process.
+func (p *nodeProcess) release() {
+	p.simulated.CloseSockets()
+	h, how := p.host, "killed"
+	if h == nil {
+		return
+	}
+	h.disk.unlockFiles()
+	if p.status != nil {
+		how = "crashed"
+		h.fail(lineOf(h.Start), "node %d ends with %v", h.id, p.status)
+	} else if !p.isKilled {
+		if how = "returned"; !h.isRemoved {
+			h.fail(lineOf(h.Start), "node %d exits by itself", h.id)
+		}
+	}
+	if raft := p.server.peer; raft != nil {
+		raft.stopped, p.server.up = true, false
+	}
+	emitIn(Current(), p.scope, nil, "peer.stop", "how", how)
+}
+
+func ids(hosts []*host) (all []int) {
+	for _, h := range hosts {
+		all = push(all, h.id)
+	}
+	return all
+}
+
+// refuseIf ends a run in which the simulator's own use of files has failed.
+func refuseIf(err error) {
+	if err != nil {
+		Refuse("the disk of a node cannot be simulated: " + err.Error())
+	}
+}

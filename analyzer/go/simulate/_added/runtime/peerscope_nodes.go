@@ -1,0 +1,130 @@
+// Tracks which node of a scenario a goroutine belongs to. Its descendants, timers and sockets belong to the same one.
+
+package runtime
+
+import "unsafe"
+
+// PeerscopeNode is a simulated machine, from one start to the next crash.
+type PeerscopeNode struct {
+	Killed    *bool
+	Tag       any // For the recorder.
+	Directory int // A descriptor of its working directory, or 0 for that of the test.
+	instances *simInstance
+}
+
+// simInstance is what a node uses in place of a shared object.
+type simInstance struct {
+	shared, own unsafe.Pointer
+	next        *simInstance
+}
+
+// PeerscopeOwnNode returns the caller's node, or nil.
+//
+//go:nosplit
+func PeerscopeOwnNode() *PeerscopeNode { return getg().sim.node }
+
+// Join makes the caller a goroutine of the node.
+func (n *PeerscopeNode) Join() { getg().sim.node, getg().sim.killed = n, n.Killed }
+
+// instance returns where the node keeps its own instance of a shared object.
+func (n *PeerscopeNode) instance(shared unsafe.Pointer) *simInstance {
+	for it := n.instances; it != nil; it = it.next {
+		if it.shared == shared {
+			return it
+		}
+	}
+	n.instances = &simInstance{shared: shared, next: n.instances}
+	return n.instances
+}
+
+// PeerscopeOwn returns the running node's instance of an object, and creates it on first use. Outside a node, it
+// returns the shared one.
+//
+//go:norace
+func PeerscopeOwn[T any](shared *T, create func() *T) *T {
+	n := PeerscopeOwnNode()
+	if n == nil {
+		return shared
+	}
+	it := n.instance(unsafe.Pointer(shared))
+	if it.own == nil {
+		PeerscopeSetNode(nil)
+		it.own = unsafe.Pointer(create())
+		PeerscopeSetNode(n)
+		it.publish()
+	}
+	return (*T)(it.acquire())
+}
+
+// publish and acquire order the creation before each use, as the initialization of a package would.
+func (it *simInstance) publish() {
+	if raceenabled {
+		racerelease(unsafe.Pointer(it))
+	}
+}
+
+func (it *simInstance) acquire() unsafe.Pointer {
+	if raceenabled {
+		raceacquire(unsafe.Pointer(it))
+	}
+	return it.own
+}
+
+// PeerscopeSetNode lets the simulator act outside a node for a moment. The goroutine still ends with that node.
+func PeerscopeSetNode(n *PeerscopeNode) { getg().sim.node = n }
+
+// PeerscopeFollow shows the race detector that the caller has seen all that a live goroutine has done so far.
+func PeerscopeFollow(descriptor uint64) {
+	if gp := guintptr(descriptor).ptr(); raceenabled {
+		racereleasemergeg(gp, unsafe.Pointer(gp))
+		raceacquire(unsafe.Pointer(gp))
+	}
+}
+
+// PeerscopeOnConnect is set by a scenario. It returns how long to wait for a link between two nodes, or 0.
+var PeerscopeOnConnect func(from, to *PeerscopeNode) int64
+
+// PeerscopeConnectDelay returns that time for a TCP connection to an address.
+func PeerscopeConnectDelay(descriptor int, to PeerscopeAddress) int64 {
+	s := PeerscopeSocketOf(uintptr(descriptor))
+	if s == nil || s.Node == nil || s.IsDatagram {
+		return 0
+	}
+	if to.isWildcard() {
+		to = to.loopback()
+	}
+	if listener := s.find(to); listener != nil {
+		return PeerscopeOnConnect(s.Node, listener.Node)
+	}
+	return 0
+}
+
+// CloseSockets does what the kernel does at the end of a process.
+func (n *PeerscopeNode) CloseSockets() {
+	for _, s := range simSockets.open {
+		if s != nil && s.Node == n {
+			s.pd = nil
+			s.release()
+		}
+	}
+}
+
+// Break resets a connection at both ends, and drops what has not been read. It returns false if that had ended already.
+func (s *PeerscopeSocket) Break() bool {
+	if s.isClosed || s.Peer.isClosed || s.isAtEnd && s.cannotWrite {
+		return false
+	}
+	for _, end := range [2]*PeerscopeSocket{s, s.Peer} {
+		end.inbox, end.lastIn, end.queued = nil, nil, 0
+		end.reset()
+	}
+	return true
+}
+
+// Hold hides from a socket all that the other end sends or does, for this many nanoseconds.
+func (s *PeerscopeSocket) Hold(duration int64) { s.heldUntil = faketime + duration }
+
+// HeldFor returns the rest of that time. It is negative once that has passed.
+func (s *PeerscopeSocket) HeldFor() int64 { return s.heldUntil - faketime }
+
+func (s *PeerscopeSocket) IsClosed() bool { return s.isClosed }
