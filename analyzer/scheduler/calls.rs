@@ -39,7 +39,9 @@ pub(crate) unsafe fn dispatch(number: usize, arguments: Arguments) -> isize {
     unsafe {
         match Baton::take() {
             Some(baton) if number == EXIT => baton.end_thread(id_address()),
-            Some(mut baton) => baton.with_paths(number, arguments, |baton| baton.simulate(number, arguments)),
+            Some(mut baton) => baton.with_paths(number, arguments, |baton| {
+                baton.on_machine(number, arguments, |baton| baton.simulate(number, arguments))
+            }),
             None => kernel::call(number, arguments),
         }
     }
@@ -116,13 +118,15 @@ impl Baton {
                 SOCKET | BIND | CONNECT | LISTEN | SHUTDOWN | GETSOCKNAME | GETPEERNAME | SETSOCKOPT | GETSOCKOPT => {
                     self.point(None);
                     let watched = if matches!(number, CONNECT | LISTEN) { self.reach_watched() } else { None };
+                    self.stop_if_killed();
                     let result = self.socket_call(number, arguments, watched);
                     self.wake_pollers();
-                    result
+                    if number == CONNECT && result == EINPROGRESS { self.finish_connect(a) } else { result }
                 }
                 CLOSE | DUP2 | DUP3 | EPOLL_CTL => {
                     if number == CLOSE {
                         self.remove_alarm(a as i32);
+                        self.delay_close(a);
                     }
                     let result = kernel::call(number, arguments);
                     self.wake_pollers();
@@ -131,7 +135,7 @@ impl Baton {
                 OPEN | MKDIR | UNLINK => self.file_call(number, arguments, a),
                 OPENAT | STATX => self.file_call(number, arguments, b),
                 _ if CHANGING.contains(&number) => self.change_files(number, arguments),
-                // No simulation loses power, and waiting for the disk can take most of a run.
+                // Only a node can lose power, and waiting for the disk can take most of a run.
                 FSYNC | FDATASYNC if matches!(file_type(a), FileType::Regular(_) | FileType::Directory) => 0,
                 // Callers fall back to calls that we can inspect.
                 SENDFILE | SPLICE | CLONE3 => ENOSYS,

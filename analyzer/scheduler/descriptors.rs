@@ -10,14 +10,12 @@ use alloc::vec::Vec;
 use crate::baton::Baton;
 use crate::files::{FileType, file_type};
 use crate::kernel::{self, Arguments, EAGAIN, SOL_SOCKET, array, output};
-use crate::log::word;
-use crate::notes::Notes;
 use crate::protocol::{Awaited, Choice, Kind};
 use crate::queue::{NEVER, ThreadId};
 use crate::simulation::Simulation;
 
 const READABLE: i16 = 1;
-const WRITABLE: i16 = 4;
+pub(crate) const WRITABLE: i16 = 4;
 pub(crate) const DONT_WAIT: usize = 0x40;
 const WAIT_FOR_ALL: usize = 0x100;
 
@@ -35,6 +33,11 @@ fn poll_now(all: &mut [Poll]) -> isize {
     unsafe { kernel::call(kernel::POLL, [output(all), all.len(), 0]) }
 }
 
+/// Whether a call that transfers data sends it.
+pub(crate) fn is_output(number: usize) -> bool {
+    matches!(number, kernel::WRITE | kernel::WRITEV | kernel::SENDTO | kernel::SENDMSG)
+}
+
 /// Whether the other end of a socket is closed.
 pub(crate) fn is_hung_up(descriptor: i32) -> bool {
     poll_now(&mut [Poll { descriptor, wanted: 0, found: 0 }]) > 0
@@ -42,6 +45,10 @@ pub(crate) fn is_hung_up(descriptor: i32) -> bool {
 
 pub(crate) fn is_readable(descriptor: i32) -> bool {
     poll_now(&mut [Poll { descriptor, wanted: READABLE, found: 0 }]) > 0
+}
+
+pub(crate) fn is_writable(descriptor: i32) -> bool {
+    poll_now(&mut [Poll { descriptor, wanted: WRITABLE, found: 0 }]) > 0
 }
 
 /// Calls `attempt` with the descriptor in non-blocking mode. Also returns whether its own mode is blocking.
@@ -67,9 +74,15 @@ pub(crate) struct Descriptors {
 }
 
 impl Descriptors {
-    pub(crate) fn ready_waiters(&mut self) -> Vec<ThreadId> {
-        let is_ready = |(thread, all): (&ThreadId, &mut Vec<Poll>)| (poll_now(all) != 0).then_some(*thread);
-        self.waiters.iter_mut().filter_map(is_ready).collect()
+    pub(crate) fn ready_waiters(&self) -> Vec<ThreadId> {
+        // One call can check as many descriptors as a process may have.
+        const BATCH: usize = 256;
+        let mut all = Vec::from_iter(self.waiters.values().flatten().copied());
+        all.chunks_mut(BATCH).for_each(|batch| _ = poll_now(batch));
+        let threads = self.waiters.iter().flat_map(|(thread, own)| own.iter().map(|_| *thread));
+        let mut ready = Vec::from_iter(threads.zip(all).filter(|(_, poll)| poll.found != 0).map(|(thread, _)| thread));
+        ready.dedup();
+        ready
     }
 }
 
@@ -96,7 +109,7 @@ impl Baton {
         }
     }
 
-    fn wait_for(&mut self, descriptor: usize, wanted: i16, deadline: u64) -> bool {
+    pub(crate) fn wait_for(&mut self, descriptor: usize, wanted: i16, deadline: u64) -> bool {
         self.poll(&mut [Poll { descriptor: descriptor as i32, wanted, found: 0 }], deadline) > 0
     }
 
@@ -118,7 +131,7 @@ impl Baton {
     /// The arguments must be valid for the call.
     pub(crate) unsafe fn transfer(&mut self, number: usize, arguments: Arguments) -> isize {
         let [descriptor, buffer, length, ..] = arguments;
-        let is_output = matches!(number, kernel::WRITE | kernel::WRITEV | kernel::SENDTO | kernel::SENDMSG);
+        let is_output = is_output(number);
         // Printing must not affect the schedule, and a terminal may take its time.
         let kind = if descriptor as u32 <= 2 { FileType::Regular(0) } else { file_type(descriptor) };
         // SAFETY: the caller's promise.
@@ -150,6 +163,9 @@ impl Baton {
         socket: Option<u64>,
     ) -> isize {
         self.point(None);
+        if socket.is_some() {
+            self.stop_if_killed();
+        }
         let (descriptor, mut done, mut deadline) = (rest[0], 0, None);
         let flags = match number {
             kernel::SENDTO | kernel::RECVFROM => rest[3],
@@ -193,16 +209,14 @@ impl Baton {
         }
     }
 
-    /// Copies what a logger or a lab prints into the trace. The `peerscope` crate does that itself.
+    /// Copies what a logger or a peer prints into the trace. The `peerscope` crate does that itself.
     fn note_log_line(&mut self, text: &[u8]) {
         const MAX_BYTES: usize = 480;
         let (site, running, text) = (self.look(), self.running, &text[..text.len().min(MAX_BYTES)]);
-        let is_of_lab = self.notes != Notes::None && site.place.is_printing && site.place.line != 0;
-        if (site.place.is_logging || is_of_lab) && self.recorder.is_none() && self.has_room() {
+        let is_of_peer = self.has_peers() && site.place.is_printing && site.place.line != 0;
+        if (site.place.is_logging || is_of_peer) && self.recorder.is_none() && self.has_room() {
             let continues = !site.place.is_logging && text.len() < MAX_BYTES && !text.ends_with(b"\n");
-            for chunk in text.chunks(24) {
-                self.record_for(running, site.origin, Kind::Text, [0, 8, 16].map(|start| word(chunk, start)));
-            }
+            self.record_text(running, text);
             self.record_for(running, site.origin, Kind::Print, [text.len() as u64, continues.into(), 0]);
         }
     }

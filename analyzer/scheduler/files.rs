@@ -97,7 +97,7 @@ pub(crate) fn absolute(directory: usize, path: &[u8]) -> Vec<u8> {
     clean
 }
 
-fn inode_at(directory: usize, path: &CStr) -> Option<u64> {
+pub(crate) fn inode_at(directory: usize, path: &CStr) -> Option<u64> {
     const WITHOUT_FOLLOWING: usize = 0x100;
     const WANTS_INODE: usize = 0x100;
     let mut status = [0_u64; 32];

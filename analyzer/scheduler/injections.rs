@@ -38,6 +38,8 @@ impl Simulation {
         // The harness's `main` has a line in the user's file, but its thread is not in the trace. A schedule is made from
         // the trace, so it could not repeat an injection there.
         let is_in_test = !self.is_in_harness() && !self.owners.leaders().is_empty();
+        // The driver of a scenario is not a part of the system, and neither is a node that it has killed.
+        let is_in_test = is_in_test && !(self.machines.exist() && (self.is_leader() || self.is_killed(self.running)));
         (site.place.line != 0 && is_in_test && self.can_record_injections()).then(|| self.arrival(site.place.line))
     }
 
@@ -55,6 +57,9 @@ impl Baton {
     pub(crate) fn inject(&mut self, site: &Site, point: Point) {
         let Some(arrival) = self.arrival_at(site) else { return };
         self.pause(site, arrival, point);
+        if self.is_killed(self.running) {
+            return;
+        }
         // A delay of the test itself shows nothing about the program.
         if !site.place.is_tracked && !self.is_leader() {
             if let Some(delay) = self.plan.delay(arrival, point) {

@@ -38,6 +38,7 @@ mod injections;
 mod kernel;
 mod locks;
 mod log;
+mod machines;
 mod memory;
 mod notes;
 mod owners;

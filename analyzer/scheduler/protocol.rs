@@ -207,7 +207,7 @@ numbered! {
 numbered! {
     /// What a record says. The comments name its `values`.
     Kind {
-        /// The new thread.
+        /// The new thread, and its machine or 0.
         Spawn,
         Begin,
         /// Up to 16 bytes of text.
@@ -266,7 +266,7 @@ numbered! {
         /// Follows the first use of memory by a task that was held back, if another has written to it meanwhile: the
         /// `caller` and the `callee` of that write.
         Conflict,
-        /// 24 bytes of the next [`Kind::Print`].
+        /// 24 bytes of the next [`Kind::Print`] or [`Kind::Event`].
         Text,
         /// A logger prints a line: its length, and 1 if the line continues in the next such record.
         Print,
@@ -281,6 +281,17 @@ numbered! {
         Timer,
         /// A note of a lab: the number of its words, which fill the next records. 0 says that no more notes fit.
         Note,
+        /// A node starts: the number of its new machine, the node, and how often it has started before.
+        Boot,
+        /// The machine whose threads end.
+        Kill,
+        /// An event of a scenario with nodes: the length of its text, and its machine or 0. The text has the kind, and
+        /// then the name and the value of each field, with [`SEPARATOR`] between them. A value begins with its type: `t`
+        /// for text, `n` for a number, and `l` for numbers with spaces between them.
+        Event,
+        /// A message between nodes: its ID, the other node, and its [`Transport`] with its length in the upper bytes.
+        Send,
+        Receive,
         /// A [`Hang`].
         Stop,
         /// A [`Refusal`], and the number of the system call.
@@ -328,7 +339,19 @@ numbered! {
         SocketFeature,
         SocketBuffer,
         TooManyThreads,
+        /// A thread waits for a lock that a killed node holds.
+        SharedLock,
     }
+}
+
+/// Separates the parts of a [`Kind::Event`]. UTF-8 never has this byte.
+pub(crate) const SEPARATOR: u8 = 0xff;
+
+/// In the text of a [`Kind::Event`], a return address between two of these stands for " at file:line".
+pub(crate) const AT_LINE: char = '\0';
+
+numbered! {
+    Transport { Tcp, Udp, Grpc, }
 }
 
 /// The names of the points in a plan that the scheduler has, by their numbers in a record.

@@ -72,6 +72,8 @@ pub(crate) enum Timer {
     Task(ThreadId),
     /// Late bytes arrive on a socket.
     Socket,
+    /// The last threads of a killed node stop.
+    Machine(usize),
 }
 
 pub(crate) enum Next {
@@ -142,6 +144,12 @@ impl Queue {
         let may_skip = is_yield || !self.preempted.is_empty();
         let next = self.ready.first().filter(|_| may_skip).map_or(0, |next| next.0);
         self.ready.insert((self.now.max(next) + 1, thread));
+    }
+
+    /// For a thread that never runs again.
+    pub(crate) fn forget(&mut self, thread: ThreadId) {
+        self.ready.retain(|(_, id)| *id != thread);
+        self.preempted.retain(|(_, id)| *id != thread);
     }
 
     pub(crate) fn has_ready(&self) -> bool {

@@ -13,7 +13,8 @@ use crate::environment::Changed;
 use crate::files::Files;
 use crate::kernel;
 use crate::locks::{Call, Hold, Holds};
-use crate::log::Log;
+use crate::log::{Log, word};
+use crate::machines::{MachineId, Machines};
 use crate::notes::{LAB_RECORDS, Notes};
 use crate::owners::Owners;
 use crate::plan::{Injection, Plan};
@@ -70,6 +71,9 @@ pub(crate) struct Thread {
     pub(crate) has_timed_out: bool,
     /// As in [`Record::tasks`], when it last ran.
     pub(crate) tasks: [u32; 2],
+    pub(crate) machine: MachineId,
+    /// That of the next thread that it starts, if that is not its own.
+    pub(crate) machine_of_child: Option<MachineId>,
 }
 
 impl Thread {
@@ -98,11 +102,14 @@ impl Thread {
             wait: None,
             has_timed_out: false,
             tasks: [0; 2],
+            machine: 0,
+            machine_of_child: None,
         }
     }
 }
 
 pub(crate) struct Simulation {
+    pub(crate) seed: u64,
     pub(crate) threads: BTreeMap<ThreadId, Thread>,
     pub(crate) running: ThreadId,
     pub(crate) created: ThreadId,
@@ -115,6 +122,7 @@ pub(crate) struct Simulation {
     pub(crate) files: Files,
     pub(crate) changed_variables: Changed,
     pub(crate) sockets: Sockets,
+    pub(crate) machines: Machines,
     pub(crate) holds: Holds,
     wakers: Wakers,
     pub(crate) tasks: Tasks,
@@ -142,6 +150,7 @@ impl Simulation {
         let tests = log.tests();
         let seed = mix(log.get(Header::Seed), tests[0]);
         Simulation {
+            seed,
             threads: BTreeMap::from([(0, Thread::new(seed, Site::default()))]),
             running: 0,
             is_calm: log.get(Header::Seed) >> 32 == CALM_SEEDS,
@@ -154,6 +163,7 @@ impl Simulation {
             files,
             changed_variables: Changed::new(),
             sockets: Sockets::default(),
+            machines: Machines::default(),
             holds: Holds::default(),
             wakers: Wakers::default(),
             tasks: Tasks::default(),
@@ -188,6 +198,11 @@ impl Simulation {
     /// Whether the running thread is a test's own, or `main` in a program without the harness.
     pub(crate) fn is_leader(&self) -> bool {
         self.owners.leaders().contains(&self.running)
+    }
+
+    /// Whether the program is a lab, or a scenario with nodes.
+    pub(crate) fn has_peers(&self) -> bool {
+        self.notes != Notes::None || self.machines.exist()
     }
 
     /// Notes a choice that the running thread makes, unless that is the harness's.
@@ -268,7 +283,7 @@ impl Simulation {
 
     /// The same for a task that its thread need not be polling.
     pub(crate) fn record_of_task(&mut self, (thread, task): (u32, u32), origin: Origin, kind: Kind, values: [u64; 3]) {
-        if self.tasks.is_helper(thread) {
+        if self.tasks.is_helper(thread) || self.is_killed(thread) && !matches!(kind, Kind::Stop | Kind::Refuse) {
             return;
         }
         let (stamp, tasks) = (self.stamp(), self.threads.get(&thread).map_or([0; 2], |it| it.tasks));
@@ -282,6 +297,13 @@ impl Simulation {
         self.record_for(self.running, origin, kind, values);
     }
 
+    /// Records the text of the next record.
+    pub(crate) fn record_text(&mut self, thread: ThreadId, text: &[u8]) {
+        for chunk in text.chunks(24) {
+            self.record_for(thread, Origin::default(), Kind::Text, [0, 8, 16].map(|start| word(chunk, start)));
+        }
+    }
+
     /// Records a lock or a wait, unless there are too many.
     pub(crate) fn detail(&mut self, thread: ThreadId, origin: Origin, kind: Kind, values: [u64; 3]) {
         if self.has_room() {
@@ -291,10 +313,10 @@ impl Simulation {
 
     /// Whether locks and waits are still recorded.
     pub(crate) fn has_room(&mut self) -> bool {
-        let is_recorded = !self.tasks.is_helper(self.running);
+        let is_recorded = |own: &Self| !own.tasks.is_helper(own.running) && !own.is_killed(own.running);
         let limit = if self.notes == Notes::None { DETAILED_RECORDS } else { LAB_RECORDS };
         let limit = limit + self.plan.watch.map_or(0, |watch| watch.records);
-        if self.log.len() >= limit && is_recorded && !core::mem::replace(&mut self.is_truncated, true) {
+        if self.log.len() >= limit && is_recorded(self) && !core::mem::replace(&mut self.is_truncated, true) {
             self.record(Kind::Truncate, [0; 3]);
         }
         !self.is_truncated
@@ -345,6 +367,7 @@ impl Simulation {
                 Next::Run(id) if id & TASK != 0 => self.release_task(id),
                 Next::Run(id) => {
                     self.running = id;
+                    self.enter_machine();
                     let thread = self.me();
                     thread.begin_slice(is_calm);
                     let (turn, kernel_id) = (thread.turn, thread.kernel_id);
@@ -377,6 +400,7 @@ impl Simulation {
             Timer::Descriptor(descriptor) => self.expire(descriptor),
             Timer::Task(task) => self.release_task(task),
             Timer::Socket => self.deliver_late(),
+            Timer::Machine(machine) => self.take_down(machine),
         }
         // Each check follows a chain of threads, and one in a few timers is soon enough.
         let leaders = self.owners.leaders();

@@ -4,7 +4,10 @@
 //! `epoll` work on them. Where a program could tell the difference, it is refused rather than misled.
 
 mod address;
+mod arrows;
 mod backlog;
+mod dialing;
+mod links;
 mod messages;
 mod transfer;
 
@@ -12,11 +15,13 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use self::address::{Address, Name, UNIX, V4, V6};
+use self::arrows::Arrows;
 use self::backlog::{Backlog, Route};
+use self::links::{End, Links};
 use crate::descriptors::without_blocking;
 use crate::files::{FileType, file_type};
 use crate::kernel::{self, Arguments, SOL_SOCKET, array, input, output};
-use crate::kernel::{EADDRINUSE, EAFNOSUPPORT, EAGAIN, ECONNREFUSED, ENOPROTOOPT, ENOTCONN};
+use crate::kernel::{EADDRINUSE, EAFNOSUPPORT, EAGAIN, ECONNREFUSED, EINPROGRESS, ENOPROTOOPT, ENOTCONN};
 use crate::protocol::{Kind, Refusal, access};
 use crate::simulation::Simulation;
 use crate::stack::Site;
@@ -28,6 +33,7 @@ const FIRST_PORT: u16 = 32_768;
 const BACKLOG: usize = 4096;
 
 const REUSE_ADDRESS: usize = 2;
+const ERROR: usize = 4;
 const SEND_BUFFER: usize = 7;
 const LINGER: usize = 13;
 const REUSE_PORT: usize = 15;
@@ -42,7 +48,8 @@ const MULTICAST: [(usize, usize); 3] = [(0, 35), (0, 39), (41, 20)];
 
 #[derive(Clone)]
 struct Socket {
-    inode: u64,
+    /// Counts the sockets. Unlike that of inodes, their order is the same in each run.
+    number: u64,
     family: u16,
     kind: usize,
     /// Where the server of a stream has begun to listen.
@@ -53,6 +60,8 @@ struct Socket {
     options: BTreeMap<(usize, usize), Vec<u8>>,
     /// Whether a write to a closed connection fails. In TCP, the first one succeeds.
     knows_of_close: bool,
+    /// Is set if it connects two nodes.
+    end: Option<End>,
 }
 
 impl Socket {
@@ -87,6 +96,9 @@ pub(crate) struct Sockets {
     /// The last site that has listened on each port, and the lines of those whose connections have had a write.
     servers: BTreeMap<u16, Site>,
     used_servers: BTreeSet<u64>,
+    pub(crate) links: Links,
+    arrows: Arrows,
+    created: u64,
 }
 
 fn inode_of(descriptor: usize) -> Option<u64> {
@@ -102,6 +114,8 @@ impl Simulation {
         let [descriptor, pointer, length, ..] = arguments;
         if number == kernel::SOCKET {
             return self.create_socket(arguments);
+        } else if number == kernel::SHUTDOWN {
+            self.delay_close(descriptor);
         }
         let Some((inode, mut socket)) = inode_of(descriptor).and_then(|it| self.sockets.all.remove_entry(&it)) else {
             // SAFETY: the caller's promise.
@@ -143,7 +157,8 @@ impl Simulation {
                 }
                 kernel::SHUTDOWN => {
                     socket.knows_of_close |= pointer as u32 != 0 || socket.remote.is_none();
-                    if let Some(backlog) = self.sockets.backlogs.get_mut(&(inode, None)).filter(|_| pointer as u32 != 0)
+                    if let Some(backlog) =
+                        self.sockets.backlogs.get_mut(&(socket.number, None)).filter(|_| pointer as u32 != 0)
                     {
                         backlog.shutdown = Some(pointer);
                         if pointer as u32 == 2 { kernel::call(number, [descriptor, 0]) } else { 0 }
@@ -169,9 +184,12 @@ impl Simulation {
         let real = if is_internet { [UNIX.into(), flags, 0] } else { [family.into(), flags, protocol] };
         // SAFETY: no pointers.
         let descriptor = unsafe { kernel::call(kernel::SOCKET, real) };
-        let (inode, server, local, remote, options, knows_of_close) = Default::default();
+        let (number, server, local, remote, options, knows_of_close, end) = Default::default();
         if is_internet {
-            self.adopt(descriptor, Socket { inode, family, kind, server, local, remote, options, knows_of_close });
+            self.adopt(
+                descriptor,
+                Socket { number, family, kind, server, local, remote, options, knows_of_close, end },
+            );
         }
         descriptor
     }
@@ -182,7 +200,8 @@ impl Simulation {
         let Some(inode) = usize::try_from(descriptor).ok().and_then(inode_of) else { return };
         // SAFETY: the buffer is valid for its length.
         unsafe { kernel::call(kernel::SETSOCKOPT, [descriptor as usize, SOL_SOCKET, SEND_BUFFER, input(&BYTES), 4]) };
-        self.sockets.all.insert(inode, Socket { inode, ..socket });
+        self.sockets.created += 1;
+        self.sockets.all.insert(inode, Socket { number: self.sockets.created, ..socket });
     }
 
     /// # Safety
@@ -230,6 +249,7 @@ impl Simulation {
             if result == 0 {
                 socket.local = Some(address);
                 self.sockets.used_ports.insert(address.port);
+                self.sockets.links.hosts.extend(self.node().map(|node| (address.name(), node)));
             }
             if result != EADDRINUSE {
                 return result;
@@ -257,11 +277,20 @@ impl Simulation {
         let connect = |_: &mut Simulation, name: &Name| unsafe {
             kernel::call(kernel::CONNECT, [descriptor, input(name), name.len()])
         };
+        let link = self.link_to(remote).filter(|_| socket.kind == STREAM && socket.remote.is_none());
         let result = match socket.kind {
+            _ if link.is_some_and(|link| !self.sockets.links.is_open(link)) => EINPROGRESS,
             STREAM => without_blocking(descriptor, || self.reach(remote, connect)).0,
             _ => 0,
         };
-        if result == 0 {
+        if matches!(result, 0 | EINPROGRESS) {
+            if let Some((link, local)) = link.zip(socket.local) {
+                let end = *socket.end.insert(self.sockets.links.add(link, local.specified()));
+                match result {
+                    0 => _ = self.sockets.links.arriving.insert(local.name(), end.connection),
+                    _ => self.dial(descriptor, end, remote),
+                }
+            }
             (socket.local, socket.remote) = (socket.local.map(Address::specified), Some(remote.specified()));
             socket.server = self.sockets.servers.get(&remote.port).copied().unwrap_or_default();
         }
@@ -274,8 +303,8 @@ impl Simulation {
         match results.find(|result| *result != ECONNREFUSED) {
             Some(EAGAIN) => self.refuse(Refusal::SocketBuffer, 0),
             Some(result) => return result,
-            // A real server may have this port.
-            None if self.sockets.used_ports.insert(remote.port) => {
+            // A real server may have this port, unless it is that of a node that has not started yet.
+            None if self.sockets.used_ports.insert(remote.port) && !self.machines.exist() => {
                 self.record(Kind::Unanswered, [remote.port.into(), 0, 0]);
             }
             None => {}
@@ -292,7 +321,10 @@ impl Simulation {
         let (option, is_set) = ((level as u32 as usize, name as u32 as usize), number == kernel::SETSOCKOPT);
         // SAFETY: the caller's promise. The stored values are valid for their lengths.
         unsafe {
-            if option.0 == SOL_SOCKET && REAL_OPTIONS.contains(&option.1) {
+            if let Some(error) = self.sockets.links.error(socket).filter(|_| !is_set && option == (SOL_SOCKET, ERROR)) {
+                kernel::store(value, -error as i32);
+                return 0;
+            } else if option.0 == SOL_SOCKET && REAL_OPTIONS.contains(&option.1) {
                 return kernel::call(number, arguments);
             } else if OFFLOADS.contains(&option) {
                 return ENOPROTOOPT;
@@ -321,12 +353,13 @@ impl Simulation {
         let result =
             unsafe { kernel::call(kernel::ACCEPT4, [descriptor, output(&mut name), output(&mut 26_u32), flags]) };
         if result >= 0 {
-            let remote = Address::of_name(&name).specified();
+            let (end, client) = self.accept_node(result as usize, &name, flags).unzip();
+            let remote = client.unwrap_or(Address::of_name(&name).specified());
             // SAFETY: the caller's promise.
             unsafe { remote.write(listener.family, pointer, length) };
             let local =
                 listener.local.map(|it| if it == it.specified() { it } else { Address { ip: remote.ip, ..it } });
-            self.adopt(result, Socket { local, remote: Some(remote), ..listener.clone() });
+            self.adopt(result, Socket { local, remote: Some(remote), end, ..listener.clone() });
         }
         result
     }

@@ -1,9 +1,8 @@
-//! Slows down a lab's thread that polls without sleeping. A run would otherwise take millions of steps for each second.
+//! Slows down a peer's thread that polls without sleeping. A run would otherwise take millions of steps for each second.
 
 #![forbid(unsafe_code)]
 
 use crate::baton::Baton;
-use crate::notes::Notes;
 use crate::stack::Site;
 
 /// A thread spins once it has taken this many steps, and has waited for nothing but locks.
@@ -22,7 +21,7 @@ pub(crate) struct Spin {
 impl Baton {
     /// Makes each round of a busy loop take a millisecond.
     pub(crate) fn pace(&mut self, site: &Site) {
-        if self.notes == Notes::None {
+        if !self.has_peers() {
             return;
         }
         let spin = &mut self.me().spin;

@@ -9,7 +9,6 @@ use core::cmp::Ordering;
 use core::ops::Range;
 
 use crate::baton::{Baton, Turn};
-use crate::notes::Notes;
 use crate::plan::Point;
 use crate::protocol::{Awaited, Choice, Hang, Header, Kind, MAX_RECORDS, Operation, Refusal};
 use crate::queue::{NEVER, START_UP, TIMER_SLACK, ThreadId, Timer};
@@ -185,8 +184,11 @@ impl Baton {
         if !matches!(Awaited::from_number(values[0]), Some(Awaited::Lock | Awaited::SharedLock)) {
             self.me().spin = Default::default();
         }
-        // Most waits in a lab are those of the idle threads of its network.
-        let is_idle = self.notes != Notes::None && origin.caller == 0 && !self.is_leader();
+        if on == Awaited::Futex {
+            self.check_shared_lock(values[1] as usize);
+        }
+        // Most waits in a lab are those of the idle threads of its network, and in a node those of its runtime.
+        let is_idle = self.has_peers() && origin.caller == 0 && !self.is_leader();
         // The future of a `block_on` has its own wait.
         let is_recorded = !self.is_in_executor(running) && !is_idle;
         if is_recorded {
@@ -196,6 +198,9 @@ impl Baton {
         self.changed_at = self.steps;
         self.log.set(Header::Heartbeat, self.steps);
         self.switch();
+        if on != Awaited::Futex {
+            self.stop_if_killed();
+        }
         let me = self.me();
         let has_timed_out = me.has_timed_out;
         me.call.iter_mut().for_each(|call| call.has_timed_out = has_timed_out);
@@ -207,11 +212,14 @@ impl Baton {
 
     /// Registers a thread that is about to be created. It does not run before [`Baton::spawned`].
     pub(crate) fn prepare_thread(&mut self) -> (ThreadId, &'static Turn) {
+        if !self.tasks.starts_helper(self.running) {
+            self.stop_if_killed();
+        }
         let (site, id) = (self.locate(None), self.created);
         if id == MAX_THREADS {
             self.refuse(Refusal::TooManyThreads, 0);
         }
-        let thread = Thread::new(self.me().random.next(), site);
+        let mut thread = Thread::new(self.me().random.next(), site);
         let parent = self.running;
         self.owners.spawn(parent);
         if id > self.owners.first_leader() {
@@ -220,6 +228,9 @@ impl Baton {
         self.created += 1;
         self.count_threads();
         self.tasks.claim_helper(id, parent);
+        if !self.tasks.is_helper(id) {
+            thread.machine = self.me().machine_of_child.take().unwrap_or(self.me().machine);
+        }
         (id, self.threads.entry(id).or_insert(thread).turn)
     }
 
@@ -230,14 +241,15 @@ impl Baton {
             self.owners.end(id);
             return;
         };
-        let thread = self.thread(id);
+        let Some(thread) = self.threads.get_mut(&id) else { return };
         thread.handle = handle;
         let (site, latency) = (thread.site, thread.random.within(START_UP));
         if self.tasks.is_helper(id) {
             return self.rest_helper(id);
         }
         self.me().site = site;
-        self.record(Kind::Spawn, [id.into(), 0, 0]);
+        let machine = self.machine_of(id) as u64;
+        self.record(Kind::Spawn, [id.into(), machine, 0]);
         self.queue.make_ready(id, latency);
         self.advance(SPAWN_STEPS, false);
     }
@@ -248,6 +260,7 @@ impl Baton {
         (me.kernel_id, me.stack) = (kernel_id, stack);
         let site = me.site;
         self.log.set(Header::Running, kernel_id);
+        self.stop_if_killed();
         self.record(Kind::Begin, [0; 3]);
         if self.is_leader() {
             self.choose_phase();

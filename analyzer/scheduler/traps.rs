@@ -34,24 +34,45 @@ pub(crate) fn install() {
     const WITH_CONTEXT_AND_REENTRANT: usize = 0x4400_0004;
     const ON_SIGNAL_STACK: usize = 0x0800_0000;
     const NO_NEW_PRIVILEGES: usize = 38;
-    const SET_FILTER: usize = 1;
-    const WITHOUT_SPECULATION_BARRIER: usize = 4;
-    let filter = filter();
-    // SAFETY: the actions and the filter have the kernel's layouts.
-    let result = unsafe {
+    const CLONE_THREAD: usize = 0x1_0000;
+    // SAFETY: the actions have the kernel's layout.
+    unsafe {
         for (signal, handler, flags) in [(SIGSYS, on_call as *const (), 0), (SIGSEGV, on_fault as _, ON_SIGNAL_STACK)] {
             let action = [handler as usize, WITH_CONTEXT_AND_REENTRANT | flags, __restore_rt as *const () as usize, 0];
             kernel::call(SIGACTION, [signal, input(&action), 0, 8]);
         }
         kernel::call(SIGPROCMASK, [1, input(&OURS), 0, 8]);
         kernel::call(PRCTL, [NO_NEW_PRIVILEGES, 1]);
-        let program = [filter.len(), input(&filter[..])];
-        kernel::call(kernel::SECCOMP, [SET_FILTER, WITHOUT_SPECULATION_BARRIER, input(&program)])
-    };
-    if result != 0 {
+    }
+    let refused = REFUSED.iter().flat_map(|(_, numbers)| *numbers).filter(|number| **number != CLONE);
+    let numbers = SIMULATED.iter().chain(CHANGING).chain(refused).chain(&[SIGACTION, SIGPROCMASK]);
+    let new_process = Flagged { number: CLONE, argument: 0, flag: CLONE_THREAD, is_set: false };
+    add_filter(&filter(&Vec::from_iter(numbers.copied()), new_process));
+    trap_counter(true);
+}
+
+/// Also traps these calls and shared mappings, on the calling thread and those that descend from it.
+pub(crate) fn watch_disks(numbers: &[usize]) {
+    const SHARED: usize = 1;
+    add_filter(&filter(numbers, Flagged { number: kernel::MMAP, argument: 3, flag: SHARED, is_set: true }));
+}
+
+/// A call that is trapped only with or without a flag.
+struct Flagged {
+    number: usize,
+    argument: usize,
+    flag: usize,
+    is_set: bool,
+}
+
+fn add_filter(filter: &[u64]) {
+    const SET_FILTER: usize = 1;
+    const WITHOUT_SPECULATION_BARRIER: usize = 4;
+    let program = [filter.len(), input(filter)];
+    // SAFETY: the program has the kernel's layout.
+    if unsafe { kernel::call(kernel::SECCOMP, [SET_FILTER, WITHOUT_SPECULATION_BARRIER, input(&program)]) } != 0 {
         kernel::give_up(crate::protocol::NO_SECCOMP);
     }
-    trap_counter(true);
 }
 
 fn trap_counter(is_on: bool) {
@@ -60,23 +81,20 @@ fn trap_counter(is_on: bool) {
     unsafe { kernel::call(PRCTL, [SET_TSC, 1 + usize::from(is_on)]) };
 }
 
-/// A BPF program that traps our list of calls, unless we make them or they create a thread.
-fn filter() -> Vec<u64> {
-    const CLONE_THREAD: usize = 0x1_0000;
+/// A BPF program that traps these calls, unless we make them.
+fn filter(numbers: &[usize], Flagged { number, argument, flag, is_set }: Flagged) -> Vec<u64> {
     let instruction = |code: u64, yes: usize, no: usize, k: usize| {
         code | (yes as u64) << 16 | (no as u64) << 24 | u64::from(k as u32) << 32
     };
     let load = |offset| instruction(0x20, 0, 0, offset);
     let skip_if_equal = |value, yes, no| instruction(0x15, yes, no, value);
     let (allow, trap) = (instruction(6, 0, 0, 0x7fff_0000), instruction(6, 0, 0, 0x3_0000));
-    let refused = REFUSED.iter().flat_map(|(_, numbers)| *numbers).filter(|number| **number != CLONE);
-    let numbers = Vec::from_iter(SIMULATED.iter().chain(CHANGING).chain(refused).chain(&[SIGACTION, SIGPROCMASK]));
-    let listed =
-        numbers.iter().enumerate().map(|(index, number)| skip_if_equal(**number, numbers.len() - index + 3, 0));
-    let clone = [skip_if_equal(CLONE, 0, 2), load(16), instruction(0x45, 0, 1, CLONE_THREAD), allow];
+    let listed = numbers.iter().enumerate().map(|(index, number)| skip_if_equal(*number, numbers.len() - index + 3, 0));
+    let test = instruction(0x45, is_set.into(), (!is_set).into(), flag);
+    let flagged = [skip_if_equal(number, 0, 2), load(16 + 8 * argument), test, allow];
     let own = kernel::return_address();
     let caller = [load(8), skip_if_equal(own, 0, 3), load(12), skip_if_equal(own >> 32, 0, 1), allow, trap];
-    [load(0)].into_iter().chain(listed).chain(clone).chain(caller).collect()
+    [load(0)].into_iter().chain(listed).chain(flagged).chain(caller).collect()
 }
 
 extern "C" fn on_call(_: i32, _: usize, context: &mut Context) {

@@ -51,6 +51,7 @@
 //! - [`sync`] and [`thread`] are drop-in replacements for their namesakes in `std`. The features `tokio`, `parking_lot`,
 //!   `crossbeam` and `futures` add modules that replace those crates. [`task`] tracks tasks on any other executor.
 //!   `tokio-stream`, `tokio-util` and `serde` make the tracked types work with those crates.
+//! - The feature `nodes` adds a module that tests a replicated system with partitions, crashes and lost writes.
 //! - [`layer()`] records `tracing` events. Peerscope's own events are mirrored to `tracing` with the target
 //!   `peerscope::TOPIC`.
 //!
@@ -83,6 +84,8 @@ mod interop;
 #[cfg(feature = "futures")]
 pub mod labrpc;
 mod macros;
+#[cfg(feature = "nodes")]
+pub mod nodes;
 #[cfg(feature = "parking_lot")]
 pub mod parking_lot;
 pub mod raft;

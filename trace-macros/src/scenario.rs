@@ -10,9 +10,9 @@ mod cluster;
 mod delays;
 mod driver;
 mod lanes;
-mod record;
+pub(crate) mod record;
 mod service;
-mod steps;
+pub(crate) mod steps;
 mod talent_plan;
 mod watchdog;
 

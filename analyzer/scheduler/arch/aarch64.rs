@@ -21,6 +21,11 @@ pub(crate) mod calls {
         RECVMMSG = 243, SENDMMSG = 269, RENAMEAT2 = 276, SECCOMP = 277, GETRANDOM = 278, EXECVEAT = 281, STATX = 291,
     }
 
+    crate::kernel::constants! { usize:
+        FLOCK = 32, FTRUNCATE = 46, FALLOCATE = 47, FCHDIR = 50, GETDENTS = 61, LSEEK = 62, PREAD = 67, PWRITEV = 70,
+        SYNC = 81, SETRLIMIT = 164, MSYNC = 227, SYNCFS = 267, COPY_FILE_RANGE = 285, PWRITEV2 = 287,
+    }
+
     // The kernel lacks these, so the numbers are our own. `adapt` replaces those that the scheduler makes.
     crate::kernel::constants! { usize:
         OPEN = 1024, POLL = 1025, ACCESS = 1026, DUP2 = 1027, READLINK = 1028, EPOLL_WAIT = 1029, TIME = 1030,

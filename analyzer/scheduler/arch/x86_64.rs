@@ -24,6 +24,12 @@ pub(crate) mod calls {
         ACCEPT4 = 288, SIGNALFD = 289, EVENTFD = 290, DUP3 = 292, INOTIFY_INIT1 = 294, RECVMMSG = 299, SENDMMSG = 307,
         RENAMEAT2 = 316, SECCOMP = 317, GETRANDOM = 318, EXECVEAT = 322, STATX = 332,
     }
+
+    // Only the machines of a scenario need these.
+    crate::kernel::constants! { usize:
+        LSEEK = 8, PREAD = 17, MSYNC = 26, FLOCK = 73, FTRUNCATE = 77, FCHDIR = 81, SETRLIMIT = 160, SYNC = 162,
+        GETDENTS = 217, FALLOCATE = 285, PWRITEV = 296, SYNCFS = 306, COPY_FILE_RANGE = 326, PWRITEV2 = 328,
+    }
 }
 
 // The positions of words in `struct stat`.

@@ -8,7 +8,9 @@ use alloc::collections::btree_map::Entry;
 use alloc::vec::Vec;
 
 use super::address::Name;
+use super::links::Link;
 use crate::kernel::{self, EAGAIN, input};
+use crate::machines::host::Handle;
 use crate::queue::Timer;
 use crate::simulation::Simulation;
 
@@ -18,12 +20,15 @@ const MAX_DATAGRAMS: usize = 256;
 /// The copies of descriptors are high, so that the program's own have their usual numbers.
 const FIRST_COPY: usize = 256;
 
-/// The inode of the sender, and the receiver of a datagram.
+/// The [number](super::Socket::number) of the sender, and the receiver of a datagram.
 pub(super) type Route = (u64, Option<Name>);
 
 pub(super) struct Backlog {
     /// A copy of the sender's descriptor, which the program may close meanwhile.
-    descriptor: usize,
+    descriptor: Handle,
+    /// Nothing of a stream arrives while this is cut, or before the time `resumes_at`.
+    pub(super) link: Option<Link>,
+    pub(super) resumes_at: u64,
     /// Each with the time before which it must not arrive.
     writes: VecDeque<(u64, Vec<u8>)>,
     bytes: usize,
@@ -32,12 +37,16 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
+    pub(super) fn clear(&mut self) {
+        (self.writes, self.bytes) = (VecDeque::new(), 0);
+    }
+
     /// Hands the writes that are due to the kernel. Returns whether any are left.
     fn deliver(&mut self, receiver: Option<&Name>, now: u64) -> bool {
         const DONT_WAIT_OR_SIGNAL: usize = 0x4040;
         let (name, length) = receiver.map_or((0, 0), |name| (input(name), name.len()));
         while let Some((due, data)) = self.writes.front_mut() {
-            let arguments = [self.descriptor, input(&data[..]), data.len(), DONT_WAIT_OR_SIGNAL, name, length];
+            let arguments = [self.descriptor.0, input(&data[..]), data.len(), DONT_WAIT_OR_SIGNAL, name, length];
             // SAFETY: the data and the name are valid for their lengths.
             let sent = match if *due > now { EAGAIN } else { unsafe { kernel::call(kernel::SENDTO, arguments) } } {
                 EAGAIN => return true,
@@ -50,16 +59,22 @@ impl Backlog {
                 self.writes.pop_front();
             }
         }
-        // SAFETY: no pointers.
-        self.shutdown.into_iter().for_each(|how| _ = unsafe { kernel::call(kernel::SHUTDOWN, [self.descriptor, how]) });
-        kernel::close(self.descriptor as i32);
+        if let Some(how) = self.shutdown {
+            // SAFETY: no pointers.
+            unsafe { kernel::call(kernel::SHUTDOWN, [self.descriptor.0, how]) };
+        }
         false
     }
 }
 
 impl Simulation {
     /// Keeps `data` until the time `due`, and until the receiver has room. Returns how much of it fits, or `EAGAIN`.
-    pub(super) fn keep(&mut self, (descriptor, route): (usize, Route), data: &[u8], due: u64) -> isize {
+    pub(super) fn keep(
+        &mut self,
+        (descriptor, route, link): (usize, Route, Option<Link>),
+        data: &[u8],
+        due: u64,
+    ) -> isize {
         const DUPLICATE: usize = 1030;
         const MAX_JOINED: usize = 1 << 15;
         let backlog = match self.sockets.backlogs.entry(route) {
@@ -67,8 +82,15 @@ impl Simulation {
             Entry::Vacant(entry) => {
                 // SAFETY: no pointers.
                 let copy = unsafe { kernel::call(kernel::FCNTL, [descriptor, DUPLICATE, FIRST_COPY]) };
-                let Ok(descriptor) = usize::try_from(copy) else { return EAGAIN };
-                entry.insert(Backlog { descriptor, writes: VecDeque::new(), bytes: 0, shutdown: None })
+                let Ok(descriptor) = usize::try_from(copy).map(Handle) else { return EAGAIN };
+                entry.insert(Backlog {
+                    descriptor,
+                    link,
+                    resumes_at: 0,
+                    writes: VecDeque::new(),
+                    bytes: 0,
+                    shutdown: None,
+                })
             }
         };
         let is_stream = route.1.is_none();
@@ -87,8 +109,16 @@ impl Simulation {
 
     /// Follows a call that may have made room in a socket.
     pub(crate) fn deliver(&mut self) {
-        let now = self.queue.now;
-        self.sockets.backlogs.retain(|(_, receiver), backlog| backlog.deliver(receiver.as_ref(), now));
+        let (now, cut) = (self.queue.now, &self.sockets.links.cut);
+        self.sockets.backlogs.retain(|(_, receiver), backlog| {
+            receiver.is_none() && backlog.link.is_some_and(|link| cut.contains(&link) || backlog.resumes_at > now)
+                || backlog.deliver(receiver.as_ref(), now)
+        });
+    }
+
+    /// Whether `descriptor` belongs to a backlog, and not to the program.
+    pub(crate) fn has_copy(&self, descriptor: usize) -> bool {
+        self.sockets.backlogs.values().any(|backlog| backlog.descriptor.0 == descriptor)
     }
 
     pub(crate) fn deliver_late(&mut self) {

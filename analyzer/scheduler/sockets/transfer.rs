@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::address::{Address, Name};
 use super::{STREAM, Socket};
-use crate::descriptors::is_hung_up;
+use crate::descriptors::{is_hung_up, is_output};
 use crate::kernel::{self, Arguments, array, input, output, store};
 use crate::kernel::{EAGAIN, ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE};
 use crate::protocol::{Header, Kind, Refusal, mix};
@@ -50,6 +50,15 @@ impl Simulation {
                 _ => self.refuse(Refusal::SocketFeature, number),
             }
         };
+        match socket.end {
+            _ if result <= 0 || flags & PEEK != 0 || is_output(number) => {}
+            Some(end) => self.note_received(end, result as usize),
+            None if socket.kind != STREAM && matches!(number, kernel::READ | kernel::RECVFROM) => {
+                // SAFETY: the caller's promise.
+                self.note_datagram_received(unsafe { array(buffer, length.min(result as usize)) });
+            }
+            None => {}
+        }
         self.sockets.all.insert(inode, socket);
         result
     }
@@ -66,11 +75,21 @@ impl Simulation {
             match number {
                 kernel::WRITE | kernel::SENDTO => self.write_stream(socket, descriptor, array(buffer, length)),
                 kernel::WRITEV => self.write_stream(socket, descriptor, &joined(array(buffer, length))),
+                kernel::SENDMSG if socket.end.is_some() => {
+                    let [_, _, parts, count] = kernel::load::<[usize; 4]>(buffer).unwrap_or_default();
+                    self.write_stream(socket, descriptor, &joined(array(parts, count)))
+                }
                 _ => {
                     if number == kernel::RECVFROM {
                         store(address_length, 0_u32);
                     }
-                    kernel::call(number, [descriptor, buffer, length, flags])
+                    match kernel::call(number, [descriptor, buffer, length, flags]) {
+                        // Linux reports a reset once, and then the end of the stream.
+                        0 if !socket.knows_of_close => {
+                            self.sockets.links.error(socket).inspect(|_| socket.knows_of_close = true).unwrap_or(0)
+                        }
+                        result => result,
+                    }
                 }
             }
         }
@@ -80,10 +99,15 @@ impl Simulation {
         const WITHOUT_SIGNAL: usize = 0x4000;
         if socket.knows_of_close {
             return EPIPE;
+        } else if let Some(error) = self.sockets.links.error(socket) {
+            socket.knows_of_close = true;
+            return error;
         }
-        let (route, (early, late_ns)) = ((socket.inode, None), self.disturb(socket, data.len()));
-        let mut result = EAGAIN;
-        if !self.sockets.backlogs.contains_key(&route) && (early > 0 || data.is_empty()) {
+        let (route, (early, late_ns)) = ((socket.number, None), self.disturb(socket, data.len()));
+        let (mut result, link) = (EAGAIN, socket.end.map(|end| end.link));
+        if link.is_some() {
+            result = if is_hung_up(descriptor as i32) { EPIPE } else { EAGAIN };
+        } else if !self.sockets.backlogs.contains_key(&route) && (early > 0 || data.is_empty()) {
             // SAFETY: the data is valid for its length.
             result = unsafe { kernel::call(kernel::SENDTO, [descriptor, input(data), early, WITHOUT_SIGNAL]) };
         }
@@ -95,15 +119,17 @@ impl Simulation {
             return result;
         }
         let (mut done, now) = (result.max(0) as usize, self.queue.now);
-        for (end, due) in [(early, 0), (data.len(), now + late_ns)] {
+        let arrival = link.map(|link| now + self.latency(link));
+        for (end, due) in [(early, arrival.unwrap_or(0)), (data.len(), arrival.unwrap_or(now) + late_ns)] {
             if done < end {
-                done += self.keep((descriptor, route), &data[done..end], due).max(0) as usize;
+                done += self.keep((descriptor, route, link), &data[done..end], due).max(0) as usize;
             }
         }
         if done == 0 && !data.is_empty() {
             self.log.set(Header::HasFilledBuffer, 1);
             return EAGAIN;
         }
+        socket.end.filter(|_| done > 0).into_iter().for_each(|end| self.note_sent(end, &data[..done]));
         done as isize
     }
 
@@ -140,14 +166,25 @@ impl Simulation {
             return EMSGSIZE;
         }
         self.bind_if_unbound(descriptor, socket, None);
+        if let Some(link) = self.link_to(remote) {
+            let links = &self.sockets.links;
+            let name = remote.receivers().map(Address::name).into_iter().find(|name| links.hosts.contains_key(name));
+            // A link that is cut or full drops datagrams.
+            let (is_cut, due) = (links.cut.contains(&link), self.queue.now + self.latency(link));
+            // SAFETY: the caller's promise.
+            let data = unsafe { array(buffer, length) };
+            let arrives = !is_cut && self.keep((descriptor, (socket.number, name), Some(link)), data, due) >= 0;
+            self.note_datagram_sent(link, data, arrives);
+            return length as isize;
+        }
         // SAFETY: the caller's promise, and the name is valid for its length.
         let send = |own: &mut Simulation, name: &Name| unsafe {
-            let route = (socket.inode, Some(*name));
+            let route = (socket.number, Some(*name));
             let result = match own.sockets.backlogs.contains_key(&route) {
                 true => EAGAIN,
                 false => kernel::call(kernel::SENDTO, [descriptor, buffer, length, flags, input(name), name.len()]),
             };
-            if result == EAGAIN { own.keep((descriptor, route), array(buffer, length), 0) } else { result }
+            if result == EAGAIN { own.keep((descriptor, route, None), array(buffer, length), 0) } else { result }
         };
         match self.reach(remote, send) {
             // Linux would fail a later call, and wake those that wait.

@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 use super::{Flavor, TaskId, Tasks, WakerWords, root};
 use crate::baton::Baton;
 use crate::plan::{Arrival, Injection, Point};
-use crate::protocol::{Awaited, Header, Kind, TASK, Unordered, WakerCall, hold};
+use crate::protocol::{Awaited, Header, Kind, Polled, TASK, Unordered, WakerCall, hold};
 use crate::queue::{NEVER, ThreadId, Timer};
 use crate::simulation::{Simulation, Wait};
 use crate::stack::Site;
@@ -52,6 +52,10 @@ pub(super) struct Helper {
 impl Tasks {
     pub(crate) fn is_helper(&self, thread: ThreadId) -> bool {
         self.helper.id == Some(thread)
+    }
+
+    pub(crate) fn starts_helper(&self, thread: ThreadId) -> bool {
+        self.helper.id.is_none() && self.helper.parent == Some(thread)
     }
 
     /// Notes a new thread.
@@ -207,6 +211,18 @@ impl Simulation {
         }
         self.release_task(id);
         self.stop_deferring(id);
+    }
+
+    /// For the threads of a node that is killed. Nothing wakes or drops their tasks.
+    pub(crate) fn forget_tasks(&mut self, threads: &[ThreadId]) {
+        let own = self.tasks.all.iter_mut().filter(|(_, task)| threads.contains(&task.thread));
+        let mut ids = Vec::new();
+        for (id, task) in own {
+            task.is_recorded = false;
+            task.hold.iter_mut().for_each(|hold| hold.waker = None);
+            ids.push(*id);
+        }
+        ids.into_iter().for_each(|id| self.end_task(id, Polled::Cancelled));
     }
 
     fn stop_deferring(&mut self, id: TaskId) {

@@ -7,7 +7,10 @@ use crate::kernel::load;
 use crate::protocol::Polled;
 
 fn with<T: Default>(action: impl FnOnce(&mut Baton) -> T) -> T {
-    Baton::take().filter(|baton| !baton.tasks.is_off).map(|mut baton| action(&mut baton)).unwrap_or_default()
+    Baton::take()
+        .filter(|baton| !baton.tasks.is_off && !baton.is_killed(baton.running))
+        .map(|mut baton| action(&mut baton))
+        .unwrap_or_default()
 }
 
 #[inline(always)]

@@ -17,7 +17,7 @@ pub(super) struct Job {
 
 impl Simulation {
     pub(super) fn spawn_job(&mut self, id: u64) {
-        if self.plan.can_choose(Choice::Files) && self.current_task().is_some() {
+        if (self.plan.can_choose(Choice::Files) || self.machines.exist()) && self.current_task().is_some() {
             let job = self.site_in_task().map(|site| Job { site, principal: self.principal() });
             self.tasks.jobs.extend(job.map(|job| (id, job)));
         }
@@ -32,6 +32,11 @@ impl Simulation {
         let own = self.look();
         let site = if own.place.line == 0 { self.me().polls.job?.site } else { own };
         (!own.place.is_quiet && !own.place.is_tracked && self.arrival_at(&site).is_some()).then_some(site)
+    }
+
+    /// The same for any call, whether or not the plan applies there.
+    pub(crate) fn site_for_user(&mut self) -> Option<Site> {
+        self.site_in_task().filter(|own| own.place.line != 0).or(self.me().polls.job.map(|job| job.site))
     }
 
     /// Returns the thread and the recorded task for which the running thread works.

@@ -309,9 +309,9 @@ fn fired_at(event: Event<'_>) -> Option<Fired> {
         }
         (None, _) => (event.field("before")?, Effect::Preempt { rank: event.field("rank") }),
     };
-    // The scheduler of a Rust lab counts the arrivals of all peers together.
+    // The scheduler of a Rust lab, or of Rust nodes, counts the arrivals of all peers together.
     let source = trace.source(event.source());
-    let owner = (source.is_go() || !source.is_lab()).then_some(event);
+    let owner = (source.is_go() || !source.is_lab() && source.header.meta("nodes").is_none()).then_some(event);
     let rule = Rule {
         at: Some(event.src()?.to_owned()),
         point: Point::from_name(point)?,

@@ -20,7 +20,7 @@ pub(super) fn phase(text: &str, step: Option<(&str, [u64; 4])>) {
 }
 
 /// Does nothing in real time, where other tests share the process.
-pub(super) fn end_delays() {
+pub(crate) fn end_delays() {
     if recorder::end_simulated_delays() {
         provoke::end();
     }

@@ -12,11 +12,11 @@ const RESERVED_BYTES: usize = 1 << 20;
 const RESERVED_STEPS: usize = 1 << 10;
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Plan {
+pub(crate) struct Plan {
     /// False in a plain run of the test.
     pub(super) is_from_search: bool,
     pub(super) seed: u64,
-    pub(super) steps: Vec<Step>,
+    pub(crate) steps: Vec<Step>,
 }
 
 impl Plan {
@@ -28,13 +28,13 @@ impl Plan {
 
 /// `docs/topics/scenarios.md` describes the fields.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Step {
-    pub(super) action: &'static str,
-    pub(super) who: usize,
-    pub(super) amount: u64,
-    pub(super) wait: Duration,
+pub(crate) struct Step {
+    pub(crate) action: &'static str,
+    pub(crate) who: usize,
+    pub(crate) amount: u64,
+    pub(crate) wait: Duration,
     /// Its position among all rules of the plan.
-    rule: u64,
+    pub(crate) rule: u64,
 }
 
 impl Step {
@@ -46,7 +46,7 @@ impl Step {
 }
 
 /// `path` is the value of `PEERSCOPE_PLAN`. Fails the test if the plan is unreadable.
-pub(super) fn load(path: &OsStr) -> Plan {
+pub(crate) fn load(path: &OsStr) -> Plan {
     if path.is_empty() {
         return Plan::default();
     }

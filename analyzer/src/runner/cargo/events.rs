@@ -3,6 +3,7 @@
 //! If the program records itself, the primitives of the `peerscope` crate have their own events. These add the others.
 
 mod injections;
+mod nodes;
 mod notes;
 mod printed;
 mod tasks;
@@ -11,6 +12,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use peerscope_format::value::Value;
 
+pub(super) use self::nodes::Nodes;
 use super::event::{Event, warning};
 use super::functions;
 use super::lab::Lab;
@@ -99,6 +101,7 @@ pub(super) struct Translator<'a> {
     text: Vec<u8>,
     line: Vec<u8>,
     pub(super) lab: Lab,
+    pub(super) nodes: Nodes,
     /// The words of the lab's notes that are left.
     pub(super) notes: &'a [u64],
     /// The record that is being translated.
@@ -164,6 +167,7 @@ impl<'a> Translator<'a> {
             text,
             line,
             lab,
+            nodes: Nodes::default(),
             notes,
             record,
         }
@@ -198,7 +202,7 @@ impl<'a> Translator<'a> {
         let (ts, task) = (self.record.stamp, Some(self.task()));
         let src = self.symbols.src(self.record.origin).map(|src| Value::from(&*src));
         let fields = fields.into_iter().chain([("src", src)]).filter_map(|(name, value)| Some((name, value?)));
-        let peer = self.lab.running(self.record.thread).0;
+        let peer = self.lab.running(self.record.thread).0.max(self.nodes.machine(self.record.thread));
         self.events.push(Event { peer, ..Event::new(ts, task, kind, fields.collect()) });
     }
 
@@ -242,6 +246,7 @@ impl<'a> Translator<'a> {
         let [a, b, c] = record.values;
         match record.kind {
             _ if self.has_harness && record.thread == 0 => {}
+            _ if self.add_of_nodes() => {}
             Kind::Preempt | Kind::Delay | Kind::Pause | Kind::Stall => self.inject(),
             Kind::Choose => self.choose(),
             Kind::Arrive => self.arrive(a as usize, b),
@@ -269,7 +274,7 @@ impl<'a> Translator<'a> {
             Kind::Panic => self.panic(),
             Kind::Begin | Kind::End if self.me().is_recorded => {}
             Kind::Begin => {
-                let (name, is_idle) = (self.me().name.clone(), self.me().is_idle);
+                let (name, is_idle) = (self.me().name.clone(), self.me().is_idle || self.nodes.exist);
                 self.emit("task.begin", [("name", name.map(Value::from)), ("daemon", is_idle.then(|| true.into()))]);
             }
             Kind::End => {
@@ -441,7 +446,7 @@ impl<'a> Translator<'a> {
     /// Ends all holds and waits, which would otherwise seem to last forever.
     fn truncate(&mut self) {
         let Record { stamp, .. } = self.record;
-        if !self.lab.has_peers() {
+        if !self.lab.has_peers() && !self.nodes.exist {
             self.events.push(warning(stamp, "locks and waits after the first 200,000, except those of a hang"));
         }
         for ((lock, _), holds) in std::mem::take(&mut self.holds) {

@@ -6,7 +6,7 @@ use super::protocol::{Operation, Place, Purpose, WakerCall};
 const PLAIN: [&str; 7] = ["std", "core", "alloc", "test", "lock_api", "parking_lot", "parking_lot_core"];
 
 /// Code that a new line of logging calls, and bookkeeping that no bug depends on.
-const QUIET: [&str; 16] = [
+const QUIET: [&str; 17] = [
     "std::thread::current::current_os_id",
     "std::sys::thread::unix::current_os_id",
     "tokio::peerscope::held::",
@@ -20,6 +20,7 @@ const QUIET: [&str; 16] = [
     "peerscope::recording::",
     "peerscope::clock::",
     "peerscope::interop::",
+    "peerscope::nodes::node::",
     "peerscope::tracking::provoke::arrive",
     "peerscope_format::",
     "peerscope_lab::reader::",

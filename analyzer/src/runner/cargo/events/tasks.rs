@@ -27,8 +27,8 @@ impl Translator<'_> {
     }
 
     pub(super) fn spawn_task(&mut self, task: u32) {
-        // Nobody awaits the tasks that a library starts for itself.
-        let daemon = (self.record.origin.caller == 0).then(|| true.into());
+        // Nobody awaits the tasks that a library starts for itself, or those of a node.
+        let daemon = (self.record.origin.caller == 0 || self.nodes.exist).then(|| true.into());
         self.emit("task.spawn", [("child", self.id(task).map(Value::from)), ("daemon", daemon.clone())]);
         self.record.task = task;
         self.emit("task.begin", [("daemon", daemon)]);

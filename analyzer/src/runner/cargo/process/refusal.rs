@@ -40,6 +40,7 @@ fn describe(record: &Record) -> Option<String> {
             format!("the program uses a feature of sockets that is not simulated (system call {call})")
         }
         Refusal::SocketBuffer => "the program needs larger socket buffers than the simulation has".into(),
+        Refusal::SharedLock => "the nodes share a lock, such as a static one, that a killed node has acquired".into(),
         Refusal::TooManyThreads => "the program starts more threads than the simulation can record".into(),
     })
 }

@@ -17,7 +17,7 @@ use crate::model::{self, Trace};
 use crate::read;
 use crate::report::instrumentation::{SCHEDULER_ONLY, UNORDERED_TASKS};
 use crate::runner::cargo::event::{Event, warning};
-use crate::runner::cargo::events::{Blame, Translator};
+use crate::runner::cargo::events::{Blame, Nodes, Translator};
 use crate::runner::cargo::lab::Abort;
 use crate::runner::cargo::output::Output;
 use crate::runner::cargo::protocol::{self, Hang, Unordered};
@@ -67,6 +67,7 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
         header.meta.push(("choices".into(), Vec::from_iter(made.map(|(_, name)| *name)).join(" ").into()));
     }
     header.meta.extend(translator.lab.has_peers().then(|| ("lab".into(), true.into())));
+    header.meta.extend(translator.nodes.exist.then(|| ("nodes".into(), true.into())));
     if !translator.servers.is_empty() {
         header.meta.push(("stream_servers".into(), translator.servers.join("\t").into()));
     }
@@ -98,12 +99,18 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     let has_recorded_end = recorded.iter().any(|trace| trace.events_of(&[Kind::ProcessEnd]).next().is_some());
     if let (End::Status(status @ ..128), false) = (end, has_recorded_end) {
         let fields = vec![("how", format!("exit {status}").into())];
-        events.push(Event::new(now + u64::from(translator.lab.has_peers()), None, "process.end", fields));
+        events.push(Event::new(
+            now + u64::from(translator.lab.has_peers() || translator.nodes.exist),
+            None,
+            "process.end",
+            fields,
+        ));
     }
     events.extend(binary.gaps.iter().map(|gap| warning(0, gap)));
-    let peers = translator.lab.finish(&mut events);
+    let nodes = &translator.nodes;
+    let peers = if nodes.exist { nodes.contexts() } else { translator.lab.finish(&mut events) };
     events.sort_by_key(|event| event.ts);
-    let mut image = merge(header, (&events, &peers), recorded.as_ref(), (&tests, &owners))?.finish();
+    let mut image = merge(header, (&events, &peers), (recorded.as_ref(), nodes), (&tests, &owners))?.finish();
     image.lost_events = recorded.iter().flat_map(|trace| trace.sources()).map(|source| source.lost_events).sum();
     match end {
         End::Status(_) => {}
@@ -224,7 +231,7 @@ fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>, test: &Test<'_>, verdi
 fn merge(
     header: TraceHeader,
     (ours, peers): (&[Event], &[Context]),
-    recorded: Option<&Trace>,
+    (recorded, nodes): (Option<&Trace>, &Nodes),
     (tests, owners): (&[&str], &Owners),
 ) -> io::Result<ImageBuilder> {
     let mut builder = ImageBuilder::new(header);
@@ -239,7 +246,8 @@ fn merge(
             ours.peek().is_none_or(|own| event.ts() < own.ts && event.kind() != Some(Kind::ProcessEnd))
         };
         let written = if let Some(event) = theirs.next_if(is_next) {
-            let head = EventHead { ts: event.ts(), context: context_of(event), term: event.term() };
+            let Some(context) = nodes.adopt(context_of(event), event.ts(), event.kind()) else { continue };
+            let head = EventHead { ts: event.ts(), context, term: event.term() };
             if event.kind() == Some(Kind::TestBegin) {
                 current.extend(entry(event));
             }

@@ -1,0 +1,265 @@
+//! Makes each node of a scenario a *machine*, which owns its threads, sockets, files and working directory.
+//!
+//! A kill cuts a machine off at once: none of its threads completes another call on a socket or a file, or is recorded
+//! again. A thread that is computing continues until such a call, for at most [`GRACE_NS`]. In that time it leaves the
+//! locks that the whole process shares, such as those of `stdout` and of `parking_lot`. It then never runs again.
+
+mod disk;
+mod events;
+pub(crate) mod host;
+mod operations;
+mod requests;
+mod undo;
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::vec::Vec;
+
+use self::disk::Disk;
+use self::host::Handle;
+use self::undo::{Loss, Operation, Verb};
+use crate::baton::Baton;
+use crate::files::{FileType, file_type};
+use crate::kernel::*;
+use crate::protocol::{Awaited, Kind, Origin, Refusal};
+use crate::queue::{Random, ThreadId, Timer};
+use crate::simulation::Simulation;
+
+const GRACE_NS: u64 = 1_000_000;
+
+/// Counts the starts of all nodes from 1. The test and its clients have 0.
+pub(crate) type MachineId = usize;
+
+/// What remains of a node when it restarts.
+struct Node {
+    directory: Handle,
+    disk: Disk,
+    random: Random,
+    /// The longest time that a sync takes.
+    sync_ns: u64,
+    fuse: Option<Fuse>,
+}
+
+/// Crashes a node before one of its next operations on files.
+struct Fuse {
+    operations: u64,
+    /// It only counts those after the next one that is no write and no sync. Such operations are rare, as for a snapshot.
+    awaits_new_file: bool,
+    previous: Option<Operation>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Up,
+    Killed,
+    /// Its threads have stopped, and its descriptors are closed.
+    Down,
+}
+
+/// A node from one start to the next crash.
+struct Machine {
+    node: usize,
+    state: State,
+}
+
+#[derive(Default)]
+pub(crate) struct Machines {
+    nodes: Vec<Node>,
+    all: Vec<Machine>,
+    /// Is set if each crash is a loss of power.
+    loss: Option<Loss>,
+    /// The changes of this [`Operation::line`] are synced at once.
+    kept_line: u64,
+    uses_other_files: bool,
+    /// The working directory of the test, and the node whose directory has replaced it.
+    home: Option<Handle>,
+    visited: Option<usize>,
+    /// The owner of each socket, by inode.
+    sockets: BTreeMap<u64, MachineId>,
+    /// Where each lock was acquired that a stopped thread holds.
+    abandoned: BTreeMap<usize, Origin>,
+}
+
+impl Machines {
+    pub(crate) fn exist(&self) -> bool {
+        !self.nodes.is_empty()
+    }
+
+    fn get(&self, id: MachineId) -> Option<&Machine> {
+        self.all.get(id.checked_sub(1)?)
+    }
+}
+
+impl Simulation {
+    pub(crate) fn machine_of(&self, thread: ThreadId) -> MachineId {
+        if self.machines.exist() { self.threads.get(&thread).map_or(0, |thread| thread.machine) } else { 0 }
+    }
+
+    /// The node of the running thread.
+    pub(crate) fn node(&self) -> Option<usize> {
+        Some(self.machines.get(self.machine_of(self.running))?.node)
+    }
+
+    fn own_node(&mut self) -> &mut Node {
+        let node = self.node().expect("a thread of a node");
+        &mut self.machines.nodes[node]
+    }
+
+    pub(crate) fn is_killed(&self, thread: ThreadId) -> bool {
+        self.machines.get(self.machine_of(thread)).is_some_and(|machine| machine.state != State::Up)
+    }
+
+    /// Gives the running thread its working directory.
+    pub(crate) fn enter_machine(&mut self) {
+        let (node, machines) = (self.node(), &mut self.machines);
+        if core::mem::replace(&mut machines.visited, node) != node {
+            node.map(|it| &machines.nodes[it].directory).or(machines.home.as_ref()).into_iter().for_each(Handle::enter);
+        }
+    }
+
+    /// Precedes a wait. Real nodes share no lock, so waiting for that of a killed node is no bug of the program.
+    pub(crate) fn check_shared_lock(&mut self, object: usize) {
+        if let Some(origin) = self.machines.abandoned.get(&object).copied().filter(|_| !self.is_killed(self.running)) {
+            self.me().site.origin = origin;
+            self.refuse(Refusal::SharedLock, 0);
+        }
+    }
+
+    fn threads_of(&self, id: MachineId) -> Vec<ThreadId> {
+        self.threads.iter().filter(|(_, thread)| thread.machine == id).map(|(thread, _)| *thread).collect()
+    }
+
+    fn crash(&mut self, id: MachineId) {
+        let node = self.machines.all[id - 1].node;
+        self.machines.nodes[node].fuse = None;
+        self.report(Origin::default(), 0, "fault", &[["what", "tcrash"], ["peers", &format!("l{node}")]]);
+        self.kill(id);
+    }
+
+    fn kill(&mut self, id: MachineId) {
+        self.record_for(self.owners.first_leader(), Origin::default(), Kind::Kill, [id as u64, 0, 0]);
+        self.machines.all[id - 1].state = State::Killed;
+        let threads = self.threads_of(id);
+        self.forget_tasks(&threads);
+        // The plan may be holding a thread up inside a shared lock.
+        for thread in threads {
+            if self.thread(thread).wait.is_some_and(|wait| wait.on == Awaited::Time && wait.since == 0) {
+                self.unblock(thread, true);
+            }
+        }
+        self.queue.timers.insert((self.queue.now + GRACE_NS, Timer::Machine(id)));
+    }
+
+    /// Completes a kill.
+    pub(crate) fn take_down(&mut self, id: MachineId) {
+        for (lock, hold) in self.holds.all() {
+            if self.machine_of(hold.thread) == id {
+                self.holds.release(lock, hold.thread);
+                self.machines.abandoned.insert(lock, hold.site.origin);
+            }
+        }
+        for thread in self.threads_of(id) {
+            self.unblock(thread, true);
+            self.queue.forget(thread);
+            self.threads.remove(&thread);
+        }
+        for thread in Vec::from_iter(self.threads.keys().copied()) {
+            let awaited = self.wait_values(thread).map(|[_, object, _]| object as usize);
+            if awaited.is_some_and(|lock| self.machines.abandoned.contains_key(&lock)) {
+                // It checks the lock when it waits again.
+                self.unblock(thread, false);
+            }
+        }
+        self.machines.all[id - 1].state = State::Down;
+        let node = self.machines.all[id - 1].node;
+        self.unplug(node, self.machines.loss.is_some());
+        self.close_descriptors(id, node);
+        if let Some(loss) = self.machines.loss {
+            let Node { disk, random, .. } = &mut self.machines.nodes[node];
+            let lost = disk.lose_power(self.queue.now, loss, random);
+            self.report_losses(id, &lost);
+        }
+        self.report(Origin::default(), id, "peer.stop", &[["how", "tkilled"]]);
+        self.deliver_late();
+    }
+
+    /// Its pipes and those of `epoll` stay open. Only the node could notice that, and libraries keep some in statics.
+    fn close_descriptors(&mut self, id: MachineId, node: usize) {
+        let closed = Handle::at(WORKING_DIRECTORY, b"/dev/null").unwrap_or_else(|| give_up("it cannot open /dev/null"));
+        for descriptor in host::descriptors() {
+            let Node { disk, directory, .. } = &self.machines.nodes[node];
+            match file_type(descriptor) {
+                _ if descriptor == directory.0 || disk.has_handle(descriptor) || self.has_copy(descriptor) => continue,
+                FileType::Socket(inode) if self.machines.sockets.get(&inode) == Some(&id) => {
+                    self.delay_close(descriptor)
+                }
+                FileType::Regular(_) | FileType::Directory if disk.relative(&host::path_of(descriptor)).is_some() => {
+                    host::unlock(descriptor);
+                }
+                _ => continue,
+            }
+            closed.replace(descriptor);
+        }
+    }
+}
+
+impl Baton {
+    /// Does not return on a thread of a node that has been killed.
+    pub(crate) fn stop_if_killed(&mut self) {
+        while self.is_killed(self.running) {
+            self.end_pending_call();
+            self.switch();
+        }
+    }
+
+    /// Makes a system call through `call`, on the machine of the running thread.
+    ///
+    /// # Safety
+    /// The arguments must be valid for the call.
+    pub(crate) unsafe fn on_machine(
+        &mut self,
+        number: usize,
+        arguments: Arguments,
+        mut call: impl FnMut(&mut Baton) -> isize,
+    ) -> isize {
+        let id = self.machine_of(self.running);
+        if id == 0 || matches!(number, FUTEX | SCHED_YIELD | CLOCK_GETTIME | GETTIMEOFDAY | TIME | GETRANDOM | GETTID) {
+            return call(self);
+        }
+        if number == WRITE && self.is_killed(self.running) && self.is_shared_output(arguments[0]) {
+            return arguments[2] as isize;
+        }
+        self.stop_if_killed();
+        // SAFETY: the caller's promise.
+        let result = unsafe { self.use_disk(number, arguments, &mut call) };
+        if matches!(number, SOCKET | ACCEPT | ACCEPT4) && result >= 0 {
+            if let FileType::Socket(inode) = file_type(result as usize) {
+                self.machines.sockets.insert(inode, id);
+            }
+        }
+        result
+    }
+
+    /// Whether a thread may write to `descriptor` under a lock that other nodes need, as a logger does.
+    fn is_shared_output(&mut self, descriptor: usize) -> bool {
+        !matches!(file_type(descriptor), FileType::Socket(_)) && self.own_file(descriptor).is_none()
+    }
+
+    fn crash_if_due(&mut self, next: &Operation) {
+        /// Two operations within this time are likely to be parts of one change.
+        const TOGETHER_NS: u64 = 1_000_000;
+        let id = self.machine_of(self.running);
+        let Some(fuse) = &mut self.own_node().fuse else { return };
+        let previous = fuse.previous.replace(next.clone());
+        if fuse.awaits_new_file {
+            fuse.awaits_new_file = matches!(next.verb, Verb::Write | Verb::Sync);
+        } else if fuse.operations > 1 {
+            fuse.operations -= 1;
+        } else {
+            let previous = previous.filter(|it| it.verb != Verb::Sync && next.time - it.time < TOGETHER_NS);
+            self.report_interruption(id, previous.as_ref(), next);
+            self.crash(id);
+            self.stop_if_killed();
+        }
+    }
+}

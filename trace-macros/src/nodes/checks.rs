@@ -1,0 +1,177 @@
+//! Checks the nodes before the first fault and after the last one.
+
+use std::time::{Duration, Instant};
+
+use super::clients::{CHECKING_CLIENT, Operation, SHARED_KEYS};
+use super::scheduler::request;
+use super::world::{Checked, World, Written};
+
+/// How many timeouts a check waits for one answer.
+const PATIENT_CALL: u32 = 20;
+const RECOVERY_TIME: Duration = Duration::from_secs(30);
+
+/// The node that has answered and its value, or else the errors of all nodes.
+type Reply = Result<(usize, String), String>;
+
+/// Paces the attempts of a check.
+struct Deadline {
+    world: &'static World,
+    at: Instant,
+    pause: Duration,
+}
+
+impl Deadline {
+    /// Waits for the next attempt, and returns whether there is one.
+    fn retry(&mut self) -> Checked<bool> {
+        self.world.sleep(self.pause)?;
+        self.pause = (self.pause * 5 / 4).min(4 * self.world.system.timeout);
+        Ok(Instant::now() < self.at)
+    }
+
+    /// Repeats [`World::call_any`] until a node answers.
+    fn await_call(&mut self, first: usize, key: Option<&str>) -> Checked<Reply> {
+        loop {
+            let reply = self.world.call_any(first, key);
+            if reply.is_ok() || !self.retry()? {
+                return Ok(reply);
+            }
+        }
+    }
+
+    /// Repeats that until the key has this value, and calls `between` before each further attempt.
+    fn await_value(&mut self, first: usize, [key, value]: [&str; 2], between: impl Fn()) -> Checked<Reply> {
+        loop {
+            match self.await_call(first, Some(key))? {
+                Ok((_, got)) if got != value && self.retry()? => between(),
+                reply => return Ok(reply),
+            }
+        }
+    }
+}
+
+impl World {
+    /// How long a healthy cluster may take for one step of a check.
+    pub(super) fn patience(&self) -> Duration {
+        RECOVERY_TIME.max(30 * self.system.timeout)
+    }
+
+    pub(super) fn check_applied(&self, node: usize, index: u64, command: &str) {
+        self.state().hosts[node].applied = index;
+        if command.is_empty() {
+            return;
+        }
+        let (first, by) = self.state().commands.entry(index).or_insert_with(|| (command.into(), node)).clone();
+        if first != command {
+            let (command, first) = (quoted(command), quoted(&first));
+            self.fail(None, format!("the nodes disagree: node {node} applies {command} at index {index}, where node {by} has applied {first}"));
+        }
+    }
+
+    /// Checks that the test's functions work, and then starts the clients.
+    pub(super) fn warm_up(&'static self) -> Checked {
+        let fail = |why| {
+            self.fail(Some(self.system.lines.run), format!("the system does not work even without faults: {why}"))
+        };
+        let (limit, mut deadline) = (self.patience(), self.deadline(self.patience()));
+        deadline.await_call(0, None)?.map_err(|errors| fail(format!("no Put succeeds within {limit:?} ({errors})")))?;
+        let first = self.state().written[0].clone();
+        for [key, value] in [[&*first.key, &first.value], ["k0", ""]] {
+            let instead = match deadline.await_value(self.latest(), [key, value], || {})? {
+                Ok((_, got)) if got == value => continue,
+                Ok((node, got)) => format!("node {node} returns {}", quoted(&got)),
+                Err(errors) => format!("fails ({errors})"),
+            };
+            return Err(fail(format!("Get({key:?}) should return {}, but {instead}", quoted(value))));
+        }
+        request("delays", [1]);
+        self.start_clients();
+        self.sleep(2 * self.system.timeout)
+    }
+
+    pub(super) fn check_recovery(&'static self, limit: Duration) -> Checked {
+        self.sleep(2 * self.system.timeout)?;
+        self.state().clients_stop = true;
+        self.deadline(limit)
+            .await_call(self.latest(), None)?
+            .map_err(|errors| self.no_progress("Put", limit, &errors))?;
+        let goal = self.host(self.latest()).applied;
+        self.ids().try_for_each(|node| self.check_node(node, goal, limit))?;
+        for key in SHARED_KEYS.into_iter().filter(|_| !self.system.has_stale_reads) {
+            // The analyzer checks the result.
+            let _ = self.call_any(self.latest(), Some(key));
+        }
+        let written = self.state().written.clone();
+        written.iter().try_for_each(|write| self.check_write(write, limit))
+    }
+
+    /// Checks that a node runs, and applies all entries up to `goal`.
+    fn check_node(&'static self, node: usize, goal: u64, limit: Duration) -> Checked {
+        let mut deadline = self.deadline(limit);
+        loop {
+            let problem = match self.host(node) {
+                host if host.is_removed => return Ok(()),
+                _ if self.machine_for(node).is_err() => {
+                    format!("a node does not restart: Start of node {node} has not set its State")
+                }
+                host if host.applied < goal => {
+                    format!("a node stays behind: node {node} has applied index {} of {goal},", host.applied)
+                }
+                _ => return Ok(()),
+            };
+            if !deadline.retry()? {
+                return Err(
+                    self.fail(Some(self.system.lines.start), format!("{problem} {limit:?} after the last fault"))
+                );
+            }
+            self.write_more();
+        }
+    }
+
+    /// Reads an acknowledged write back. If reads may be stale, each node that answers must come to have it.
+    fn check_write(&'static self, Written { node: writer, key, value }: &Written, limit: Duration) -> Checked {
+        let readers = if self.system.has_stale_reads { self.ids().collect() } else { vec![self.latest()] };
+        for reader in readers.into_iter().filter(|reader| !self.host(*reader).is_removed) {
+            let reply = self.deadline(limit).await_value(reader, [key, value], || self.write_more())?;
+            let (node, got) = reply.map_err(|errors| self.no_progress("Get", limit, &errors))?;
+            if got != *value && !self.host(node).is_removed {
+                let why = format!(
+                    "an acknowledged write is lost: node {writer} has acknowledged {key} = {value}, but node {node} \
+                     returns {} {limit:?} after the last fault",
+                    quoted(&got)
+                );
+                return Err(self.fail(Some(self.system.lines.get), why));
+            }
+        }
+        Ok(())
+    }
+
+    /// A node may only learn of the last entry from a later one.
+    fn write_more(&'static self) {
+        let _ = self.call_any(self.latest(), None);
+    }
+
+    fn deadline(&'static self, limit: Duration) -> Deadline {
+        Deadline { world: self, at: Instant::now() + limit, pause: self.system.timeout / 4 }
+    }
+
+    /// Tries each node in turn. Reads `key`, or without one makes a new write.
+    fn call_any(&'static self, first: usize, key: Option<&str>) -> Reply {
+        let mut errors = Vec::new();
+        for node in (first..self.system.nodes).chain(0..first).take_while(|_| !self.has_ended()) {
+            match self.call(CHECKING_CLIENT, node, key.map_or_else(|| self.new_write(), Operation::get), PATIENT_CALL) {
+                Ok(value) => return Ok((node, value)),
+                Err(error) => errors.push(format!("node {node}: {error:.100}")),
+            }
+        }
+        Err(errors.join("; "))
+    }
+
+    fn no_progress(&self, call: &str, limit: Duration, errors: &str) -> String {
+        let why = format!("no progress: no {call} succeeds within {limit:?} after the last fault ({errors})");
+        self.fail(Some(self.system.lines.put), why)
+    }
+}
+
+fn quoted(text: &str) -> String {
+    format!("{:?}", &text[..text.floor_char_boundary(60)])
+}

@@ -1,0 +1,196 @@
+//! The clients of a scenario. They record each operation, and the analyzer checks that the history is linearizable.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use super::Node;
+use super::scheduler::Value::{Number, Text};
+use super::scheduler::{Machine, record_step, request};
+use super::world::{Checked, World, Written};
+use crate::scenario::steps::Step;
+
+// A deposed leader only shows a stale value if a reader stays with it while a writer moves on.
+const LOYAL_READER: u64 = 0;
+const LOYAL_WRITER: u64 = 1;
+const ROAMING_WRITER: u64 = 2;
+pub(super) const CHECKING_CLIENT: u64 = 3;
+const FIRST_EXTRA_CLIENT: u64 = 4;
+
+/// All other keys are written only once.
+pub(super) const SHARED_KEYS: [&str; 2] = ["x", "y"];
+/// How many timeouts a client waits for an answer.
+const USUAL_CALL: u32 = 3;
+
+/// A put, or a get if it has no value.
+#[derive(Clone)]
+pub(super) struct Operation {
+    key: String,
+    value: Option<String>,
+}
+
+impl Operation {
+    pub(super) fn get(key: &str) -> Operation {
+        Operation { key: key.into(), value: None }
+    }
+}
+
+/// The value that was read, which is empty if there is none, or the text of an error.
+type Answer = Result<String, String>;
+
+impl World {
+    pub(super) fn start_clients(&'static self) {
+        for client in [LOYAL_READER, LOYAL_WRITER, ROAMING_WRITER] {
+            if client != LOYAL_READER || !self.system.has_stale_reads {
+                Machine::TEST.spawn("client", move || self.run_client(client));
+            }
+        }
+    }
+
+    pub(super) fn execute_on_clients(&'static self, step: &Step) -> Checked<bool> {
+        let id = self.latest();
+        match (step.action, self.machine_for(id), &self.system.admin) {
+            ("commands", Ok(_), _) => {
+                let subject =
+                    if step.amount == 1 { "a command goes".into() } else { format!("{} commands go", step.amount) };
+                record_step(step, &format!("{subject} to node {id}"));
+                let first = FIRST_EXTRA_CLIENT + self.state().extra_clients;
+                self.state().extra_clients += step.amount;
+                for client in first..first + step.amount {
+                    Machine::TEST.spawn("client", move || _ = self.call(client, id, self.new_write(), USUAL_CALL));
+                }
+            }
+            ("steady-commands", ..) if step.amount > 0 => {
+                let pace = self.scaled(Duration::from_millis(step.amount));
+                self.state().pace = pace;
+                record_step(
+                    step,
+                    &format!("from now on, each client sends a request about every {} ms", pace.as_millis()),
+                );
+            }
+            ("await-leader", ..) => {
+                record_step(step, "the majority elects a leader");
+                let before = self.state().acknowledged;
+                for _ in (0..80).take_while(|_| self.state().acknowledged == before) {
+                    self.sleep(self.system.timeout / 10)?;
+                }
+            }
+            ("admin", Ok(machine), Some(admin)) => {
+                record_step(step, &format!("Admin runs for node {id}"));
+                machine.spawn("admin", move || admin(&Node { world: self, id }));
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Where the test's functions run for a node, or why they cannot.
+    pub(super) fn machine_for(&self, node: usize) -> Result<Machine, &'static str> {
+        let host = self.host(node);
+        match host.machine.filter(|machine| machine.is_up()) {
+            None => Err("the node is down"),
+            Some(_) if !self.system.is_in_process => Ok(Machine::TEST),
+            Some(_) if host.handle.is_none() => Err("`in_process` is set, but `start` has not called `set_state`"),
+            Some(machine) => Ok(machine),
+        }
+    }
+
+    /// Writes a value that was never written, to a key for it alone.
+    pub(super) fn new_write(&self) -> Operation {
+        let count = &mut self.state().values;
+        *count += 1;
+        Operation { key: format!("k{count}"), value: Some(format!("v{count}")) }
+    }
+
+    /// Waits for the answer for at most this many timeouts.
+    pub(super) fn call(&'static self, client: u64, node: usize, operation: Operation, timeouts: u32) -> Answer {
+        let (machine, Operation { key, value }) = (self.machine_for(node)?, operation.clone());
+        let (name, is_shared) = (if value.is_some() { "put" } else { "get" }, SHARED_KEYS.contains(&&*key));
+        // The final check judges the reads of keys that are written once.
+        let is_recorded = value.is_some() || is_shared && !self.system.has_stale_reads;
+        if is_recorded {
+            let mut fields =
+                vec![("client", Number(client)), ("model", Text("kv")), ("op", Text(name)), ("key", Text(&key))];
+            fields.extend(value.as_deref().map(|value| ("args", Text(value))));
+            Machine::TEST.emit("op.call", &fields);
+        }
+        let answer =
+            answer_within(machine, name, self.system.timeout * timeouts, move || self.perform(node, &operation));
+        let (outcome, result) = match (&answer, value) {
+            (Err(_), None) => ("fail", None),
+            (Err(_), Some(_)) => ("unknown", None),
+            (Ok(result), None) => ("ok", Some(("result", Text(result)))),
+            (Ok(_), Some(value)) => {
+                let mut state = self.state();
+                (state.latest, state.acknowledged) = (node, state.acknowledged + 1);
+                state.written.extend((!is_shared).then_some(Written { node, key, value }));
+                ("ok", None)
+            }
+        };
+        if is_recorded {
+            let fields = [("client", Number(client)), ("outcome", Text(outcome)), ("server", Number(node as u64))];
+            Machine::TEST.emit("op.return", &[&fields, result.as_slice()].concat());
+        }
+        answer
+    }
+
+    fn perform(&'static self, id: usize, Operation { key, value }: &Operation) -> Answer {
+        let node = Node { world: self, id };
+        let result = match value {
+            Some(value) => (self.system.put)(&node, key, value).map(|()| None),
+            None => (self.system.get)(&node, key),
+        };
+        result.map(Option::unwrap_or_default).map_err(|error| error.to_string())
+    }
+
+    fn run_client(&'static self, client: u64) {
+        // Each client has its own stream, so that removing a step changes little else.
+        let (mut random, mut node) = (DefaultHasher::new(), self.latest());
+        request("seed", []).hash(&mut random);
+        let mut below = |limit: u64| {
+            client.hash(&mut random);
+            random.finish() % limit
+        };
+        while !self.state().clients_stop {
+            for _ in self.ids().filter(|_| client == ROAMING_WRITER) {
+                node = if self.is_cut_off(node) { self.next(node) } else { node };
+            }
+            let operation = match (below(5), SHARED_KEYS[below(4) as usize / 3]) {
+                _ if self.system.has_stale_reads => self.new_write(),
+                (kind, key) if kind == 0 || client == LOYAL_READER => Operation::get(key),
+                (1, _) => self.new_write(),
+                (_, key) => Operation { key: key.into(), ..self.new_write() },
+            };
+            let mut pause = Duration::from_nanos(below(2 * self.state().pace.as_nanos() as u64 + 1));
+            if self.call(client, node, operation, USUAL_CALL).is_err() {
+                (node, pause) = (self.next(node), pause / 2);
+            } else if below(8) == 0 && !self.is_cut_off(node) {
+                node = self.next(node);
+            }
+            thread::sleep(pause);
+        }
+    }
+}
+
+/// Runs `body` on a new thread of `machine`, which continues after the time `limit`.
+fn answer_within(
+    machine: Machine,
+    name: &str,
+    limit: Duration,
+    body: impl FnOnce() -> Answer + Send + 'static,
+) -> Answer {
+    let slot = Arc::new((Mutex::new(None), Condvar::new()));
+    let shared = Arc::clone(&slot);
+    machine.spawn(name, move || {
+        let answer = body();
+        if machine.is_up() {
+            *shared.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
+            shared.1.notify_one();
+        }
+    });
+    let guard = slot.0.lock().unwrap_or_else(PoisonError::into_inner);
+    let (mut answer, _) =
+        slot.1.wait_timeout_while(guard, limit, |it| it.is_none()).unwrap_or_else(PoisonError::into_inner);
+    answer.take().unwrap_or(Err("no answer".into()))
+}

@@ -1,0 +1,100 @@
+//! Starts and crashes the nodes.
+
+use std::time::Duration;
+
+use super::scheduler::{Machine, Value, record_fault, record_step, request};
+use super::world::{Checked, Host, World};
+use super::{Fault, Node};
+use crate::scenario::steps::Step;
+
+const STARTUP_TIME: Duration = Duration::from_millis(5);
+
+impl World {
+    /// Executes a step that concerns all writes, from the first start on.
+    pub(super) fn prepare_disks(&self, step: &Step) {
+        match step.action {
+            _ if !self.system.allows(Fault::Crashes) || !self.system.allows(Fault::PowerLoss) => {}
+            "power-loss" if !std::mem::replace(&mut self.state().loses_power, true) => {
+                record_step(step, "each crash is a loss of power");
+                request("power-loss", [1, (step.amount > 0).into()]);
+            }
+            "keep-writes" => {
+                record_step(step, "the changes of one line are synced at once");
+                request("keep-writes", [step.amount]);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn execute_crash(&'static self, step: &Step, node: usize) -> Checked<bool> {
+        let verb = if self.state().loses_power { "loses power" } else { "is killed" };
+        match step.action {
+            "restart" => match [node].into_iter().chain(self.ids()).find(|node| !self.is_up(*node)) {
+                Some(node) => {
+                    record_step(step, &format!("node {node} restarts"));
+                    self.start(node)?;
+                }
+                None => {
+                    record_step(step, &format!("node {node} {verb} and restarts"));
+                    self.stop(node, "crash");
+                    self.start(node)?;
+                }
+            },
+            "restart-all" => {
+                record_step(step, &format!("every node {verb} and restarts"));
+                self.ids().for_each(|node| self.stop(node, "crash"));
+                self.start_all()?;
+            }
+            "crash" if self.is_up(node) => {
+                record_step(step, &format!("node {node} {verb}"));
+                self.stop(node, "crash");
+            }
+            "crash-on-write" | "crash-on-new-file" => {
+                record_step(step, &format!("node {node} will crash while it uses its disk"));
+                request("fuse", [node as u64, step.amount, (step.action == "crash-on-new-file").into()]);
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    pub(super) fn start_all(&'static self) -> Checked {
+        self.ids().filter(|node| !self.is_up(*node)).try_for_each(|node| self.start(node))
+    }
+
+    /// Ends a scenario, which is no fault.
+    pub(super) fn stop_all(&self) {
+        request("power-loss", [0]);
+        self.ids().for_each(|node| self.stop(node, "kill"));
+        self.ids().for_each(|node| self.await_stop(node));
+    }
+
+    fn start(&'static self, id: usize) -> Checked {
+        self.await_stop(id);
+        let starts = self.host(id).starts;
+        if starts > 0 {
+            record_fault("restart", &[id]);
+        }
+        let machine = Machine(request("boot", [id as u64, starts]));
+        {
+            let host = &mut self.state().hosts[id];
+            *host = Host { machine: Some(machine), starts: starts + 1, handle: None, applied: 0, ..*host };
+        }
+        let how = Value::Text(if starts == 0 { "fresh" } else { "restarted" });
+        machine.emit("peer.start", &[("how", how), ("members", Value::Nodes(&Vec::from_iter(self.ids())))]);
+        machine.spawn("start", move || (self.system.start)(&Node { world: self, id }));
+        self.sleep(STARTUP_TIME)
+    }
+
+    fn stop(&self, node: usize, how: &str) {
+        if let Some(machine) = self.host(node).machine {
+            request(how, [machine.0]);
+        }
+    }
+
+    fn await_stop(&self, node: usize) {
+        while self.host(node).machine.is_some_and(Machine::is_stopping) {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! Executes the steps of a plan. It mirrors `analyzer/go/rt/nodes_scenario.go`, so that the same detectors explain both.
+
+use std::io::{self, ErrorKind, Write};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
+
+use super::scheduler::{self, Machine, Value, request, request_with};
+use super::world::{Checked, World};
+use super::{Fault, System, endings};
+use crate::scenario::record;
+use crate::scenario::steps::{self, Step};
+
+pub(super) fn run(system: System) -> Checked {
+    if !scheduler::is_simulated() {
+        return skip("it needs the simulator; run `peerscope search -- cargo test`");
+    } else if request("is-alone", []) == 0 {
+        return skip("it shares its process with other tests");
+    }
+    let plan = steps::load(&env::var_os("PEERSCOPE_PLAN").unwrap_or_default());
+    let (root, directories) =
+        create_disks(system.nodes).map_err(|error| format!("cannot create the nodes' directories: {error}"))?;
+    let verdict = endings::watch(World::new(system, directories)).and_then(|world| {
+        let verdict = world.execute_all(&plan.steps);
+        world.stop_all();
+        verdict.and_then(|()| world.pass())
+    });
+    // The `peerscope` command removes what is left.
+    let _ = fs::remove_dir_all(root);
+    verdict
+}
+
+fn skip(why: &str) -> Checked {
+    let text = format!("the scenario of `{}` was SKIPPED, because {why}", thread::current().name().unwrap_or("a test"));
+    // The test harness would hide the output of `eprintln!`.
+    writeln!(io::stderr(), "\npeerscope::nodes: {text}").map_err(|_| text)
+}
+
+/// Returns a new temporary directory, and one in it for each node.
+fn create_disks(count: usize) -> io::Result<(PathBuf, Vec<PathBuf>)> {
+    let (temporary, mut number) = (env::temp_dir().canonicalize()?, 0);
+    let root = loop {
+        let root = temporary.join(format!("nodes-{number:04}"));
+        match fs::create_dir(&root) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+            result => break result.map(|()| root)?,
+        }
+    };
+    let directories = Vec::from_iter((0..count).map(|node| root.join(node.to_string())));
+    directories.iter().try_for_each(fs::create_dir)?;
+    Ok((root, directories))
+}
+
+impl World {
+    fn execute_all(&'static self, steps: &[Step]) -> Checked {
+        let count = self.system.nodes as u64;
+        Machine::TEST.emit(
+            "test.phase",
+            &[("name", Value::Text(&format!("{count} nodes start"))), ("nodes", Value::Number(count))],
+        );
+        for directory in &self.directories {
+            request_with("add", directory.as_os_str().as_encoded_bytes(), []);
+        }
+        request("timeout", [self.system.timeout.as_nanos() as u64]);
+        steps.iter().for_each(|step| self.prepare_disks(step));
+        self.end_slowness();
+        request("delays", [0]);
+        self.start_all()?;
+        self.warm_up()?;
+        let began = Instant::now();
+        for step in steps {
+            if self.execute(step)? {
+                self.sleep(self.scaled(step.wait))?;
+            }
+        }
+        self.end_faults()?;
+        // A node that backs off exponentially may wait as long again as it has failed.
+        self.check_recovery(self.patience() + Duration::from_secs(began.elapsed().as_secs_f64().round() as u64))
+    }
+
+    /// Returns whether the step had an effect.
+    fn execute(&'static self, step: &Step) -> Checked<bool> {
+        let (system, node) = (&self.system, (self.latest() + step.who) % self.system.nodes);
+        Ok(self.execute_on_clients(step)?
+            || system.allows(Fault::Partitions) && system.nodes > 1 && self.partition(step, node)
+            || system.allows(Fault::Delays) && self.slow_down(step, node)
+            || system.allows(Fault::Resets) && self.reset(step, node)
+            || system.allows(Fault::Crashes) && self.execute_crash(step, node)?)
+    }
+
+    fn end_faults(&'static self) -> Checked {
+        Machine::TEST.emit("test.phase", &[("name", Value::Text("all faults end"))]);
+        record::end_delays();
+        self.end_slowness();
+        self.heal();
+        self.ids().for_each(|node| _ = request("fuse", [node as u64]));
+        self.start_all()
+    }
+}

@@ -1,0 +1,57 @@
+//! Fails a scenario in which a node or a client panics, or ends the process.
+
+use std::panic::{self, PanicHookInfo};
+use std::sync::OnceLock;
+use std::thread;
+
+use super::scheduler::Machine;
+use super::scheduler::Value::Text;
+use super::world::{Checked, World};
+
+/// Many servers end the thread or task of a connection by unwrapping one of these errors. Their process survives that.
+const ERRORS_OF_CONNECTIONS: [&str; 6] =
+    ["brokenpipe", "connectionrefused", "connectionreset", "notconnected", "unexpectedeof", "failedtofillwholebuffer"];
+
+static WORLD: OnceLock<World> = OnceLock::new();
+
+/// Makes `world` the scenario of this process.
+pub(super) fn watch(world: World) -> Checked<&'static World> {
+    let world =
+        WORLD.set(world).ok().and(WORLD.get()).ok_or("a test can run only one scenario; write a test for each")?;
+    let previous = panic::take_hook();
+    panic::set_hook(Box::new(move |info| {
+        previous(info);
+        on_panic(world, info);
+    }));
+    // SAFETY: the function stays loaded, and does not unwind.
+    unsafe { libc::atexit(on_exit) };
+    Ok(world)
+}
+
+fn on_panic(world: &World, info: &PanicHookInfo<'_>) {
+    let message = info.payload_as_str().unwrap_or("Box<dyn Any>");
+    let (message, words) = (&message[..message.floor_char_boundary(2000)], message.to_lowercase().replace(' ', ""));
+    let is_survived =
+        ERRORS_OF_CONNECTIONS.iter().any(|it| words.contains(it)) && thread::current().name() != Some("start");
+    let (level, topic) = if is_survived { ("warn", "thread") } else { ("error", "panic") };
+    let text = format!("panicked: {}", message.replace('{', "{{").replace('}', "}}"));
+    if !world.has_ended() {
+        Machine::own().emit_here("log", &[("msg", Text(&text)), ("level", Text(level)), ("topic", Text(topic))]);
+    }
+    if !is_survived {
+        world.fail(None, format!("{} panics: {message}", subject(world)));
+    }
+}
+
+extern "C" fn on_exit() {
+    const FAILED_TEST: i32 = 101;
+    if let Some(world) = WORLD.get().filter(|world| !world.has_ended() || world.own_node().is_some()) {
+        world.fail(None, format!("{} exits by itself", subject(world)));
+        // SAFETY: it takes no pointer, and may be called at any time.
+        unsafe { libc::_exit(FAILED_TEST) };
+    }
+}
+
+fn subject(world: &World) -> String {
+    world.own_node().map_or("a client".into(), |node| format!("node {node}"))
+}
