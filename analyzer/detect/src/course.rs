@@ -60,7 +60,7 @@ pub fn is_tester_file(src: &str) -> bool {
 ///
 /// This is cheap, except for a Go trace that has peers but no `lab` mark, which takes up to one full scan.
 pub fn is_lab(trace: &Trace) -> bool {
-    if !trace.sources().iter().any(Source::is_rewritten) {
+    if !trace.sources().iter().any(Source::is_rewritten) || crate::nodes::starts(trace).next().is_some() {
         return false;
     }
     // The MapReduce lab has neither `labrpc` nor peers.

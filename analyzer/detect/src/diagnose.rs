@@ -17,6 +17,7 @@ mod failure;
 pub mod finding;
 mod hang;
 mod links;
+mod nodes;
 mod noise;
 mod path;
 mod proof;
@@ -65,6 +66,7 @@ pub struct Linked {
 /// Links the detectors' findings to their causes, merges equivalent ones and puts the failed tests first.
 pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -> Vec<Linked> {
     noise::remove(facts, &mut raised, family);
+    nodes::complete(facts, &mut raised);
     hang::blame_workers(facts, &mut raised);
     for Raised { finding, .. } in &mut raised {
         finding.peers.sort();

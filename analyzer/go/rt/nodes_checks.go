@@ -7,11 +7,12 @@ package rt
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"time"
 )
 
 // patientCall is how many timeouts a check waits for one answer.
-const patientCall = 20
+const patientCall = 10
 
 type appliedCommand struct {
 	command string
@@ -33,7 +34,9 @@ func (w *world) fail(site *Site, format string, args ...interface{}) {
 }
 
 // lineOf gives a failed check the line of one of the test's functions. A search tells failures apart by their lines.
-func lineOf(function interface{}) *Site { return functionSite(reflect.ValueOf(function).UnsafePointer()) }
+func lineOf(function interface{}) *Site {
+	return functionSite(reflect.ValueOf(function).UnsafePointer())
+}
 
 func (h *host) checkApplied(index uint64, command string) {
 	first := h.commands.get(index)
@@ -97,7 +100,7 @@ func (d *deadline) awaitCall(first *host, key string, isPut bool) (h *host, resu
 // warmUp checks that the test's functions work, and then starts the clients.
 func (w *world) warmUp() {
 	const prefix = "the system does not work even without faults: "
-	site := userSite(w.driver)
+	site := lineOf(w.Start)
 	w.areInitialized = make(chan struct{})
 	w.clients.spawn("init", w.initializeClients)
 	<-w.areInitialized
@@ -131,7 +134,12 @@ func (w *world) checkRecovery(limit time.Duration) {
 	w.isOver = true
 	d := w.deadline(limit)
 	if h, _, errors := d.awaitCall(w.latest, "", true); h == nil {
-		w.fail(lineOf(w.Put), "no progress: no Put succeeds within %v after the last fault (%s)", limit, errors)
+		// A write that hangs has the same causes as a node that stays behind. One that is refused has others.
+		site := lineOf(w.Put)
+		if strings.Contains(errors, errNoAnswer.Error()) {
+			site = userSite(w.driver)
+		}
+		w.fail(site, "no progress: no Put succeeds within %v after the last fault (%s)", limit, errors)
 	}
 	goal := w.latest.applied
 	for _, h := range w.hosts {
@@ -142,7 +150,7 @@ func (w *world) checkRecovery(limit time.Duration) {
 		if !h.isRemoved && !h.canServe() {
 			w.fail(lineOf(w.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
 		} else if !h.isRemoved && h.applied < goal {
-			w.fail(lineOf(w.Start), "a node stays behind: node %d has applied index %d of %d, %v after the last fault", h.id, h.applied, goal, limit)
+			w.fail(userSite(w.driver), "a node stays behind: node %d has applied index %d of %d, %v after the last fault", h.id, h.applied, goal, limit)
 		}
 	}
 	for i := 0; i < len(sharedKeys) && !w.StaleReads && !w.hasFailed; i++ {

@@ -16,7 +16,6 @@ const (
 	loyalWriter
 	roamingWriter
 	checkingClient
-	firstExtraClient
 )
 
 var (
@@ -148,7 +147,7 @@ func (c *nodeClient) run() {
 		pause := c.random.upTo(2 * c.pace)
 		if _, err := h.call(c.id, key, value, 3); err != nil {
 			h, pause = c.next(h), pause/2
-		} else if c.random.below(8) == 0 && !c.isCutOff(h) {
+		} else if c.probe(h, key, value); c.random.below(8) == 0 && !c.isCutOff(h) {
 			h = c.next(h)
 		}
 		c.sleep(pause)
@@ -168,16 +167,28 @@ func (c *nodeClient) choose() (key, value string) {
 	return shared, value
 }
 
-// extraWrite is one of several writes that reach a node at once.
-type extraWrite struct {
-	*host
-	client int
+// probe follows an acknowledged write with a read at each node that cannot have heard of it.
+func (c *nodeClient) probe(writer *host, key, value string) {
+	for _, h := range c.hosts {
+		if value != "" && !isWrittenOnce(key) && c.isCut[writer.id][h.id] {
+			h.callOnce(key, "")
+		}
+	}
 }
 
-func (e *extraWrite) run() {
-	key, value := e.newWrite()
-	e.call(e.client, key, value, 3)
+// singleCall is a client that ends after one request.
+type singleCall struct {
+	*host
+	client     int
+	key, value string
 }
+
+func (h *host) callOnce(key, value string) {
+	h.extras++
+	h.clients.spawn("client", (&singleCall{h, checkingClient + h.extras, key, value}).run)
+}
+
+func (c *singleCall) run() { c.call(c.client, c.key, c.value, 3) }
 
 type adminCall struct{ node *Node }
 
@@ -192,8 +203,7 @@ func (w *world) executeOnClients(step *planRule) bool {
 			recordStep(step, "%d commands go to node %d", step.amount, h.id)
 		}
 		for i := uint64(0); i < step.amount; i++ {
-			w.clients.spawn("client", (&extraWrite{h, firstExtraClient + w.extras}).run)
-			w.extras++
+			h.callOnce(w.newWrite())
 		}
 	case step.action == "steady-commands" && step.amount > 0:
 		w.pace = w.scaled(time.Duration(step.amount) * time.Millisecond)

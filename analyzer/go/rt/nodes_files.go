@@ -31,12 +31,23 @@ func onFileCall(call syscall.PeerscopeFileCall) func(result int, hasFailed bool)
 	if rec.isLocked() || call.Kind == "open" && call.Flags&(syscall.O_CREAT|syscall.O_TRUNC) == 0 {
 		return nil
 	}
+	if call.Kind == "print" {
+		recordOutput(call.Text)
+		return nil
+	}
 	node, g := runtime.PeerscopeOwnNode(), Current()
 	runtime.PeerscopeSetNode(nil)
 	defer runtime.PeerscopeSetNode(node)
 	raceDisable()
 	defer raceEnable()
 	h := hostOf(node)
+	if call.Kind == "sync" {
+		// The node can crash meanwhile.
+		time.Sleep(h.disk.upTo(max(h.slowDisk, h.scaled(time.Millisecond))))
+	}
+	if !h.losesPower && h.fuse.calls <= 0 && !h.watchesPaths {
+		return nil
+	}
 	c := h.changeOf(call)
 	if c == nil {
 		return nil
@@ -44,7 +55,6 @@ func onFileCall(call syscall.PeerscopeFileCall) func(result int, hasFailed bool)
 	c.site, c.at = userSite(g), now()
 	h.burnFuse(c)
 	if c.kind == syncsFile {
-		time.Sleep(h.disk.upTo(max(h.slowDisk, h.scaled(time.Millisecond))))
 		h.disk.sync(descriptorPath(call.Descriptor))
 		return nil
 	} else if !h.losesPower {
@@ -116,8 +126,8 @@ func (h *host) changeOf(call syscall.PeerscopeFileCall) *diskChange {
 	}
 	if h.disk.contains(c.path) {
 		return c
-	} else if c.path != "" && !h.usesOtherFiles {
-		h.usesOtherFiles = true
+	} else if c.path != "" && h.watchesPaths {
+		h.watchesPaths = false
 		Gap(userSite(Current()), "crashes during changes to "+c.path+", which also outlast the run; keep each node's files in n.Dir")
 	}
 	return nil
@@ -150,7 +160,7 @@ func (h *host) burnFuse(c *diskChange) {
 	} else if f.calls--; f.calls == 0 {
 		raceEnable() // Package fmt shares its buffers.
 		when := "before the " + h.disk.describe(c)
-		if previous != nil && previous.kind != syncsFile && c.at-previous.at < uint64(time.Millisecond) {
+		if previous != nil && previous.kind != syncsFile && (c.kind == syncsFile || c.at-previous.at < uint64(time.Millisecond)) {
 			when = "after the " + h.disk.describe(previous) + ", and " + when
 			h.recordChange(previous, "interrupted")
 		}

@@ -17,8 +17,8 @@ type (
 
 const (
 	untilHealed = int64(1000 * time.Hour)
-	// Beyond this many writes in about ten timeouts, the network is congested. A livelock would otherwise take minutes.
-	uncongestedWrites = 3000
+	// Beyond this many writes within twenty timeouts, the network is congested. A livelock would otherwise take minutes.
+	uncongestedWrites = 2500
 )
 
 type links struct {
@@ -90,8 +90,8 @@ func wakeAfter(s *runtime.PeerscopeSocket, wait int64) {
 func (w *world) latency(from, to int) time.Duration {
 	noise := &w.noise[from]
 	longest := max(w.scaled(time.Millisecond), w.delays.latency[from], w.delays.latency[to])
-	if w.writes++; w.period != now()/uint64(w.Timeout) {
-		w.period, w.writes = now()/uint64(w.Timeout), w.writes*9/10
+	if w.writes++; w.period != now()/uint64(20*w.Timeout) {
+		w.period, w.writes = now()/uint64(20*w.Timeout), 0
 	}
 	if w.writes > uncongestedWrites {
 		longest = max(longest, w.Timeout/10)

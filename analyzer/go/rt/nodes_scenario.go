@@ -37,7 +37,7 @@ type world struct {
 
 	losesPower, tears bool
 	keptOrigin        uint64 // The writes of this line are synced at once.
-	usesOtherFiles    bool
+	watchesPaths      bool   // For a change outside a node's directory. The run without steps is enough for that.
 }
 
 // Scenario starts the nodes, injects the faults of the plan while clients read and write, and checks the result.
@@ -59,6 +59,7 @@ func Scenario(t TB, system System) {
 	for _, step := range steps {
 		w.prepareDisks(step)
 	}
+	w.watchesPaths = len(steps) == 0
 	w.connect()
 	allowDelays(false)
 	for _, h := range w.hosts {
@@ -104,7 +105,7 @@ func newWorld(t TB, system System) *world {
 	}
 	w.rafts = &labNet{test: w.driver.Scope.Test, isOfNodes: true}
 	w.clients = w.newProcess(nil, NewScope(w.driver.Scope.Test, nil, nil, 0))
-	hasNodes, syscall.PeerscopeOnFileCall = true, onFileCall
+	hasNodes, busyPause, syscall.PeerscopeOnFileCall = true, w.Timeout/100, onFileCall
 	return w
 }
 

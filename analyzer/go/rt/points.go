@@ -32,7 +32,7 @@ func (s *Site) pause(at point, op operation) {
 // approach takes a step, and applies the plan.
 func (s *Site) approach(at point, op operation) {
 	if isSimulated {
-		Current().loop = loopState{}
+		Current().loop = loopState{hasSynchronized: true}
 		step()
 	}
 	s.provoke(at)
@@ -67,9 +67,10 @@ func (s *Site) share(g *G, op operation) {
 
 // loopState describes what a goroutine's loops have done since its last recorded synchronization.
 type loopState struct {
-	work      int  // The weight of the iterations since the last step.
-	polls     int  // The iterations that used shared memory, in loops that do not only count.
-	hasPolled bool // Whether the current iteration has used shared memory.
+	work            int // The weight of the iterations since the last step.
+	polls           int // The iterations that used shared memory, in loops that do not only count.
+	hasSynchronized bool
+	hasPolled       bool // Whether the current iteration has used shared memory.
 }
 
 const (
@@ -82,7 +83,11 @@ const (
 // Loop is called in each iteration of a for loop in a simulation, so that a loop that never blocks takes time. A loop
 // that only counts has the weight 1. Time passes in large units, because each step may switch goroutines.
 func Loop(weight int) {
-	loop := &Current().loop
+	g := Current()
+	if weight > 1 && g.daemon != nil && g.daemon.isNode {
+		g.pace()
+	}
+	loop := &g.loop
 	if weight > 1 && loop.hasPolled {
 		loop.hasPolled = false
 		if loop.polls++; loop.polls > patientPolls {

@@ -409,8 +409,13 @@ func (g *G) emit(site *Site, name string, pairs ...interface{}) {
 	if site == nil {
 		site = &unknownSite
 	}
-	g.write(site.shapeFor(name, pairs), nil, pairs)
+	if g.write(site.shapeFor(name, pairs), nil, pairs); name == "log" {
+		latestLog = eventCount
+	}
 }
+
+// latestLog is the eventCount just after the latest log line.
+var latestLog int
 
 // Emit records an event with alternating field names and values. The site may be nil.
 // All names must be constants or the names of struct fields, because they are compared by address.

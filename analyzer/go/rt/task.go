@@ -38,6 +38,7 @@ type G struct {
 	joining    *G
 	lastSocket interface{} // The simulated socket that it or its parent has last accepted or read.
 	loop       loopState
+	busy       busyLoop
 	lastShared uint64 // The object of its latest operation that is not recorded.
 	changedAt  int    // Its position in changedTasks plus one, or 0.
 	wakeAt     uint64 // When a sleep or a timer ends its wait, or 0.

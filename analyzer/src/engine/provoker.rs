@@ -316,6 +316,9 @@ impl Provoker {
             note.shrunk = !was_excused;
         }
         let replay = save(&attempts, &trial, &mut note, is_repeatable)?;
+        if lost_write.is_some() {
+            trial.outcome.reports.iter_mut().for_each(twin::remove_unknown_cause);
+        }
         if let Some(story) = &mut note.story {
             story.lost_write = lost_write;
         }

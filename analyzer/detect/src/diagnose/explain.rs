@@ -76,6 +76,11 @@ pub(super) fn failed_tests(
             states.update(change);
         }
         let message = if crash.is_some() { panics::message(event) } else { recorded.message };
+        // The messages of nodes are ours, so their symptom need not be guessed.
+        if crash.is_none() && number < MAX_FOLLOWED && crate::nodes::run_in(trace, test) {
+            super::nodes::show_failed_check(facts, event, message, &mut raised[place].finding);
+            continue;
+        }
         let mut failure =
             Failure::new(facts, event, message, peers.get(&key(test)).map_or(&[], Vec::as_slice), &states);
         // In Rust an assertion is a panic too, and in Go the tester reports some checks with log.Fatal.

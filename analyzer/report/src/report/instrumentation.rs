@@ -71,7 +71,12 @@ pub(super) fn complete(
     let has_wrong_mapping = gaps.iter().any(|gap| gap.why.starts_with(WRONG_MAPPING));
     let skipped = DETECTORS.iter().filter(|detector| gaps.iter().any(|gap| distrusts(&gap.why, detector)));
     options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
-    if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
+    let scenarios = peerscope_detect::nodes::starts(trace).count();
+    if scenarios > 0 && scenarios == trace.tests().len() {
+        // A scenario checks progress itself, stops its tasks where they are, and need not be about Raft.
+        let own = ["leaked-task", "unanswered-rpc"].into_iter().chain((!trace.has_terms()).then_some("raft"));
+        options.skip.extend(own.chain(TIMING.iter().copied()).map(str::to_owned));
+    } else if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
         let why = "liveness and slowness, in a run with injected delays".into();
         gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });

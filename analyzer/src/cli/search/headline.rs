@@ -25,6 +25,9 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         _ if run.may_be_misread => {
             format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
         }
+        _ if test.is_scenario && !test.is_lab && run.verdict.is_proved() => {
+            format!("{frequency}: {}: {}", run.verdict.cause(), title(run))
+        }
         _ if is_named_by_finding(test, run) => {
             let request = run.request.as_ref().map(|request| format!("; {}", clip(request, 600)));
             format!("{frequency}: {}{}", run.verdict.cause(), request.unwrap_or_default())
@@ -35,6 +38,8 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         Some(deciding) => clip(&deciding.headline(), 600).into(),
         None if is_own_check(test, run) => {
             let line = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
+            // A failed check of nodes only has the line of one of the test's functions.
+            let line = line.filter(|_| test.is_lab || run.verdict.cause().starts_with("task-panicked"));
             let at = line.map(|line| format!(" ({line})")).unwrap_or_default();
             format!("{frequency}: {}{at}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
         }

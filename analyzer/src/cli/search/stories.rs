@@ -44,5 +44,6 @@ fn needs_story(test: &Test, found: &Found) -> bool {
             is_unexplained || report.findings[index].is_of_service() && !test.id.is_scenario()
         });
     let is_script = test.id.name.is_none();
-    lacks_line && (test.is_lab || is_script || test.result == TestResult::Fails && verdict.deciding.is_none())
+    let always_fails = test.result == TestResult::Fails && verdict.deciding.is_none() && !test.is_scenario;
+    lacks_line && (test.is_lab || is_script || always_fails)
 }

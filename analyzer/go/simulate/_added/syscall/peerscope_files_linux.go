@@ -9,12 +9,13 @@ import (
 
 // PeerscopeFileCall describes such a call. Its paths need not be clean.
 type PeerscopeFileCall struct {
-	Kind          string // open, write, truncate, create, rename, remove, sync, or sync-all.
+	Kind          string // open, write, truncate, create, rename, remove, sync, sync-all or print.
 	Descriptor    int    // -1 if the call has a path instead.
 	Path, NewPath string
 	Flags         int
 	Offset        int64 // Of a write, or -1 for the file's position. Of a truncation, the new size.
 	Size          int64
+	Text          string // The start of what is printed.
 }
 
 // PeerscopeOnFileCall precedes the call, and may block or never return. Its result, unless nil, follows the call.
@@ -44,7 +45,7 @@ func simIsFileCall(trap, a1 uintptr) bool {
 		}
 		RawSyscall6(SYS_FCHDIR, uintptr(directory), 0, 0, 0, 0, 0)
 	}
-	return node != nil && node.Directory != 0 && simFilePointers(trap) >= 0 && (trap != SYS_WRITE || a1 > 2)
+	return node != nil && node.Directory != 0 && simFilePointers(trap) >= 0
 }
 
 // PeerscopeNoteDirectory is called by a test before it starts its nodes.
@@ -144,6 +145,9 @@ func (a *simFileArguments) describe(trap uintptr, node *runtime.PeerscopeNode) P
 	n, p := &a.numbers, &a.pointers
 	onFile, onPath := PeerscopeFileCall{Descriptor: int(n[0]), Offset: -1}, PeerscopeFileCall{Descriptor: -1}
 	switch {
+	case trap == SYS_WRITE && n[0] <= 2:
+		const longest = 400
+		onFile.Kind, onFile.Text = "print", string(simBytes(p[1], min(n[2], longest)))
 	case trap == SYS_WRITE, trap == SYS_PWRITE64:
 		if onFile.Kind, onFile.Size = "write", int64(n[2]); trap == SYS_PWRITE64 {
 			onFile.Offset = int64(n[3])

@@ -53,7 +53,7 @@ impl Draft {
         let fault = self.pick(&[Isolate, Isolate, Isolate, OneWay, Split]);
         self.add_fault(fault, LEADER, AT_ONCE);
         self.maybe(Commands, AT_ONCE);
-        let wait = self.pick(&[AT_ONCE, ELECTION]);
+        let wait = self.pick(&[AT_ONCE, ELECTION, ELECTION]);
         self.add(AwaitLeader, LEADER, wait);
         self.maybe(Commands, ELECTION);
         self.maybe(Heal, 2 * HEARTBEAT);

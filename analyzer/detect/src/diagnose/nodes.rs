@@ -1,0 +1,151 @@
+//! Adds to the findings of a scenario what its nodes show: which one answered, its partition, and what its crash undid.
+//!
+//! These are facts of the run, and none is called a cause. Only an experiment of the search names a lost write as one.
+
+mod stall;
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use super::Raised;
+use super::finding::{CAUSE_UNKNOWN, Finding, Severity, TEST_FAILED};
+use crate::describe::Words;
+use crate::facts::Facts;
+use crate::model::{Event, EventId, PeerId, Trace};
+use crate::nodes;
+
+const NOT_LINEARIZABLE: &str = "not-linearizable";
+/// These count a majority of all nodes, which holds only while all are members.
+const NEED_MEMBERS: [&str; 2] = ["leader-without-majority", "commit-without-quorum"];
+const MOST_CHANGES: usize = 3;
+
+/// Drops the findings that only show how a scenario works, and completes the others.
+pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
+    let trace = facts.trace();
+    for start in nodes::starts(trace) {
+        let is_own = |it: &Raised| trace.event(it.finding.key_event()).test() == start.test();
+        let needs_members = |it: &Raised| is_own(it) && NEED_MEMBERS.contains(&it.detector);
+        // A cluster that starts with one member, or whose members the test can change, has other majorities.
+        let is_early = |it: &Raised| needs_members(it) && it.finding.key_event() < first_fault(start);
+        let admin = phases(start).find(|it| it.field("action") == Some("admin"));
+        let known_until = raised.iter().any(is_early).then_some(start).or(admin).map(|it| it.id());
+        raised.retain(|it| !needs_members(it) || known_until.is_none_or(|end| it.finding.key_event() < end));
+        let is_error = |it: &Raised| it.finding.severity() == Severity::Error && it.detector != TEST_FAILED;
+        for Raised { detector, finding } in raised.iter_mut().filter(|it| is_own(it) && is_error(it)) {
+            let key = trace.event(finding.key_event());
+            if *detector == NOT_LINEARIZABLE {
+                show_read(facts, key, finding);
+            } else {
+                show_damage(key, finding, |change| {
+                    change.peer() == key.peer() && change.incarnation() + 1 == key.incarnation()
+                });
+            }
+        }
+    }
+}
+
+/// Adds the events that bear on a failed check of the driver.
+pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: &str, finding: &mut Finding) {
+    let trace = facts.trace();
+    let Some(start) = nodes::starts(trace).find(|start| start.test() == failure.test()) else { return };
+    let value = message.split_once(" = ").and_then(|(_, rest)| Some(rest.split_once(", but node")?.0));
+    if message.starts_with(nodes::FAILS_WITHOUT_FAULTS) {
+        finding.fix = "check the functions that start a node, write and read, and the nodes' output; if an election \
+            takes seconds, raise the scenario's timeout"
+            .into();
+    } else if let Some(reply) = value.and_then(|value| reply_to_write(start, value)) {
+        finding.fix = format!(
+            "{CAUSE_UNKNOWN}; check that a majority has synced a write before it is acknowledged, and that a restart \
+             and a new leader keep it"
+        );
+        show_reply(facts, reply, finding);
+        let name = server(reply).map_or("a node".into(), |peer| Words(trace).peer(peer));
+        finding.witness(reply.id(), format!("{name} acknowledges the write of {}", value.unwrap_or_default()));
+        show_damage(failure, finding, |change| change.id() > reply.id());
+    } else {
+        finding.fix = format!("{CAUSE_UNKNOWN}; read the events before the failure");
+        if let Some(quiet) = phases(start).find(|it| it.field("name") == Some("all faults end"))
+            && message.contains("after the last fault")
+        {
+            stall::show(facts, (first_fault(start), quiet), failure, finding);
+        }
+        show_damage(failure, finding, |_| true);
+    }
+    finding.order_witnesses();
+}
+
+fn phases(start: Event<'_>) -> impl Iterator<Item = Event<'_>> {
+    start.trace().events_of(&[Kind::TestPhase]).filter(move |phase| phase.test() == start.test())
+}
+
+/// Returns the end of the time in which the system has shown that it works.
+fn first_fault(start: Event<'_>) -> EventId {
+    let is_step = |phase: &Event<'_>| !matches!(phase.field("action"), None | Some("power-loss" | "keep-writes"));
+    phases(start).find(is_step).map_or(EventId(u32::MAX), |step| step.id())
+}
+
+fn server(reply: Event<'_>) -> Option<PeerId> {
+    let Body::OpReturn(body) = reply.body() else { return None };
+    reply.trace().peer_of(reply, body.server?)
+}
+
+fn reply_to_write<'t>(start: Event<'t>, value: &str) -> Option<Event<'t>> {
+    let mut operations =
+        start.trace().events_of(&[Kind::OpCall, Kind::OpReturn]).filter(|it| it.test() == start.test());
+    let call = operations.find(|it| it.field("args") == Some(value))?;
+    operations.find(|it| it.field::<u64>("client") == call.field("client"))
+}
+
+fn show_read(facts: &Facts<'_>, reply: Event<'_>, finding: &mut Finding) {
+    let Some(peer) = server(reply) else { return };
+    let since = finding.witnesses.first().map(|witness| witness.event);
+    let partition = if show_reply(facts, reply, finding) { " while it is cut off" } else { "" };
+    finding.title += &format!("; {} answers{partition}", Words(facts.trace()).peer(peer));
+    show_damage(reply, finding, |change| Some(change.id()) > since);
+    finding.order_witnesses();
+}
+
+/// Shows where the server of `reply` has handled the request, and its partition. Returns whether it has one.
+fn show_reply(facts: &Facts<'_>, reply: Event<'_>, finding: &mut Finding) -> bool {
+    let trace = facts.trace();
+    let Some(peer) = server(reply) else { return false };
+    let name = Words(trace).peer(peer);
+    let earlier = (0..reply.id().0).rev().map(|id| trace.event(EventId(id)));
+    let is_call =
+        |it: &Event<'_>| it.kind() == Some(Kind::OpCall) && it.field::<u64>("client") == reply.field("client");
+    let during = Vec::from_iter(earlier.take_while(|it| !is_call(it)).filter(|it| it.peer() == Some(peer)));
+    let is_in_system = |it: &&Event<'_>| it.src().is_some_and(|src| !src.contains("_test.go:"));
+    let mut locks = during.iter().filter(|it| it.kind() == Some(Kind::LockAcquire)).filter(is_in_system);
+    if let Some(lock) = locks.next() {
+        finding.witness(lock.id(), format!("{name} takes this lock last before the answer"));
+    }
+    let partition = partition_of(trace, peer, reply.id());
+    partition.inspect(|fault| finding.witness(*fault, format!("{name} is cut off from the majority"))).is_some()
+}
+
+/// Each partition of a scenario replaces the one before it.
+fn partition_of(trace: &Trace, peer: PeerId, at: EventId) -> Option<EventId> {
+    let faults = trace.events_of(&[Kind::Fault]).take_while(|fault| fault.id() < at);
+    let latest = faults.filter(|fault| matches!(fault.field("what"), Some("partition" | "heal"))).last()?;
+    let Body::Fault(fault) = latest.body() else { return None };
+    let is_inside = fault.peers?.iter().any(|id| trace.peer_of(latest, id) == Some(peer));
+    (is_inside && fault.what == Some("partition")).then_some(latest.id())
+}
+
+/// Shows the first changes of files that crashes have undone or interrupted before `end`, one for each line.
+fn show_damage(end: Event<'_>, finding: &mut Finding, is_wanted: impl Fn(&Event<'_>) -> bool) {
+    let trace = end.trace();
+    let mut lines = Vec::new();
+    for change in nodes::damaged_changes(trace).filter(|it| it.id() < end.id() && it.test() == end.test()) {
+        if is_wanted(&change) && lines.len() < MOST_CHANGES && !lines.contains(&change.src()) {
+            lines.push(change.src());
+            let (name, file) = (Words(trace).actor(change.id()), change.field("file").unwrap_or("a file"));
+            let text = match change.field("fate") {
+                Some("interrupted") => format!("{name} crashes just after this change of {file}"),
+                Some("torn") => format!("{name} loses power, and part of this unsynced write to {file}"),
+                _ => format!("{name} loses power, and this unsynced change of {file}"),
+            };
+            finding.witness(change.id(), text);
+            finding.witnesses.sort_by_key(|witness| witness.event);
+        }
+    }
+}
