@@ -22,3 +22,8 @@ pub fn run_in(trace: &Trace, test: Option<TestId>) -> bool {
 pub fn damaged_changes(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
     trace.events_of(&[Kind::Fault]).filter(|fault| fault.field("what") == Some("disk"))
 }
+
+/// Whether this is the title of a check that has failed after the first fault.
+pub fn is_check(title: &str) -> bool {
+    title.contains("the nodes disagree: node ") || title.contains(" after the last fault")
+}

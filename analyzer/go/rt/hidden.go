@@ -13,7 +13,10 @@ type hiddenMutex struct{ mu sync.Mutex }
 
 func (m *hiddenMutex) Lock() {
 	raceDisable()
-	m.mu.Lock()
+	// A simulation counts the calls of Lock, to notice a loop of the program.
+	if !isSimulated || !m.mu.TryLock() {
+		m.mu.Lock()
+	}
 	raceEnable()
 }
 

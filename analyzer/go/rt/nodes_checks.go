@@ -35,7 +35,9 @@ func (w *world) fail(site *Site, format string, args ...interface{}) {
 
 // lineOf gives a failed check the line of one of the test's functions. A search tells failures apart by their lines.
 func lineOf(function interface{}) *Site {
-	return functionSite(reflect.ValueOf(function).UnsafePointer())
+	// The last frame is the function itself, even if it begins with an inlined call.
+	frames := framesAt(uint64(reflect.ValueOf(function).Pointer()) + 1)
+	return frames[len(frames)-1].site()
 }
 
 func (h *host) checkApplied(index uint64, command string) {

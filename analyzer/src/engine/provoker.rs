@@ -51,6 +51,8 @@ pub(crate) struct Provoker {
     search: Mutex<Search>,
     /// Only the first failure of each cause is shrunk; once among those that count, and once among the others.
     examined: Mutex<BTreeMap<(Cause, bool), Examined>>,
+    /// The lines whose unsynced changes have been shown to cause failures.
+    lost_writes: Mutex<Vec<String>>,
     leftovers: Leftovers,
     stubs: Mutex<Stubs>,
     pub(super) judge: Judge,
@@ -104,6 +106,7 @@ impl Provoker {
         Provoker {
             search,
             examined: Mutex::default(),
+            lost_writes: Mutex::default(),
             leftovers: Leftovers::default(),
             stubs: Mutex::default(),
             judge: Judge::new(policy),
@@ -305,7 +308,9 @@ impl Provoker {
         let claim = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
         let mut lost_write = None;
         if is_repeatable {
-            lost_write = attempts.find_lost_write(&trial)?;
+            let proved = lock(&self.lost_writes).clone();
+            lost_write = attempts.find_lost_write(&trial, &proved)?;
+            lock(&self.lost_writes).extend(lost_write.iter().map(|write| write.src.clone()));
             note.lacked_time = attempts.is_out_of_time() && run.seed.is_some();
             note.within_course = attempts.try_within_course(&trial)?;
             self.effort.add(target.now() - attempts.begin, trial.counts().then_some(&kind.0), run.test);

@@ -68,11 +68,11 @@ impl Provocation {
                 .iter()
                 .zip(1..)
                 .try_for_each(|(step, number)| writeln!(out, "{indent}{number:3}. {}", Escaped(step)))?;
-            if let Some(LostWrite { src, failed, runs, .. }) = lost_write {
+            if let Some(LostWrite { src, prevented, runs, .. }) = lost_write {
                 let src = Escaped(src);
                 writeln!(
                     out,
-                    "{indent}These steps failed in {failed} of {runs} runs, and in none with {src} synced at once."
+                    "{indent}With {src} synced at once, {prevented} of {runs} runs of these steps pass instead of failing."
                 )?;
                 writeln!(
                     out,

@@ -150,8 +150,8 @@ pub(crate) struct Story {
 pub(crate) struct LostWrite {
     pub(crate) src: String,
     pub(crate) text: String,
-    /// In how many of how many runs the steps have failed. None has with that line's changes kept.
-    pub(crate) failed: u64,
+    /// In how many of how many runs of the steps a failure became a pass with that line's changes kept.
+    pub(crate) prevented: u64,
     pub(crate) runs: u64,
 }
 
@@ -159,7 +159,7 @@ pub(crate) struct LostWrite {
 impl LostWrite {
     pub(crate) fn of(loss: Event<'_>) -> Option<LostWrite> {
         let text = format!("{}, because it is not synced when the power fails", loss.field::<&str>("detail")?);
-        Some(LostWrite { src: loss.src()?.into(), text, failed: 0, runs: 0 })
+        Some(LostWrite { src: loss.src()?.into(), text, prevented: 0, runs: 0 })
     }
 }
 

@@ -170,7 +170,9 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
     // The first violation of a scenario, or of the project's own rules, ranks like a failed test.
     let leads =
         |it: &FindingNote| it.test.as_deref().is_some_and(course::is_scenario) || registry::find(it.detector).is_none();
-    if findings.first().is_some_and(leads) && worst[0].2 == Severity::Error {
+    let has_nodes =
+        findings.iter().any(|it| it.detector == TEST_FAILED && peerscope_detect::nodes::is_check(&it.title));
+    if (has_nodes || findings.first().is_some_and(leads)) && worst[0].2 == Severity::Error {
         worst[0] = (false, false, Severity::Error);
     }
     stack.sort_by_key(|(root, _)| std::cmp::Reverse((worst[*root], *root)));

@@ -11,32 +11,63 @@ use crate::runner::Error;
 
 /// A single twin can pass by chance, because a node that restarts with other data takes other turns from then on.
 const PAIRS: u64 = 4;
-const MOST_SEEDS: u64 = 24;
+/// How many seeds each further pair may take.
+const SEEDS_PER_PAIR: u64 = 10;
 const MOST_LINES: usize = 4;
 
 impl Attempts<'_> {
-    /// Returns a line if the failure of `best` recurs with other seeds, but never while that line's changes are kept.
-    pub(in crate::engine) fn find_lost_write(&self, best: &Trial) -> Result<Option<LostWrite>, Error> {
+    /// Returns a line if keeping its changes prevents the failure of `best`, and repeatedly turns a failure of its steps
+    /// into a pass. For the `proved` lines, an earlier failure has shown the latter.
+    pub(in crate::engine) fn find_lost_write(
+        &self,
+        best: &Trial,
+        proved: &[String],
+    ) -> Result<Option<LostWrite>, Error> {
         let mut lines = lost_lines(best);
-        let mut failures = 0;
-        for number in 0..MOST_SEEDS {
-            let setup = if number == 0 { best.setup.clone() } else { reseeded(&best.setup, number) };
-            for (origin, line) in std::mem::take(&mut lines) {
-                let twin = self.observe(&setup, &[&*best.plan, &[keep_writes(origin)]].concat())?;
-                lines.extend(twin.filter(|twin| !fails_alike(twin, best)).map(|_| (origin, line)));
-            }
-            if lines.is_empty() {
-                break;
-            }
-            let fails = number == 0 || self.observe(&setup, &best.plan)?.is_some_and(|it| fails_alike(&it, best));
-            failures += u64::from(fails);
-            // The failure that was selected is no evidence.
-            if failures > PAIRS {
-                return Ok(Some(LostWrite { failed: failures, runs: number + 1, ..lines.swap_remove(0).1 }));
+        lines.sort_by_key(|(_, write)| !proved.contains(&write.src));
+        for (origin, write) in lines {
+            let twin_plan = [&*best.plan, &[keep_writes(origin)]].concat();
+            let pair = |number| {
+                let setup = if number == 0 { best.setup.clone() } else { reseeded(&best.setup, number) };
+                let twin = self.observe(&setup, &twin_plan)?.filter(|twin| !fails_alike(twin, best));
+                let Some(twin) = twin else { return Ok(Pair::Contradicts) };
+                let fails = number == 0 || self.observe(&setup, &best.plan)?.is_some_and(|it| it.counts());
+                Ok(match (fails, twin.has_passed()) {
+                    (true, true) => Pair::Supports,
+                    (false, false) => Pair::Contradicts,
+                    _ => Pair::SaysNothing,
+                })
+            };
+            // The pair of `best` was selected, so it is no evidence by itself.
+            let needed = if proved.contains(&write.src) { 1 } else { 1 + PAIRS };
+            if let Some(runs) = collect(needed, pair)? {
+                return Ok(Some(LostWrite { prevented: needed, runs, ..write }));
             }
         }
         Ok(None)
     }
+}
+
+/// What two runs with one seed show about a line.
+#[derive(Clone, Copy)]
+enum Pair {
+    Supports,
+    SaysNothing,
+    Contradicts,
+}
+
+/// Returns how many seeds it has taken to get the `needed` pairs that support a line.
+fn collect(needed: u64, pair: impl Fn(u64) -> Result<Pair, Error>) -> Result<Option<u64>, Error> {
+    let (mut found, mut seeds) = (0, 0);
+    while found < needed && seeds <= SEEDS_PER_PAIR * found.max(1) {
+        match pair(seeds)? {
+            Pair::Supports => found += 1,
+            Pair::SaysNothing => {}
+            Pair::Contradicts => return Ok(None),
+        }
+        seeds += 1;
+    }
+    Ok((found == needed).then_some(seeds))
 }
 
 /// Returns the lines that have lost a change, each with the driver's number for it. Writes come first, because syncing
@@ -52,4 +83,18 @@ fn lost_lines(trial: &Trial) -> Vec<(u64, LostWrite)> {
         }
     }
     lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Pair::*;
+    use super::*;
+
+    #[test]
+    fn a_line_needs_enough_pairs_and_no_contradiction() {
+        let seeds = |pairs: &[Pair]| collect(3, |seed| Ok(*pairs.get(seed as usize).unwrap_or(&SaysNothing))).unwrap();
+        assert_eq!(seeds(&[Supports, SaysNothing, Supports, Supports]), Some(4));
+        assert_eq!(seeds(&[Supports, Supports, Contradicts, Supports]), None);
+        assert_eq!(seeds(&[Supports, Supports]), None);
+    }
 }
