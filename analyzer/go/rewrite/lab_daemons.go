@@ -164,7 +164,7 @@ func (r *rewriter) hostVariable(p *Package, f *File, use ast.Expr, object types.
 	if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() {
 		return
 	}
-	if listed("os.Args flag.CommandLine", v.Pkg().Path()+"."+v.Name()) || r.local[v.Pkg().Path()] != nil && !isEmbedded(p, v) && !(p.inNodes && r.isSharedByNodes(p, v)) {
+	if !p.inNodes && listed("os.Args flag.CommandLine", v.Pkg().Path()+"."+v.Name()) || r.local[v.Pkg().Path()] != nil && !isEmbedded(p, v) && !(p.inNodes && r.isSharedByNodes(p, v)) {
 		f.Wrap(use, "(*_ps.Own(&", "))")
 	}
 }
@@ -183,7 +183,7 @@ func hostFunction(p *Package, f *File, e *ast.SelectorExpr, function *types.Func
 		f.Append("var _ = " + types.ExprString(e)) // The import must stay in use.
 	}
 	name := function.FullName()
-	if p.inNodes && !strings.HasPrefix(name, "flag.") && name != "os/signal.Notify" {
+	if p.inNodes && name != "os/signal.Notify" {
 		return // The simulated standard library serves a node.
 	}
 	switch name {

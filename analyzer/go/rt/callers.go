@@ -31,10 +31,11 @@ const maxCallDepth = 128
 
 // sourceFrame is a call in the source. A return address has several if functions were inlined.
 type sourceFrame struct {
-	origin   origin
-	function string // In the standard library, such as rand.Intn.
-	src      string // Outside it.
-	cached   *Site
+	origin      origin
+	function    string // In the standard library, such as rand.Intn.
+	src         string // Outside it.
+	cached      *Site
+	isGenerated bool // By the rewriter or by protoc.
 }
 
 var (
@@ -69,6 +70,7 @@ type frameList struct{ frames []*sourceFrame }
 
 func (l *frameList) add(function, file string, line int, isStandard bool) {
 	f := &sourceFrame{origin: originOf(function, file, isStandard)}
+	f.isGenerated = strings.Contains(function, "._psGo") || strings.HasSuffix(file, ".pb.go")
 	if f.origin == fromStandard {
 		f.function = shortName(function)
 	} else if f.origin >= fromLibrary {

@@ -63,10 +63,7 @@ func (n *Node) Addr(number int) string { return "127.0.0.1:" + strconv.Itoa(n.Po
 
 // Main runs a main function with these arguments. Call it from Start.
 func (n *Node) Main(main func(), args ...string) {
-	args = append([]string{"node"}, args...)
-	*Own(&os.Args) = args
-	// A dependency that parses them sees the shared variable, until the next node starts.
-	os.Args = args
+	os.Args = append([]string{"node"}, args...)
 	main()
 	n.host.process.exit(0)
 }

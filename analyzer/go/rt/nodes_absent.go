@@ -5,3 +5,4 @@
 package rt
 
 func runningNode() *daemon { return nil }
+func (*G) recordHandler()  {}

@@ -28,6 +28,7 @@ type workload struct {
 	clients         *nodeProcess
 	latest, elected *host // The node that has last acknowledged a write, and the leader of a recognized Raft.
 	areInitialized  chan struct{}
+	answering       *host // The node from which a client has last read.
 	pace            time.Duration
 	isOver          bool
 	values, extras  int
@@ -46,10 +47,15 @@ type request struct {
 }
 
 func (r *request) run() {
+	Current().isRequested = r.host.InProcess
 	if r.value == "" {
 		r.result, r.err = r.host.Get(r.node, r.key)
 	} else {
 		r.err = r.host.Put(r.node, r.key, r.value)
+	}
+	// A client may have followed a redirection.
+	if !r.host.InProcess && r.host.answering != nil {
+		r.host = r.host.answering
 	}
 	close(r.done)
 }
@@ -81,7 +87,9 @@ func (h *host) call(client int, key, value string, timeouts time.Duration) (resu
 		g.Emit(nil, "op.call", "client", client, "model", "kv", "op", "get", "key", key)
 	}
 	h.spawnCall(name, r.run)
-	result, err = r.await(timeouts * h.Timeout)
+	if result, err = r.await(timeouts * h.Timeout); err == nil {
+		h = r.host
+	}
 	var shown interface{}
 	outcome := "ok"
 	switch {

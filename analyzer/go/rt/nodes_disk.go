@@ -66,6 +66,7 @@ type dirtyFile struct {
 	inode      uint64
 	descriptor int
 	changes    []*diskChange
+	truncated  int // The number of those up to the last truncation.
 }
 
 type nodeDisk struct {
@@ -87,8 +88,16 @@ func (d *nodeDisk) contains(path string) bool { return strings.HasPrefix(path+"/
 
 func descriptorPath(descriptor int) string { return "/proc/self/fd/" + strconv.Itoa(descriptor) }
 
-// origin identifies the line of a change, from 1 to 1000.
-func (c *diskChange) origin() uint64 { return 1 + hashString(c.site.Src)%1000 }
+// origin identifies the line of a change and its kind of file, from 1 to 1000. One call of a library can change many files.
+func (c *diskChange) origin() uint64 {
+	sum := hashString(c.site.Src)
+	for _, letter := range filepath.Base(privateCopy(c.path)) {
+		if letter < '0' || letter > '9' {
+			sum = mix(sum, uint64(letter))
+		}
+	}
+	return 1 + sum%1000
+}
 
 // shortName omits long numbers, which are random in the names of temporary files.
 func (d *nodeDisk) shortName(path string) string {
@@ -201,8 +210,8 @@ func (d *nodeDisk) dirty(inode uint64) *dirtyFile {
 func (d *nodeDisk) add(c *diskChange) {
 	if c.file == nil {
 		d.journal = push(d.journal, c)
-	} else {
-		c.file.changes = push(c.file.changes, c)
+	} else if c.file.changes = push(c.file.changes, c); c.kind == truncatesFile {
+		c.file.truncated = len(c.file.changes)
 	}
 }
 
@@ -219,10 +228,13 @@ func (d *nodeDisk) sync(path string) {
 	}
 }
 
-// syncFile also commits all changes of names, as a journaling file system does. The file may be nil.
+// syncFile also commits all changes of names and all truncations, as a journaling file system does. The file may be nil.
 func (d *nodeDisk) syncFile(f *dirtyFile) {
 	for len(d.journal) > 0 {
 		pop(&d.journal).discard()
+	}
+	for _, other := range d.files {
+		other.changes, other.truncated = other.changes[other.truncated:], 0
 	}
 	if f != nil {
 		syscall.Close(f.descriptor)

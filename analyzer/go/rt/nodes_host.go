@@ -35,9 +35,27 @@ type nodeProcess struct {
 	isKilled  bool  // By the scenario.
 }
 
+func init() {
+	runtime.PeerscopePerNode(&os.Args, func() []string { return []string{"node"} })
+	runtime.PeerscopePerNode(&os.Stdout, func() *os.File { return os.Stdout })
+	runtime.PeerscopePerNode(&os.Stderr, func() *os.File { return os.Stderr })
+	runtime.PeerscopePerNode(&flag.CommandLine, func() *flag.FlagSet { return flag.NewFlagSet("node", flag.PanicOnError) })
+	runtime.PeerscopeOnExit = endAdoptedTask
+}
+
+// endAdoptedTask records the end of a library's goroutine. The reuse of its descriptor would depend on the collector.
+func endAdoptedTask() {
+	rec.Lock()
+	defer rec.Unlock()
+	if g := knownTask(); g != nil {
+		g.detach()
+	}
+}
+
 func (w *world) newProcess(h *host, scope *Scope) *nodeProcess {
 	p := &nodeProcess{daemon: daemon{scope: scope, test: w.driver.test, isNode: true}, host: h}
 	p.simulated.Killed, p.simulated.Tag = &p.killed, p
+	p.simulated.CreateVariables()
 	p.keep(p)
 	return p
 }
@@ -82,7 +100,6 @@ func (p *nodeProcess) run(g *G, body func()) {
 
 // initialize gives the running process its own package-level variables.
 func initialize() {
-	*Own(&os.Args), *Own(&flag.CommandLine) = []string{"node"}, flag.NewFlagSet("node", flag.ContinueOnError)
 	for _, path := range declaredPackages {
 		for _, step := range initializers.get(hashString(path)) {
 			repeatInitializer(path, step)

@@ -61,8 +61,13 @@ func (w *world) onConnect(from, to *runtime.PeerscopeNode) int64 {
 func (w *world) onSocket(event runtime.PeerscopeSocketEvent, s *runtime.PeerscopeSocket) {
 	onSocket(event, s)
 	if event == runtime.PeerscopeRead {
-		recordArrivals(s)
+		if recordArrivals(s); s.Node == &w.clients.simulated && s.Peer != nil {
+			w.answering = hostOf(s.Peer.Node)
+		} else if socketOf(s).isOfClient {
+			Current().isRequested = true
+		}
 	} else if event == runtime.PeerscopeConnected {
+		socketOf(s.Peer).isOfClient = s.Node == &w.clients.simulated
 		if _, _, ok := linkOf(s.Node, s.Peer.Node); ok {
 			w.ends = push(push(w.ends, s), s.Peer)
 			w.updateHold(s)

@@ -17,6 +17,10 @@ var busyPause time.Duration
 type busyLoop struct {
 	rounds int
 	at     uint64 // The time of the latest round.
+
+	// The latest pause of a loop in a library, and its end.
+	spinPause time.Duration
+	spunAt    uint64
 }
 
 // pace is called in each round of a loop that does not only count.

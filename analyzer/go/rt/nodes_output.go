@@ -1,6 +1,6 @@
 //go:build simulation && linux
 
-// Records what a node prints as its log, so that any logging library shows in its lane.
+// Records what a node prints as its log, so that any logging library shows in its lane, and where it handles a request.
 
 package rt
 
@@ -12,4 +12,21 @@ func recordOutput(text string) {
 		g.Emit(userSite(g), "log", "msg", strings.TrimSpace(text), "topic", "output")
 	}
 	latestLog = -1
+}
+
+// recordHandler records the innermost calls of the system's own code, when a request first synchronizes.
+//
+//go:noinline
+func (g *G) recordHandler() {
+	const most = 3
+	count := 0
+	for frame := framePointer(); frame != nil && count < most; frame = frame.caller {
+		for _, f := range framesAt(frame.returnTo) {
+			if f.origin == fromProgram && count < most && !f.isGenerated {
+				g.isRequested = false
+				g.Emit(f.site(), "log", "msg", "handles a request", "level", "trace", "topic", "handler", "depth", count)
+				count++
+			}
+		}
+	}
 }

@@ -49,7 +49,7 @@ func Scenario(t TB, system System) {
 	root, err := os.MkdirTemp("", "nodes")
 	refuseIf(err)
 	defer os.RemoveAll(root)
-	defer w.end(os.Args, runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket)
+	defer w.end(runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket)
 	w.addHosts(root)
 	var steps []*planRule
 	if plan != nil {
@@ -124,14 +124,14 @@ func (w *world) addHosts(root string) {
 }
 
 // end stops all processes, and restores what the test had before.
-func (w *world) end(args []string, onSend sendHook, onSocket socketHook) {
+func (w *world) end(onSend sendHook, onSocket socketHook) {
 	w.clients.kill()
 	for _, h := range w.hosts {
 		if h.disk.syncAll(); h.isUp() {
 			h.process.kill()
 		}
 	}
-	os.Args, runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket, syscall.PeerscopeOnFileCall = args, onSend, onSocket, nil
+	runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket, syscall.PeerscopeOnFileCall = onSend, onSocket, nil
 }
 
 // dice returns a stream of its own for each use, so that removing a step changes little else.

@@ -32,7 +32,10 @@ func (s *Site) pause(at point, op operation) {
 // approach takes a step, and applies the plan.
 func (s *Site) approach(at point, op operation) {
 	if isSimulated {
-		Current().loop = loopState{hasSynchronized: true}
+		g := Current()
+		if g.loop = (loopState{hasSynchronized: true}); g.isRequested && at != atStart {
+			g.recordHandler()
+		}
 		step()
 	}
 	s.provoke(at)

@@ -30,10 +30,16 @@ func init() {
 	runtime.PeerscopeOnTimeout, runtime.PeerscopeOnPanic, runtime.PeerscopeOnSpin = noteTimeout, noteUncaughtPanic, endSpin
 }
 
-// endSpin gives a loop that has only acquired locks about the time that this takes, unless it is the recorder's.
+// endSpin lets time pass for a loop that only acquires locks. gRPC can retry in that way for a second.
 func endSpin() {
+	const shortest, longest = time.Millisecond, 64 * time.Millisecond
 	if site, _ := programCaller(); site != nil {
-		time.Sleep(time.Millisecond)
+		b := &Current().busy
+		if b.spinPause = min(4*b.spinPause, longest); b.spinPause == 0 || now() > b.spunAt+uint64(shortest) {
+			b.spinPause = shortest
+		}
+		time.Sleep(b.spinPause)
+		b.spunAt = now()
 	}
 }
 

@@ -26,6 +26,7 @@ type netSocket struct {
 	channel    uint64 // The id of the data that flows to this socket.
 	isDeclared bool
 
+	isOfClient  bool // A client of a scenario is at its other end.
 	isGRPC      bool
 	restOfFrame int // How much of its current HTTP/2 frame it has yet to write.
 }

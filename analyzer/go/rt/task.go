@@ -47,6 +47,7 @@ type G struct {
 	resumedAt  uint64 // When it went on after an injection that outlasted the tests, or 0.
 
 	isProven, isDaemon bool // It is known to be blocked forever; it may wait forever.
+	isRequested        bool // It or its parent has got a request from a scenario's client, and has not synchronized since.
 	waitsOnPurpose     bool // It is in `select {}`.
 	*taskState
 }
@@ -149,6 +150,7 @@ func newTask(site *Site, parent *G) *G {
 	g := &G{ID: taskCount, Scope: processScope, site: site}
 	if parent != nil {
 		g.Scope, g.test, g.daemon, g.lastSocket = parent.Scope, parent.test, parent.daemon, parent.lastSocket
+		g.isRequested = parent.isRequested
 	} else if d := runningNode(); d != nil {
 		g.Scope, g.test, g.daemon = d.scope, d.test, d
 	}

@@ -3,6 +3,8 @@
 package simulate
 
 var nodeEdits = []edit{
+	atStart(proc, "goexit1", "simLeaveNode()"),
+	atStart(proc, "execute", "if gp.sim.isUser { simShowVariables(gp.sim.node) }"),
 	atStart("time/sleep.go", "AfterFunc", "f = simInNode(f)"),
 
 	atStart("syscall/env_unix.go", "Getenv", "if own := simVariable(key); own != nil { return own.value, own.isSet }"),
@@ -11,15 +13,4 @@ var nodeEdits = []edit{
 	replace("syscall/env_unix.go", "func Environ() []string {", "$0 return simEnviron(sharedEnviron()) }; func sharedEnviron() []string {"),
 
 	atStart("net/fd_unix.go", "(fd *netFD) connect", "if err := simAwaitLink(ctx, fd, ra); err != nil { return nil, err }"),
-	atStart("net/lookup.go", "(r *Resolver) getLookupGroup", "r = r.simOwn()"),
-
-	atStart(httpClient, "(t *Transport) roundTrip", "t = t.simOwn()"),
-	atStart(httpServer, "(mux *ServeMux) registerErr", "mux = mux.simOwn()"),
-	atStart(httpServer, "(mux *ServeMux) findHandler", "mux = mux.simOwn()"),
-	atStart("net/http/servemux121.go", "(mux *serveMux121) handle", "mux = mux.simOwn()"),
-	atStart("net/http/servemux121.go", "(mux *serveMux121) findHandler", "mux = mux.simOwn()"),
-	atStart(rpcServer, "(server *Server) register", "server = server.simOwn()"),
-	atStart(rpcServer, "(server *Server) readRequestHeader", "server = server.simOwn()"),
-
-	{file: "log/log.go", anchor: `\nfunc \(l \*Logger\) (output|SetOutput|Writer|SetFlags|Flags|SetPrefix|Prefix)\(.*\{`, replacement: "$0 l = l.simOwn();"},
 }

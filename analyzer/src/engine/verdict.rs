@@ -70,10 +70,12 @@ impl Provocation {
                 .try_for_each(|(step, number)| writeln!(out, "{indent}{number:3}. {}", Escaped(step)))?;
             if let Some(LostWrite { src, prevented, runs, .. }) = lost_write {
                 let src = Escaped(src);
-                writeln!(
-                    out,
-                    "{indent}With {src} synced at once, {prevented} of {runs} runs of these steps pass instead of failing."
-                )?;
+                let result = if *runs == 1 {
+                    "this run passes".into()
+                } else {
+                    format!("{prevented} of {runs} runs of these steps pass instead of failing")
+                };
+                writeln!(out, "{indent}With {src} synced at once, {result}.")?;
                 writeln!(
                     out,
                     "{indent}Sync that change before a reply or a rename relies on it, or let a restart cope without it."

@@ -47,6 +47,10 @@ pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
 pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: &str, finding: &mut Finding) {
     let trace = facts.trace();
     let Some(start) = nodes::starts(trace).find(|start| start.test() == failure.test()) else { return };
+    if !trace.has_terms() {
+        // These are the states of a Raft.
+        finding.witnesses.retain(|witness| witness.event == failure.id() || witness.event == finding.deed);
+    }
     let value = message.split_once(" = ").and_then(|(_, rest)| Some(rest.split_once(", but node")?.0));
     if message.starts_with(nodes::FAILS_WITHOUT_FAULTS) {
         finding.fix = "check the functions that start a node, write and read, and the nodes' output; if an election \
@@ -113,10 +117,14 @@ fn show_reply(facts: &Facts<'_>, reply: Event<'_>, finding: &mut Finding) -> boo
     let is_call =
         |it: &Event<'_>| it.kind() == Some(Kind::OpCall) && it.field::<u64>("client") == reply.field("client");
     let during = Vec::from_iter(earlier.take_while(|it| !is_call(it)).filter(|it| it.peer() == Some(peer)));
-    let is_in_system = |it: &&Event<'_>| it.src().is_some_and(|src| !src.contains("_test.go:"));
-    let mut locks = during.iter().filter(|it| it.kind() == Some(Kind::LockAcquire)).filter(is_in_system);
-    if let Some(lock) = locks.next() {
-        finding.witness(lock.id(), format!("{name} takes this lock last before the answer"));
+    let mut frames = during.iter().rev().filter(|it| it.topic() == Some("handler"));
+    if let Some(innermost) = frames.next() {
+        finding.witness(innermost.id(), format!("{name} begins to handle a request here"));
+        frames
+            .take_while(|it| it.field("depth") != Some(0_u64))
+            .for_each(|it| finding.witness(it.id(), "called from here"));
+    } else if let Some(lock) = during.iter().rfind(|it| it.kind() == Some(Kind::LockAcquire) && it.src().is_some()) {
+        finding.witness(lock.id(), format!("{name} takes this lock first after the call"));
     }
     let partition = partition_of(trace, peer, reply.id());
     partition.inspect(|fault| finding.witness(*fault, format!("{name} is cut off from the majority"))).is_some()

@@ -41,6 +41,9 @@ const TIMING: &[&str] = &[
     "writer-starvation",
 ];
 
+/// The Raft detectors that would take bytes on a connection for messages with empty fields.
+const OF_MESSAGES: &[&str] = &["answer-before-persist", "stale-index-from-reply", "stale-reply-acted-on"];
+
 /// The key in the header of a trace that only the Rust simulator has written.
 pub const SCHEDULER_ONLY: &str = "scheduler_only";
 
@@ -73,12 +76,19 @@ pub(super) fn complete(
     options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
     let scenarios = peerscope_detect::nodes::starts(trace).count();
     if scenarios > 0 && scenarios == trace.tests().len() {
-        // A scenario checks progress itself, stops its tasks where they are, and need not be about Raft.
-        let own = ["leaked-task", "unanswered-rpc"].into_iter().chain((!trace.has_terms()).then_some("raft"));
-        options.skip.extend(own.chain(TIMING.iter().copied()).map(str::to_owned));
+        // A scenario checks progress and answers itself, and stops its tasks where they are.
+        let own = ["leaked-task", "unanswered-rpc", "deposed-leader-serves"];
+        options.skip.extend(own.iter().chain(TIMING).map(|name| (*name).to_owned()));
     } else if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
         let why = "liveness and slowness, in a run with injected delays".into();
+        gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
+    }
+    if scenarios > 0 && !trace.has_terms() {
+        options.skip.push("raft".into());
+    } else if scenarios > 0 && trace.events_with_field(&[Kind::RpcSend, Kind::MsgSend], "msg_term").next().is_none() {
+        options.skip.extend(OF_MESSAGES.iter().map(|name| (*name).to_owned()));
+        let why = "Raft's rules for requests and replies, whose fields are only recorded for net/rpc".into();
         gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
     }
     let is_scheduler_only = trace.sources().iter().all(|source| source.header.meta(SCHEDULER_ONLY).is_some());

@@ -26,7 +26,5 @@ func simAwaitLink(ctx context.Context, fd *netFD, address syscall.Sockaddr) erro
 	return nil
 }
 
-// simOwn keeps a node from waiting for the lookup of another, which may crash.
-func (r *Resolver) simOwn() *Resolver {
-	return runtime.PeerscopeOwn(r, func() *Resolver { return &Resolver{} })
-}
+// A node must not wait for the lookup of another, which may crash.
+func init() { runtime.PeerscopePerNode(&DefaultResolver, func() *Resolver { return &Resolver{} }) }

@@ -7,15 +7,9 @@ import "unsafe"
 // PeerscopeNode is a simulated machine, from one start to the next crash.
 type PeerscopeNode struct {
 	Killed    *bool
-	Tag       any // For the recorder.
-	Directory int // A descriptor of its working directory, or 0 for that of the test.
-	instances *simInstance
-}
-
-// simInstance is what a node uses in place of a shared object.
-type simInstance struct {
-	shared, own unsafe.Pointer
-	next        *simInstance
+	Tag       any                // For the recorder.
+	Directory int                // A descriptor of its working directory, or 0 for that of the test.
+	values    [16]unsafe.Pointer // See simVariables.
 }
 
 // PeerscopeOwnNode returns the caller's node, or nil.
@@ -24,54 +18,25 @@ type simInstance struct {
 func PeerscopeOwnNode() *PeerscopeNode { return getg().sim.node }
 
 // Join makes the caller a goroutine of the node.
-func (n *PeerscopeNode) Join() { getg().sim.node, getg().sim.killed = n, n.Killed }
-
-// instance returns where the node keeps its own instance of a shared object.
-func (n *PeerscopeNode) instance(shared unsafe.Pointer) *simInstance {
-	for it := n.instances; it != nil; it = it.next {
-		if it.shared == shared {
-			return it
-		}
-	}
-	n.instances = &simInstance{shared: shared, next: n.instances}
-	return n.instances
+func (n *PeerscopeNode) Join() {
+	PeerscopeSetNode(n)
+	getg().sim.killed = n.Killed
 }
 
-// PeerscopeOwn returns the running node's instance of an object, and creates it on first use. Outside a node, it
-// returns the shared one.
-//
-//go:norace
-func PeerscopeOwn[T any](shared *T, create func() *T) *T {
-	n := PeerscopeOwnNode()
-	if n == nil {
-		return shared
-	}
-	it := n.instance(unsafe.Pointer(shared))
-	if it.own == nil {
-		PeerscopeSetNode(nil)
-		it.own = unsafe.Pointer(create())
-		PeerscopeSetNode(n)
-		it.publish()
-	}
-	return (*T)(it.acquire())
-}
+// PeerscopeOnExit is set by a scenario. Each goroutine of a node calls it last.
+var PeerscopeOnExit func()
 
-// publish and acquire order the creation before each use, as the initialization of a package would.
-func (it *simInstance) publish() {
-	if raceenabled {
-		racerelease(unsafe.Pointer(it))
+func simLeaveNode() {
+	if PeerscopeOwnNode() != nil {
+		PeerscopeOnExit()
 	}
-}
-
-func (it *simInstance) acquire() unsafe.Pointer {
-	if raceenabled {
-		raceacquire(unsafe.Pointer(it))
-	}
-	return it.own
 }
 
 // PeerscopeSetNode lets the simulator act outside a node for a moment. The goroutine still ends with that node.
-func PeerscopeSetNode(n *PeerscopeNode) { getg().sim.node = n }
+func PeerscopeSetNode(n *PeerscopeNode) {
+	getg().sim.node = n
+	simShowVariables(n)
+}
 
 // PeerscopeFollow shows the race detector that the caller has seen all that a live goroutine has done so far.
 func PeerscopeFollow(descriptor uint64) {

@@ -5,7 +5,8 @@ package runtime
 // PeerscopeOnSpin is set by the recorder, and may block.
 var PeerscopeOnSpin func()
 
-var simLocks struct{ turn, count uint64 }
+// simLocks counts acquisitions within 65 microseconds. Preemptions let other goroutines run, but no time pass.
+var simLocks struct{ period, count int64 }
 
 // PeerscopeCountLock precedes each acquisition of a mutex.
 func PeerscopeCountLock() {
@@ -14,8 +15,8 @@ func PeerscopeCountLock() {
 	if !simMayHook() {
 		return
 	}
-	if simLocks.count++; simLocks.turn != sim.turns {
-		simLocks.turn, simLocks.count = sim.turns, 0
+	if simLocks.count++; simLocks.period != faketime>>16 {
+		simLocks.period, simLocks.count = faketime>>16, 0
 	}
 	if (simLocks.count > mostInTest || simLocks.count > mostInNode && PeerscopeOwnNode() != nil) && PeerscopeOnSpin != nil {
 		simLocks.count = 0

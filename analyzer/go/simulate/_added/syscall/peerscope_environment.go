@@ -11,11 +11,9 @@ type simChange struct {
 }
 
 // simChanges is the head of each node's list, which has the latest change first. envLock guards the lists.
-var simChanges simChange
+var simChanges *simChange
 
-func simOwnChanges() *simChange {
-	return runtime.PeerscopeOwn(&simChanges, func() *simChange { return &simChange{} })
-}
+func init() { runtime.PeerscopePerNode(&simChanges, func() *simChange { return &simChange{} }) }
 
 func (c *simChange) find(key string) *simChange {
 	for c = c.earlier; c != nil && c.key != key; {
@@ -31,7 +29,7 @@ func simVariable(key string) *simChange {
 	}
 	envLock.RLock()
 	defer envLock.RUnlock()
-	return simOwnChanges().find(key)
+	return simChanges.find(key)
 }
 
 func simSetVariable(key, value string, isSet bool) (isInNode bool) {
@@ -40,8 +38,7 @@ func simSetVariable(key, value string, isSet bool) (isInNode bool) {
 	}
 	envLock.Lock()
 	defer envLock.Unlock()
-	head := simOwnChanges()
-	head.earlier = &simChange{key, value, isSet, head.earlier}
+	simChanges.earlier = &simChange{key, value, isSet, simChanges.earlier}
 	return true
 }
 
@@ -51,18 +48,17 @@ func simEnviron(shared []string) (all []string) {
 	}
 	envLock.RLock()
 	defer envLock.RUnlock()
-	head := simOwnChanges()
 	for _, pair := range shared {
 		end := 0
 		for end < len(pair) && pair[end] != '=' {
 			end++
 		}
-		if head.find(pair[:end]) == nil {
+		if simChanges.find(pair[:end]) == nil {
 			all = append(all, pair)
 		}
 	}
-	for c := head.earlier; c != nil; c = c.earlier {
-		if c.isSet && head.find(c.key) == c {
+	for c := simChanges.earlier; c != nil; c = c.earlier {
+		if c.isSet && simChanges.find(c.key) == c {
 			all = append(all, c.key+"="+c.value)
 		}
 	}

@@ -1,26 +1,18 @@
-// Gives each node of a scenario its own default transport and default mux.
+// Gives each node of a scenario its own default mux, client and transport.
 
 package http
 
 import "runtime"
 
-func (t *Transport) simOwn() *Transport {
-	if runtime.PeerscopeOwnNode() == nil || DefaultTransport != RoundTripper(t) {
-		return t
-	}
-	return runtime.PeerscopeOwn(t, t.Clone)
-}
-
-func (mux *ServeMux) simOwn() *ServeMux {
-	if mux != &defaultServeMux {
-		return mux
-	}
-	return runtime.PeerscopeOwn(mux, NewServeMux)
-}
-
-func (mux *serveMux121) simOwn() *serveMux121 {
-	if mux != &defaultServeMux.mux121 {
-		return mux
-	}
-	return &defaultServeMux.simOwn().mux121
+func init() {
+	runtime.PeerscopePerNode(&DefaultServeMux, NewServeMux)
+	runtime.PeerscopePerNode(&DefaultClient, func() *Client { return &Client{} })
+	runtime.PeerscopePerNode(&DefaultTransport, func() RoundTripper {
+		if shared, ok := DefaultTransport.(*Transport); ok {
+			own := shared.Clone()
+			own.TLSNextProto = nil // It would lead to the shared connections of HTTP/2.
+			return own
+		}
+		return DefaultTransport
+	})
 }

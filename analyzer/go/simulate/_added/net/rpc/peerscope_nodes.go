@@ -4,9 +4,6 @@ package rpc
 
 import "runtime"
 
-func (server *Server) simOwn() *Server {
-	if runtime.PeerscopeOwnNode() == nil || server != DefaultServer {
-		return server
-	}
-	return runtime.PeerscopeOwn(server, NewServer)
+func init() {
+	runtime.PeerscopePerNode(&DefaultServer, NewServer)
 }
