@@ -19,13 +19,14 @@ use self::disk::Disk;
 use self::host::Handle;
 use self::undo::{Loss, Operation, Verb};
 use crate::baton::Baton;
-use crate::files::{FileType, file_type};
+use crate::files::{FileType, WRITING, file_type};
 use crate::kernel::*;
 use crate::protocol::{Awaited, Kind, Origin, Refusal};
 use crate::queue::{Random, ThreadId, Timer};
 use crate::simulation::Simulation;
 
 const GRACE_NS: u64 = 1_000_000;
+const EPOLL_DELETE: usize = 2;
 
 /// Counts the starts of all nodes from 1. The test and its clients have 0.
 pub(crate) type MachineId = usize;
@@ -76,6 +77,8 @@ pub(crate) struct Machines {
     visited: Option<usize>,
     /// The owner of each socket, by inode.
     sockets: BTreeMap<u64, MachineId>,
+    /// The `epoll` descriptor that watches each other one.
+    watchers: BTreeMap<i32, usize>,
     /// Where each lock was acquired that a stopped thread holds.
     abandoned: BTreeMap<usize, Origin>,
 }
@@ -83,6 +86,25 @@ pub(crate) struct Machines {
 impl Machines {
     pub(crate) fn exist(&self) -> bool {
         !self.nodes.is_empty()
+    }
+
+    pub(crate) fn is_killed(&self, id: MachineId) -> bool {
+        self.get(id).is_some_and(|machine| machine.state != State::Up)
+    }
+
+    fn note_interest(&mut self, epoll: usize, operation: usize, descriptor: usize) {
+        match operation as u32 as usize {
+            EPOLL_DELETE => self.watchers.remove(&(descriptor as i32)),
+            _ => self.watchers.insert(descriptor as i32, epoll),
+        };
+    }
+
+    /// Precedes a `close`. The copy that a link keeps of a socket would make `epoll` go on reporting it.
+    fn end_interest(&mut self, descriptor: usize) {
+        if let Some(epoll) = self.watchers.remove(&(descriptor as i32)) {
+            // SAFETY: this operation takes no pointer.
+            unsafe { call(EPOLL_CTL, [epoll, EPOLL_DELETE, descriptor]) };
+        }
     }
 
     fn get(&self, id: MachineId) -> Option<&Machine> {
@@ -106,7 +128,7 @@ impl Simulation {
     }
 
     pub(crate) fn is_killed(&self, thread: ThreadId) -> bool {
-        self.machines.get(self.machine_of(thread)).is_some_and(|machine| machine.state != State::Up)
+        self.machines.is_killed(self.machine_of(thread))
     }
 
     /// Gives the running thread its working directory.
@@ -226,10 +248,18 @@ impl Baton {
         if id == 0 || matches!(number, FUTEX | SCHED_YIELD | CLOCK_GETTIME | GETTIMEOFDAY | TIME | GETRANDOM | GETTID) {
             return call(self);
         }
-        if number == WRITE && self.is_killed(self.running) && self.is_shared_output(arguments[0]) {
-            return arguments[2] as isize;
+        let [a, b, c, ..] = arguments;
+        match number {
+            EPOLL_CTL if !self.is_killed(self.running) => self.machines.note_interest(a, b, c),
+            CLOSE if !self.is_killed(self.running) => self.machines.end_interest(a),
+            _ if !self.is_killed(self.running) => {}
+            // A logger or the C library makes these calls under locks that other nodes need. They affect no node.
+            WRITE if self.is_foreign(a) => return c as isize,
+            READ | CLOSE if self.is_foreign(a) => {}
+            OPENAT if c & WRITING == 0 => {}
+            CLONE3 | SCHED_GETAFFINITY => {}
+            _ => self.stop_if_killed(),
         }
-        self.stop_if_killed();
         // SAFETY: the caller's promise.
         let result = unsafe { self.use_disk(number, arguments, &mut call) };
         if matches!(number, SOCKET | ACCEPT | ACCEPT4) && result >= 0 {
@@ -240,8 +270,8 @@ impl Baton {
         result
     }
 
-    /// Whether a thread may write to `descriptor` under a lock that other nodes need, as a logger does.
-    fn is_shared_output(&mut self, descriptor: usize) -> bool {
+    /// Whether `descriptor` is neither a socket nor one of the node's files.
+    fn is_foreign(&mut self, descriptor: usize) -> bool {
         !matches!(file_type(descriptor), FileType::Socket(_)) && self.own_file(descriptor).is_none()
     }
 
@@ -256,7 +286,8 @@ impl Baton {
         } else if fuse.operations > 1 {
             fuse.operations -= 1;
         } else {
-            let previous = previous.filter(|it| it.verb != Verb::Sync && next.time - it.time < TOGETHER_NS);
+            let previous = previous
+                .filter(|it| it.verb != Verb::Sync && (next.verb == Verb::Sync || next.time - it.time < TOGETHER_NS));
             self.report_interruption(id, previous.as_ref(), next);
             self.crash(id);
             self.stop_if_killed();

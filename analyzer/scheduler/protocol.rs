@@ -287,7 +287,7 @@ numbered! {
         Kill,
         /// An event of a scenario with nodes: the length of its text, and its machine or 0. The text has the kind, and
         /// then the name and the value of each field, with [`SEPARATOR`] between them. A value begins with its type: `t`
-        /// for text, `n` for a number, and `l` for numbers with spaces between them.
+        /// for text, `n` for a number, `m` for the `args` of a panic, and `l` for numbers with spaces between them.
         Event,
         /// A message between nodes: its ID, the other node, and its [`Transport`] with its length in the upper bytes.
         Send,
@@ -389,6 +389,8 @@ pub(crate) struct Place {
     pub(crate) is_printing: bool,
     /// Whether it is in a function of `std::env`.
     pub(crate) is_in_std_env: bool,
+    /// Whether the outermost frame is in tokio's scheduler, timers or I/O driver.
+    pub(crate) is_runtime: bool,
 }
 
 impl Place {
@@ -415,7 +417,7 @@ impl Place {
             flags | (self.purpose as u64) << 4 | u64::from(self.is_tokio_seed) << 6 | u64::from(self.is_in_test) << 7;
         let flags = flags | u64::from(self.is_await) << 32 | u64::from(self.is_drop) << 33;
         let flags = flags | u64::from(self.is_logging) << 34 | u64::from(self.is_in_std_env) << 35;
-        let flags = flags | u64::from(self.is_printing) << 36;
+        let flags = flags | u64::from(self.is_printing) << 36 | u64::from(self.is_runtime) << 37;
         [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
     }
 
@@ -435,6 +437,7 @@ impl Place {
             is_logging: rest >> 34 & 1 != 0,
             is_in_std_env: rest >> 35 & 1 != 0,
             is_printing: rest >> 36 & 1 != 0,
+            is_runtime: rest >> 37 & 1 != 0,
             is_quiet: rest & 1 != 0,
             is_tracked: rest & 2 != 0,
         }

@@ -222,6 +222,11 @@ impl Simulation {
         self.places.locate(&self.threads[&self.running].stack)
     }
 
+    #[inline(always)]
+    pub(crate) fn is_in_runtime(&mut self) -> bool {
+        self.places.is_in_runtime(&self.threads[&self.running].stack)
+    }
+
     /// Finds the running thread's site, where it may access `address`, and whether it has entered or left a lock's call.
     pub(crate) fn locate(&mut self, address: Option<usize>) -> Site {
         let me = self.threads.get_mut(&self.running).expect("the running thread");
@@ -231,7 +236,7 @@ impl Simulation {
         }
         let is_clone = site.place.waker == WakerCall::Clone;
         let is_of_tokio = me.polls.observe(&site);
-        if is_clone && !is_of_tokio && site.place.line != 0 {
+        if is_clone && !is_of_tokio && site.place.line != 0 && !self.machines.is_killed(me.machine) {
             self.log.set(Header::Unordered, Unordered::Executor as u64);
         }
         if let Some(address) = address.filter(|_| self.recorder.is_none() && !(is_clone && is_of_tokio)) {

@@ -19,7 +19,7 @@ pub(crate) struct Spin {
 }
 
 impl Baton {
-    /// Makes each round of a busy loop take a millisecond.
+    /// Makes each round of a busy loop take a millisecond, or a hundredth of a scenario's timeout.
     pub(crate) fn pace(&mut self, site: &Site) {
         if !self.has_peers() {
             return;
@@ -33,7 +33,8 @@ impl Baton {
         if self.holds.all().iter().all(|(_, hold)| hold.thread != self.running) {
             let spin = &mut self.me().spin;
             spin.round = Some((site.path, spin.steps));
-            self.hold_up(ROUND_NS);
+            let duration = if self.machines.exist() { self.sockets.links.timeout / 100 } else { ROUND_NS };
+            self.hold_up(duration);
         }
     }
 }

@@ -10,7 +10,7 @@ use core::ops::Range;
 
 use crate::arch::{any_word, frame_pointer};
 use crate::kernel::{self, input};
-use crate::protocol::{ANSWER_DESCRIPTOR, Origin, Place, QUESTION_DESCRIPTOR, mix};
+use crate::protocol::{ANSWER_DESCRIPTOR, Origin, Place, QUESTION_DESCRIPTOR, WakerCall, mix};
 
 /// An unoptimized async runtime has up to about 60 frames between the user's code and an atomic operation.
 const MAX_FRAMES: usize = 128;
@@ -81,6 +81,13 @@ impl Places {
         }
         (site.origin.operation, site.origin.is_tracked) = (site.place.operation, site.place.is_tracked);
         site
+    }
+
+    /// Whether the calling thread is closer to tokio's runtime than to the user's code. Cloning a waker does not count,
+    /// because that shows where a task waits.
+    pub(crate) fn is_in_runtime(&mut self, stack: &Range<usize>) -> bool {
+        let is_needed = |place: &Place| place.line != 0 || place.is_quiet || place.waker == WakerCall::Clone;
+        self.offsets(stack).map(|offset| self.get(offset)).take_while(|it| !is_needed(it)).any(|it| it.is_runtime)
     }
 
     /// As [`Places::locate`]. On a stack without the user's code, the line is the innermost one in a dependency.

@@ -54,6 +54,10 @@ impl Baton {
 
     /// Takes `count` steps, and lets others run if that ends the slice.
     fn advance(&mut self, count: u64, reads_clock: bool) {
+        // A schedule lacks the steps of a scenario that had no effect, so looking at those must take no time.
+        if self.machines.exist() && self.is_leader() && self.me().site.place.is_tracked {
+            return;
+        }
         self.steps += count;
         self.log.set(Header::Heartbeat, self.steps);
         self.queue.advance(count, reads_clock);
@@ -91,8 +95,14 @@ impl Baton {
         self.switch();
     }
 
-    /// A step at which the plan can delay or preempt the thread. Returns false if it is in code that takes no steps.
+    /// A step at which the plan can delay or preempt the thread. Returns false in code where the plan cannot.
     pub(crate) fn point(&mut self, address: Option<usize>) -> bool {
+        // Most atomic operations of a node are those of tokio's runtime, and finding their lines would halve its speed.
+        if address.is_some() && self.machines.exist() && self.is_in_runtime() {
+            self.changed_at = self.steps;
+            self.advance(1, false);
+            return false;
+        }
         let site = self.locate(address);
         self.point_at(site)
     }

@@ -241,14 +241,17 @@ impl Baton {
         result
     }
 
-    /// What other threads write during a sync is not a part of it.
+    /// What other threads write during a sync is not a part of it. A crash comes at its end, so that they can act first.
     fn sync(&mut self, inode: Option<u64>, path: &[u8]) -> isize {
-        let time = self.begin(Verb::Sync, path).time;
+        let time = self.stamp();
         let node = self.own_node();
         let duration = node.random.within(1..node.sync_ns.max(2));
         self.me().spin = Default::default();
         self.hold_up(duration);
         self.stop_if_killed();
+        if inode.is_none() || self.disk().relative(path).is_some() {
+            self.begin(Verb::Sync, path);
+        }
         self.disk().commit(inode, time);
         0
     }

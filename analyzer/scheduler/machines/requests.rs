@@ -31,7 +31,7 @@ impl Simulation {
             b"add" => self.add_node(text),
             b"boot" => return self.boot(first, b),
             b"spawn-on" => self.me().machine_of_child = Some(first),
-            b"kill" | b"crash" if self.machines.all[first - 1].state != State::Up => {}
+            b"kill" | b"crash" if self.machines.is_killed(first) => {}
             b"kill" => self.kill(first),
             b"crash" => self.crash(first),
             b"fuse" => {

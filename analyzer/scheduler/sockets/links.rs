@@ -14,8 +14,8 @@ use crate::queue::{Random, Timer};
 use crate::simulation::Simulation;
 
 const SHORTEST_NS: u64 = 50_000;
-/// Beyond this many writes in about ten timeouts, the network is congested. A livelock would otherwise take minutes.
-const UNCONGESTED_WRITES: u64 = 3000;
+/// Beyond this many writes within twenty timeouts, the network is congested. A livelock would otherwise take minutes.
+const UNCONGESTED_WRITES: u64 = 2500;
 
 /// The node that sends, and the one that receives.
 pub(crate) type Link = (usize, usize);
@@ -51,7 +51,7 @@ pub(crate) struct Links {
     pub(super) dials: BTreeMap<usize, Dial>,
     /// A random stream for each sender.
     noise: BTreeMap<usize, Random>,
-    /// The recent writes, and the number of the timeout in which the last one was.
+    /// The writes in the current period of twenty timeouts, and its number.
     writes: u64,
     period: u64,
 }
@@ -146,8 +146,8 @@ impl Simulation {
         let (is_late, links) =
             (self.noise(from).within(0..100) < self.sockets.links.late_percent, &mut self.sockets.links);
         links.writes += 1;
-        if core::mem::replace(&mut links.period, self.queue.now / links.timeout) != links.period {
-            links.writes = links.writes * 9 / 10;
+        if core::mem::replace(&mut links.period, self.queue.now / (20 * links.timeout)) != links.period {
+            links.writes = 0;
         }
         let congestion = if links.writes > UNCONGESTED_WRITES { links.timeout / 10 } else { 0 };
         let usual = [from, to].iter().filter_map(|node| links.latencies.get(node).copied()).fold(congestion, u64::max);

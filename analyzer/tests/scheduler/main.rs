@@ -17,6 +17,9 @@ mod protocol;
 #[path = "../../scheduler/queue.rs"]
 #[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
 mod queue;
+#[path = "../../scheduler/machines/undo.rs"]
+#[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
+mod undo;
 #[path = "../../scheduler/wakers.rs"]
 #[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
 mod wakers;
@@ -26,6 +29,7 @@ mod owners_tests;
 mod plan_tests;
 mod protocol_tests;
 mod queue_tests;
+mod undo_tests;
 mod vectors;
 mod wakers_tests;
 

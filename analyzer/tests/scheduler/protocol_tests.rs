@@ -28,6 +28,7 @@ fn places_are_read_back() {
             is_quiet: random.next() & 1 == 0,
             is_tracked: random.next() & 1 == 0,
             is_printing: random.next() & 1 == 0,
+            is_runtime: random.next() & 1 == 0,
         };
         assert_eq!(Place::decode(place.encode()), place);
     }
@@ -74,6 +75,7 @@ fn a_stack_has_the_outer_line_and_the_outermost_operation() {
         is_quiet: true,
         is_tracked: true,
         is_printing: true,
+        is_runtime: false,
     };
     assert_eq!(inner.called_from(plain), Place { line: 7, column: 3, ..inner });
     let outer = Place { operation: Operation::Channel, waker: WakerCall::Drop, ..plain };

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use super::clients::{CHECKING_CLIENT, Operation, SHARED_KEYS};
+use super::clients::{CHECKING_CLIENT, NO_ANSWER, Operation, SHARED_KEYS};
 use super::scheduler::request;
 use super::world::{Checked, World, Written};
 
 /// How many timeouts a check waits for one answer.
-const PATIENT_CALL: u32 = 20;
+const PATIENT_CALL: u32 = 10;
 const RECOVERY_TIME: Duration = Duration::from_secs(30);
 
 /// The node that has answered and its value, or else the errors of all nodes.
@@ -70,7 +70,7 @@ impl World {
     /// Checks that the test's functions work, and then starts the clients.
     pub(super) fn warm_up(&'static self) -> Checked {
         let fail = |why| {
-            self.fail(Some(self.system.lines.run), format!("the system does not work even without faults: {why}"))
+            self.fail(Some(self.system.lines.start), format!("the system does not work even without faults: {why}"))
         };
         let (limit, mut deadline) = (self.patience(), self.deadline(self.patience()));
         deadline.await_call(0, None)?.map_err(|errors| fail(format!("no Put succeeds within {limit:?} ({errors})")))?;
@@ -108,20 +108,20 @@ impl World {
     fn check_node(&'static self, node: usize, goal: u64, limit: Duration) -> Checked {
         let mut deadline = self.deadline(limit);
         loop {
-            let problem = match self.host(node) {
+            let (line, problem) = match self.host(node) {
                 host if host.is_removed => return Ok(()),
-                _ if self.machine_for(node).is_err() => {
-                    format!("a node does not restart: Start of node {node} has not set its State")
-                }
-                host if host.applied < goal => {
-                    format!("a node stays behind: node {node} has applied index {} of {goal},", host.applied)
-                }
+                _ if self.machine_for(node).is_err() => (
+                    self.system.lines.start,
+                    format!("a node does not restart: Start of node {node} has not set its State"),
+                ),
+                host if host.applied < goal => (
+                    self.system.lines.run,
+                    format!("a node stays behind: node {node} has applied index {} of {goal},", host.applied),
+                ),
                 _ => return Ok(()),
             };
             if !deadline.retry()? {
-                return Err(
-                    self.fail(Some(self.system.lines.start), format!("{problem} {limit:?} after the last fault"))
-                );
+                return Err(self.fail(Some(line), format!("{problem} {limit:?} after the last fault")));
             }
             self.write_more();
         }
@@ -168,7 +168,9 @@ impl World {
 
     fn no_progress(&self, call: &str, limit: Duration, errors: &str) -> String {
         let why = format!("no progress: no {call} succeeds within {limit:?} after the last fault ({errors})");
-        self.fail(Some(self.system.lines.put), why)
+        // A write that hangs has the same causes as a node that stays behind. One that is refused has others.
+        let hangs = call == "Put" && errors.contains(NO_ANSWER);
+        self.fail(Some(if hangs { self.system.lines.run } else { self.system.lines.put }), why)
     }
 }
 

@@ -16,7 +16,8 @@ const LOYAL_READER: u64 = 0;
 const LOYAL_WRITER: u64 = 1;
 const ROAMING_WRITER: u64 = 2;
 pub(super) const CHECKING_CLIENT: u64 = 3;
-const FIRST_EXTRA_CLIENT: u64 = 4;
+
+pub(super) const NO_ANSWER: &str = "no answer";
 
 /// All other keys are written only once.
 pub(super) const SHARED_KEYS: [&str; 2] = ["x", "y"];
@@ -55,11 +56,7 @@ impl World {
                 let subject =
                     if step.amount == 1 { "a command goes".into() } else { format!("{} commands go", step.amount) };
                 record_step(step, &format!("{subject} to node {id}"));
-                let first = FIRST_EXTRA_CLIENT + self.state().extra_clients;
-                self.state().extra_clients += step.amount;
-                for client in first..first + step.amount {
-                    Machine::TEST.spawn("client", move || _ = self.call(client, id, self.new_write(), USUAL_CALL));
-                }
+                (0..step.amount).for_each(|_| self.call_once(id, self.new_write()));
             }
             ("steady-commands", ..) if step.amount > 0 => {
                 let pace = self.scaled(Duration::from_millis(step.amount));
@@ -135,6 +132,25 @@ impl World {
         answer
     }
 
+    /// Starts a client that ends after one request.
+    fn call_once(&'static self, node: usize, operation: Operation) {
+        let client = {
+            let count = &mut self.state().extra_clients;
+            *count += 1;
+            CHECKING_CLIENT + *count
+        };
+        Machine::TEST.spawn("client", move || _ = self.call(client, node, operation, USUAL_CALL));
+    }
+
+    /// Follows an acknowledged write with a read at each node that cannot have heard of it.
+    fn probe(&'static self, writer: usize, Operation { key, value }: &Operation) {
+        if value.is_some() && SHARED_KEYS.contains(&key.as_str()) {
+            for node in self.ids().filter(|node| self.state().cuts.contains(&(writer, *node))) {
+                self.call_once(node, Operation::get(key));
+            }
+        }
+    }
+
     fn perform(&'static self, id: usize, Operation { key, value }: &Operation) -> Answer {
         let node = Node { world: self, id };
         let result = match value {
@@ -163,7 +179,8 @@ impl World {
                 (_, key) => Operation { key: key.into(), ..self.new_write() },
             };
             let mut pause = Duration::from_nanos(below(2 * self.state().pace.as_nanos() as u64 + 1));
-            if self.call(client, node, operation, USUAL_CALL).is_err() {
+            if self.call(client, node, operation.clone(), USUAL_CALL).inspect(|_| self.probe(node, &operation)).is_err()
+            {
                 (node, pause) = (self.next(node), pause / 2);
             } else if below(8) == 0 && !self.is_cut_off(node) {
                 node = self.next(node);
@@ -192,5 +209,5 @@ fn answer_within(
     let guard = slot.0.lock().unwrap_or_else(PoisonError::into_inner);
     let (mut answer, _) =
         slot.1.wait_timeout_while(guard, limit, |it| it.is_none()).unwrap_or_else(PoisonError::into_inner);
-    answer.take().unwrap_or(Err("no answer".into()))
+    answer.take().unwrap_or(Err(NO_ANSWER.into()))
 }

@@ -8,11 +8,15 @@ use std::{env, fs, thread};
 use super::scheduler::{self, Machine, Value, request, request_with};
 use super::world::{Checked, World};
 use super::{Fault, System, endings};
+use crate::recording::context::scope::with_current;
+use crate::recording::recorder::recorder;
+use crate::recording::site::Site;
 use crate::scenario::record;
 use crate::scenario::steps::{self, Step};
 
 pub(super) fn run(system: System) -> Checked {
     if !scheduler::is_simulated() {
+        record_gap();
         return skip("it needs the simulator; run `peerscope search -- cargo test`");
     } else if request("is-alone", []) == 0 {
         return skip("it shares its process with other tests");
@@ -32,8 +36,16 @@ pub(super) fn run(system: System) -> Checked {
 
 fn skip(why: &str) -> Checked {
     let text = format!("the scenario of `{}` was SKIPPED, because {why}", thread::current().name().unwrap_or("a test"));
-    // The test harness would hide the output of `eprintln!`.
-    writeln!(io::stderr(), "\npeerscope::nodes: {text}").map_err(|_| text)
+    // The test harness would hide the output of `eprintln!`. The `peerscope` command reads this line.
+    io::stderr().write_all(format!("\npeerscope::nodes: {text}\n").as_bytes()).map_err(|_| text)
+}
+
+/// Makes the report of a run in real time say what it has not checked.
+fn record_gap() {
+    static GAP: Site = Site::log("", "warn", "coverage", "scenarios with nodes, which need the simulator", &[]);
+    if let Some(recorder) = recorder() {
+        with_current(|scope| GAP.record_in(recorder, scope, &(), ""));
+    }
 }
 
 /// Returns a new temporary directory, and one in it for each node.

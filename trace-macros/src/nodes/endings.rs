@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use std::thread;
 
 use super::scheduler::Machine;
-use super::scheduler::Value::Text;
+use super::scheduler::Value::{Message, Text};
 use super::world::{Checked, World};
 
 /// Many servers end the thread or task of a connection by unwrapping one of these errors. Their process survives that.
@@ -21,7 +21,9 @@ pub(super) fn watch(world: World) -> Checked<&'static World> {
     let previous = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
         previous(info);
-        on_panic(world, info);
+        if !world.has_ended() {
+            on_panic(world, info);
+        }
     }));
     // SAFETY: the function stays loaded, and does not unwind.
     unsafe { libc::atexit(on_exit) };
@@ -34,24 +36,28 @@ fn on_panic(world: &World, info: &PanicHookInfo<'_>) {
     let is_survived =
         ERRORS_OF_CONNECTIONS.iter().any(|it| words.contains(it)) && thread::current().name() != Some("start");
     let (level, topic) = if is_survived { ("warn", "thread") } else { ("error", "panic") };
-    let text = format!("panicked: {}", message.replace('{', "{{").replace('}', "}}"));
-    if !world.has_ended() {
-        Machine::own().emit_here("log", &[("msg", Text(&text)), ("level", Text(level)), ("topic", Text(topic))]);
-    }
+    let machine = Machine::own();
+    machine.emit_here(
+        "log",
+        &[
+            ("msg", Text("panicked: {message}")),
+            ("args", Message(message)),
+            ("level", Text(level)),
+            ("topic", Text(topic)),
+        ],
+    );
     if !is_survived {
-        world.fail(None, format!("{} panics: {message}", subject(world)));
+        machine.emit("task.end", &[("how", Text(&format!("panic: {message}")))]);
+        world.fail(None, message.into());
     }
 }
 
 extern "C" fn on_exit() {
     const FAILED_TEST: i32 = 101;
     if let Some(world) = WORLD.get().filter(|world| !world.has_ended() || world.own_node().is_some()) {
-        world.fail(None, format!("{} exits by itself", subject(world)));
+        let subject = world.own_node().map_or("a client".into(), |node| format!("node {node}"));
+        world.fail(Some(world.system.lines.start), format!("{subject} exits by itself"));
         // SAFETY: it takes no pointer, and may be called at any time.
         unsafe { libc::_exit(FAILED_TEST) };
     }
-}
-
-fn subject(world: &World) -> String {
-    world.own_node().map_or("a client".into(), |node| format!("node {node}"))
 }

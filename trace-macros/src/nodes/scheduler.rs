@@ -17,6 +17,8 @@ const SEPARATOR: u8 = 0xff;
 #[derive(Clone, Copy)]
 pub(super) enum Value<'v> {
     Text(&'v str),
+    /// That of a panic.
+    Message(&'v str),
     Number(u64),
     Nodes(&'v [usize]),
 }
@@ -112,7 +114,9 @@ fn encode(kind: &str, fields: &[(&str, Value<'_>)]) -> Vec<u8> {
         let _ = match value {
             // The scheduler marks a line of source with zeros.
             Value::Text(text) => write!(bytes, "t{}", text.replace('\0', "\\0")),
-            Value::Number(number) => write!(bytes, "n{number}"),
+            Value::Message(text) => write!(bytes, "m{text}"),
+            // The position of a step differs in a replay, and that must not change the size of its event.
+            Value::Number(number) => write!(bytes, "n{number:06}"),
             Value::Nodes(nodes) => write!(bytes, "l{}", Vec::from_iter(nodes.iter().map(usize::to_string)).join(" ")),
         };
     }

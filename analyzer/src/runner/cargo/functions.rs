@@ -92,7 +92,9 @@ pub(super) fn classify(path: &str) -> Place {
     let is_logging = matches!(owner, "log" | "tracing_core");
     let is_drop = path.starts_with("core::ptr::drop_");
     let is_printing = matches!(path, "std::io::stdio::_print" | "std::io::stdio::_eprint");
-    let others = Place { is_printing, is_in_std_env: path.starts_with("std::env::"), ..Place::default() };
+    let is_of_waker = path.contains("clone") || path.ends_with("::ref_inc");
+    let is_runtime = path.starts_with("tokio::runtime::") && !is_of_waker;
+    let others = Place { is_printing, is_runtime, is_in_std_env: path.starts_with("std::env::"), ..Place::default() };
     Place { operation, waker, purpose, is_quiet, is_tokio_seed, is_tracked, is_drop, is_logging, ..others }
 }
 

@@ -61,6 +61,8 @@ pub(super) struct Output {
     /// Another reason that the harness or the runtime gives for a failure.
     pub(super) error: Option<String>,
     pub(super) is_ignored: bool,
+    /// The tests with nodes that have passed without running their scenario.
+    pub(super) skipped: Vec<String>,
     /// Why the scheduler could not work.
     pub(super) scheduler_error: Option<String>,
 }
@@ -118,6 +120,8 @@ impl Output {
                 let panic = Panic::colored(&mut lines);
                 unnamed.extend((unnamed.len() < MAX_PANICS).then(|| panic.clone()));
                 output.panics.extend((output.panics.len() < MAX_PANICS).then_some(panic));
+            } else if let Some(rest) = line.strip_prefix("peerscope::nodes: the scenario of `") {
+                output.skipped.extend(rest.split('`').next().map(String::from));
             } else if let Some(why) = line.strip_prefix("peerscope: ").filter(|why| why.contains("the scheduler")) {
                 output.scheduler_error.get_or_insert(why.into());
             } else if ["Error: ", "note: test did not panic", "note: panic did not", "fatal runtime error"]

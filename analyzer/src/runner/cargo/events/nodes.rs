@@ -141,6 +141,7 @@ impl Translator<'_> {
         };
         match text.split_at_checked(1)? {
             ("n", number) => number.parse().ok().map(Value::U64),
+            ("m", text) => Some(Value::Map(vec![("message".into(), text.into())])),
             ("l", numbers) => Some(Value::List(numbers.split(' ').flat_map(str::parse).map(Value::U64).collect())),
             (_, text) => {
                 let parts = text.split(AT_LINE).enumerate();

@@ -30,7 +30,7 @@ pub(super) fn of(process: &Process<'_>, log: &Log, end: End, output: &Output) ->
     let verdict = |_| match failure(log, end, output, process.own_thread(), symbols) {
         Some(failure) => Verdict::Failed(failure),
         None if end != End::Status(0) => Verdict::Unknown,
-        None if output.is_ignored => Verdict::Ignored,
+        None if output.is_ignored || !output.skipped.is_empty() => Verdict::Ignored,
         None => Verdict::Passed,
     };
     tests.iter().map(verdict).collect()
@@ -60,6 +60,7 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
             None if output.results.has_failed(name).unwrap_or(panic.is_some()) => {
                 Verdict::Failed(reason(output.results.error(name), panic).unwrap_or(("the test failed".into(), None)))
             }
+            None if output.skipped.iter().any(|skipped| skipped == name) => Verdict::Ignored,
             None => Verdict::Passed,
         }
     };

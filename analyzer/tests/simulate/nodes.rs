@@ -1,0 +1,64 @@
+//! Scenarios with nodes: a search of `samples/rust-store`, and fixed steps for the tests of the machines.
+
+use super::{Done, marked, shell};
+
+fn search_store(options: &str, cargo: &str) -> Done {
+    let search = "peerscope search -o \"$OUT\" --seed 1 -j 1 --for 60min";
+    shell(&format!("cd ../rust-store && {search} {options} -- cargo test {cargo}"), &[])
+}
+
+/// Runs tests of `samples/flaky/tests/nodes.rs`, and then the command `after`.
+fn with_steps(tests: &str, after: &str) -> Done {
+    let steps = [("power-loss", 0), ("isolate", 2), ("heal", 1), ("reset", 1), ("restart-all", 1), ("admin", 0)];
+    let rules = steps.map(|(action, seconds)| {
+        format!("point=sync\teffect=step\taction={action}\twho=0\tamount=0\tfor={seconds}000000000\n")
+    });
+    let run =
+        format!("peerscope test -o \"$OUT\" --simulate --seed 1 -- cargo test --features nodes --test nodes {tests}");
+    let line = format!("printf %s \"$PLAN\" >\"$OUT.plan\"; PEERSCOPE_PLAN=$OUT.plan {run} && {after}");
+    shell(&line, &[("PLAN", &format!("peerscope-plan 1 1\n{}", rules.concat()))])
+}
+
+fn line(comment: &str) -> String {
+    marked("tests/nodes.rs", comment)
+}
+
+#[test]
+fn a_search_names_the_write_that_the_store_does_not_sync() {
+    let cause = "the write to `log` at src/table.rs:43 is lost";
+    search_store("--until-failure -n 200", "").expect(1, &[cause, "a replay gave the same events"]);
+    search_store("-n 20", "--features fixed").expect(0, &["scenarios"]);
+}
+
+#[test]
+#[ignore = "builds tokio"]
+fn a_node_is_a_machine() {
+    let traces = "for trace in \"$OUT\"/*.pscope; do peerscope convert \"$trace\" -; done";
+    let append = format!("the write to `appended` at {} is lost", line("the append"));
+    let job = format!("the creation of `state` at {} is lost", line("the job"));
+    let done = with_steps("good_", traces).expect(0, &["7 passed", &append, &job, "outside a node's directory"]);
+    for parts in [
+        ["msg.send", r#""peer":"1""#, &line("the message")],
+        ["msg.recv", r#""peer":"0""#, "TCP"],
+        ["msg.recv", r#""peer":"0""#, "UDP"],
+        ["start of", r#""peer":"2""#, r#""inc":1"#],
+    ] {
+        assert!(done.text.lines().any(|event| parts.iter().all(|part| event.contains(part))), "no {parts:?}");
+    }
+}
+
+#[test]
+#[ignore = "builds tokio"]
+fn each_failure_of_a_node_has_its_message() {
+    let messages = [
+        "4 failed",
+        &format!("[task-panicked/1] {}", line("the panic")),
+        "which led to",
+        "node 0 exits by itself",
+        "the nodes disagree",
+        "even without faults",
+    ];
+    with_steps("bad_", "true").expect(1, &messages);
+    with_steps("shared_lock", "true")
+        .expect(0, &["the nodes share a lock", "1 skipped", "not checked: scenarios with nodes"]);
+}
