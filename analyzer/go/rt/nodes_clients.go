@@ -217,7 +217,7 @@ func (w *world) executeOnClients(step *planRule) bool {
 		w.pace = w.scaled(time.Duration(step.amount) * time.Millisecond)
 		recordStep(step, "from now on, each client sends a request about every %d ms", w.pace.Milliseconds())
 	case step.action == "await-leader":
-		recordStep(step, "the majority elects a leader")
+		recordStep(step, "waiting for the next write")
 		for i, before, term := 0, w.acknowledged, w.term; i < 80 && w.acknowledged == before && w.term == term; i++ {
 			w.sleep(w.Timeout / 10)
 			w.leader()

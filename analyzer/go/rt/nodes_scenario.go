@@ -54,6 +54,8 @@ func Scenario(t TB, system System) {
 	var steps []*planRule
 	if plan != nil {
 		steps = plan.steps
+	} else {
+		Gap(nil, "faults of nodes, which only `peerscope search` injects")
 	}
 	w.driver.Emit(nil, "test.phase", "name", strconv.Itoa(w.Nodes)+" nodes start", "nodes", w.Nodes)
 	for _, step := range steps {

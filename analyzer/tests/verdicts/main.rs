@@ -7,6 +7,7 @@
 
 mod bug_list;
 mod go_checks;
+mod nodes;
 mod project;
 mod rafts;
 mod stubs;

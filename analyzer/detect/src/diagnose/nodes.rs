@@ -157,3 +157,47 @@ fn show_damage(end: Event<'_>, finding: &mut Finding, is_wanted: impl Fn(&Event<
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::diagnose::finding::{Class, Nature};
+
+    /// Returns the findings of `detector` at these events that remain.
+    fn completed(events: &str, detector: &'static str, at: &[u32]) -> Vec<Finding> {
+        let start = r#"{"peerscope":1,"meta":{"simulated":true}}
+            {"ts":0,"kind":"test.phase","name":"3 nodes start","nodes":3}"#;
+        let trace = crate::testing::trace_from_jsonl(&format!("{start}\n{events}"));
+        let finding = |at: &u32| Finding::new(Class::Happened, Nature::Violation, EventId(*at), "title", "fix");
+        let mut raised = Vec::from_iter(at.iter().map(|at| Raised { detector, finding: finding(at) }));
+        complete(&Facts::new(&trace, &[]), &mut raised);
+        raised.into_iter().map(|it| it.finding).collect()
+    }
+
+    #[test]
+    fn a_majority_is_only_checked_while_all_nodes_are_known_to_be_members() {
+        let events = r#"{"ts":1,"peer":0,"kind":"log","msg":"healthy"}
+            {"ts":2,"kind":"test.phase","name":"a","action":"isolate"}
+            {"ts":3,"peer":0,"kind":"log","msg":"cut off"}
+            {"ts":4,"kind":"test.phase","name":"b","action":"admin"}
+            {"ts":5,"peer":0,"kind":"log","msg":"changed"}"#;
+        assert_eq!(completed(events, NEED_MEMBERS[0], &[3, 5]).len(), 1);
+        assert_eq!(completed(events, NEED_MEMBERS[0], &[1, 3]).len(), 0);
+    }
+
+    #[test]
+    fn a_read_names_the_partition_only_of_its_own_node_and_until_it_heals() {
+        let events = r#"{"ts":1,"peer":0,"kind":"peer.start"}
+            {"ts":2,"peer":1,"kind":"peer.start"}
+            {"ts":3,"kind":"fault","what":"partition","peers":[1]}
+            {"ts":4,"kind":"op.return","client":0,"server":1}
+            {"ts":5,"kind":"op.return","client":0,"server":0}
+            {"ts":6,"kind":"fault","what":"heal","peers":[0,1]}
+            {"ts":7,"kind":"op.return","client":0,"server":1}"#;
+        let titles = Vec::from_iter(completed(events, NOT_LINEARIZABLE, &[4, 5, 7]).into_iter().map(|it| it.title));
+        assert_eq!(
+            titles,
+            ["title; peer 1 answers while it is cut off", "title; peer 0 answers", "title; peer 1 answers"]
+        );
+    }
+}

@@ -1,0 +1,71 @@
+//! Scenarios on the nodes of a Go program.
+
+use crate::project::{Project, folder};
+
+const SEARCH: &str = "peerscope search -j 1 --seed 1 --for 60min";
+
+fn sample() -> Project {
+    Project::new(folder("../../../samples/go-store"))
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn each_node_is_a_machine() {
+    let project = Project::new(folder("nodes"));
+    project.expect(&format!("{SEARCH} -n 12 -- $TESTS -run Machines"), 0, "^scenarios: 12 ran, and 0 failed");
+    project.expect("peerscope test --simulate -- $TESTS -run Machines", 0, "^not checked: faults");
+    project.expect("test -z \"$(git status --porcelain)\"", 0, "");
+    project.write("peerscope.toml", "[[rule]]\nname = 'one-name'\neach = 'starts'\nsame = 'name'\n");
+    project.expect(&format!("{SEARCH} -n 1 -- $TESTS -run Machines"), 1, "one-name");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn each_check_has_its_report() {
+    let project = Project::new(folder("nodes"));
+    for (test, status, patterns) in [
+        ("Machines", 0, "no errors found"),
+        ("WithoutCrashes", 0, "no errors found"),
+        ("WrongAdapter", 1, "does not work even without faults\nwrong port\nnot cause unknown"),
+        ("Incomplete", 1, "needs Start, Put and Get"),
+        ("Stalls", 1, "no progress: no Put succeeds\nstill recovering\nnot role unknown"),
+        ("Disagrees", 1, "the nodes disagree"),
+        ("Leaders", 1, "two-leaders-in-term\nnot found no `"),
+    ] {
+        project.expect(
+            &format!("peerscope test --simulate --schedule restart.toml -- $TESTS -run {test}"),
+            status,
+            patterns,
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_stale_read_shows_its_node_and_handler_also_with_a_vendor_directory() {
+    let project = sample();
+    project.write("other/go.mod", "module example.com/other\n");
+    project.write("other/other.go", "package other\n");
+    project.write("uses.go", "package main\n\nimport _ \"example.com/other\"\n");
+    project.expect("go mod edit -replace example.com/other=./other && go mod tidy && go mod vendor && go test", 0, "");
+    project.expect("grep -r peerscope go.mod vendor", 1, "");
+    let report = "not-linearizable.*answers while it is cut off\nreturn s.get\nsends TCP\n^ +2\\. node . is cut off\nnot ^ +3\\. ";
+    project.expect(&format!("STORE_BUG=local-read {SEARCH} -n 2 -- $TESTS -tags other"), 1, report);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_lost_write_is_named_and_its_fix_is_confirmed() {
+    let project = sample();
+    project.expect(r#"sed -i 's/bug != "no-sync"/false/' table.go && commit"#, 0, "");
+    project.expect(
+        &format!("{SEARCH} -n 12 -- $TESTS"),
+        1,
+        "the write to `log` at table.go:69 is lost\nnot cause unknown",
+    );
+    project.expect(
+        "sed -i 's/ && false//' table.go && peerscope confirm -j 1 -n 40 --for 60min -- $TESTS",
+        0,
+        "^fixed",
+    );
+}
