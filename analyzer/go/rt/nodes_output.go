@@ -24,7 +24,7 @@ func (g *G) recordHandler() {
 		for _, f := range framesAt(frame.returnTo) {
 			if f.origin == fromProgram && count < most && !f.isGenerated {
 				g.isRequested = false
-				g.Emit(f.site(), "log", "msg", "handles a request", "level", "trace", "topic", "handler", "depth", count)
+				g.Emit(f.site(), "log", "msg", "handles a request", "level", "trace", "topic", "node-handler", "depth", count)
 				count++
 			}
 		}

@@ -32,10 +32,10 @@ func init() {
 
 // endSpin lets time pass for a loop that only acquires locks. gRPC can retry in that way for a second.
 func endSpin() {
-	const shortest, longest = time.Millisecond, 64 * time.Millisecond
+	const shortest, longest = time.Millisecond, 256 * time.Millisecond
 	if site, _ := programCaller(); site != nil {
 		b := &Current().busy
-		if b.spinPause = min(4*b.spinPause, longest); b.spinPause == 0 || now() > b.spunAt+uint64(shortest) {
+		if b.spinPause = min(16*b.spinPause, longest); b.spinPause == 0 || now() > b.spunAt+uint64(shortest) {
 			b.spinPause = shortest
 		}
 		time.Sleep(b.spinPause)

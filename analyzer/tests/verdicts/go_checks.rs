@@ -23,3 +23,15 @@ fn a_panic_in_a_deferred_call_does_not_hide_the_first() {
     let expected = "first: test-failed at .*b_test.go:7\npanicked again, at .*b_test.go:6: second";
     project.expect("peerscope test --simulate --seed 1 --values never -- $TESTS ./twice", 1, expected);
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn a_loop_that_only_locks_in_a_library_lets_others_run() {
+    let project = Project::new(folder("passes/slash_in_subtest"));
+    project.write("go.mod", "module a\n\ngo 1.22\n\nrequire b v0.0.0\n\nreplace b => ./b\n");
+    project.write("b/go.mod", "module b\n");
+    let wait = "var mu sync.Mutex; mu.Lock(); go mu.Unlock(); for !mu.TryLock() { var own sync.Mutex; own.Lock() }";
+    project.write("b/b.go", &format!("package b; import \"sync\"; func Wait() {{ {wait} }}"));
+    project.write("spin_test.go", "package a; import (\"b\"; \"testing\"); func TestSpin(*testing.T) { b.Wait() }\n");
+    project.expect("peerscope soak --simulate -n 1 -- $TESTS -run Spin", 0, "none failed\nnot cannot simulate");
+}

@@ -25,7 +25,7 @@ fn each_check_has_its_report() {
     let project = Project::new(folder("nodes"));
     for (test, status, patterns) in [
         ("Machines", 0, "no errors found"),
-        ("WithoutCrashes", 0, "no errors found"),
+        ("WithoutCrashes", 2, "no errors found\nnever fired"),
         ("WrongAdapter", 1, "does not work even without faults\nwrong port\nnot cause unknown"),
         ("Incomplete", 1, "needs Start, Put and Get"),
         ("Stalls", 1, "no progress: no Put succeeds\nstill recovering\nnot role unknown"),

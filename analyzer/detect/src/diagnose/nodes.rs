@@ -117,7 +117,7 @@ fn show_reply(facts: &Facts<'_>, reply: Event<'_>, finding: &mut Finding) -> boo
     let is_call =
         |it: &Event<'_>| it.kind() == Some(Kind::OpCall) && it.field::<u64>("client") == reply.field("client");
     let during = Vec::from_iter(earlier.take_while(|it| !is_call(it)).filter(|it| it.peer() == Some(peer)));
-    let mut frames = during.iter().rev().filter(|it| it.topic() == Some("handler"));
+    let mut frames = during.iter().rev().filter(|it| it.topic() == Some("node-handler"));
     if let Some(innermost) = frames.next() {
         finding.witness(innermost.id(), format!("{name} begins to handle a request here"));
         frames
@@ -139,14 +139,15 @@ fn partition_of(trace: &Trace, peer: PeerId, at: EventId) -> Option<EventId> {
     (is_inside && fault.what == Some("partition")).then_some(latest.id())
 }
 
-/// Shows the first changes of files that crashes have undone or interrupted before `end`, one for each line.
+/// Shows the first changes of files that crashes have undone or interrupted before `end`, one for each line and file.
 fn show_damage(end: Event<'_>, finding: &mut Finding, is_wanted: impl Fn(&Event<'_>) -> bool) {
     let trace = end.trace();
     let mut lines = Vec::new();
     for change in nodes::damaged_changes(trace).filter(|it| it.id() < end.id() && it.test() == end.test()) {
-        if is_wanted(&change) && lines.len() < MOST_CHANGES && !lines.contains(&change.src()) {
-            lines.push(change.src());
-            let (name, file) = (Words(trace).actor(change.id()), change.field("file").unwrap_or("a file"));
+        let line = (change.src(), change.field::<&str>("file"));
+        if is_wanted(&change) && lines.len() < MOST_CHANGES && !lines.contains(&line) {
+            lines.push(line);
+            let (name, file) = (Words(trace).actor(change.id()), line.1.unwrap_or("a file"));
             let text = match change.field("fate") {
                 Some("interrupted") => format!("{name} crashes just after this change of {file}"),
                 Some("torn") => format!("{name} loses power, and part of this unsynced write to {file}"),

@@ -13,7 +13,7 @@ use crate::runner::Error;
 const PAIRS: u64 = 4;
 /// How many seeds each further pair may take.
 const SEEDS_PER_PAIR: u64 = 10;
-const MOST_LINES: usize = 4;
+const MOST_LINES: usize = 8;
 
 impl Attempts<'_> {
     /// Returns a line if keeping its changes prevents the failure of `best`, and repeatedly turns a failure of its steps

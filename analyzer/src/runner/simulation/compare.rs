@@ -133,7 +133,7 @@ fn key<'t>(event: Event<'t>, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>) 
     let peer = event.peer().map(|peer| trace.peers().id(peer));
     (event.kind_name(), event.src(), task, peer, event.term()).hash(&mut key);
     // Messages can hold anything, such as the name of a temporary file. A global object's `seq` spans all tests.
-    let fields = event.record().fields().filter(|_| !matches!(event.kind(), None | Some(Kind::Log)));
+    let fields = event.record().fields().filter(|_| !matches!(event.kind(), None | Some(Kind::Log | Kind::TaskEnd)));
     // Only a rule for one line records the callers of a preemption.
     // A Unix socket usually has a temporary name.
     let is_compared = |name: &str| !matches!(name, "seq" | "why" | "rule" | "caller" | "overtaken_caller" | "listener");

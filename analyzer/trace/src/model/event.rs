@@ -194,12 +194,13 @@ impl<'t> Event<'t> {
             && matches!(self.level(), None | Some("trace"))
     }
 
-    /// Whether only a run with a plan has this event: a note, an injection, or a use of the clock.
+    /// Whether only a run with a plan has this event: a note, an injection, or a use of the clock. A scenario
+    /// also notes where a node handles each request.
     #[doc(hidden, alias = "internal")]
     pub fn is_of_search(self) -> bool {
         match self.kind() {
             Some(Kind::Fault) => self.field::<u64>("rule").is_some(),
-            Some(Kind::Log) => self.is_search_note() || self.is_note(&["clock"]),
+            Some(Kind::Log) => self.is_search_note() || self.is_note(&["clock", "node-handler"]),
             _ => false,
         }
     }

@@ -26,7 +26,7 @@ pub(super) fn show(
     // What ends in the first half of the wait is part of a normal recovery.
     let middle = quiet.ts().midpoint(failure.ts());
     let is_of_node = |it: &Event<'_>| it.test() == failure.test() && it.peer().is_some() && it.src().is_some();
-    let logs = || trace.events_of(&[Kind::Log]).filter(is_of_node);
+    let logs = || trace.events_of(&[Kind::Log]).filter(is_of_node).filter(|it| !it.is_of_search());
     let usual = FxHashSet::from_iter(logs().take_while(|it| it.id() < healthy).map(Event::src));
     let mut repeated = FxHashMap::<_, (usize, Event<'_>)>::default();
     for log in logs().filter(|it| it.ts() > middle && it.id() < failure.id() && !usual.contains(&it.src())) {

@@ -364,6 +364,21 @@ mod tests {
     }
 
     #[test]
+    fn a_simulation_orders_all_writes() {
+        check_ended(
+            r#"
+            {"peerscope":1,"meta":{"language":"go","simulated":true}}
+            {"ts":11,"peer":1,"task":1,"term":5,"kind":"term","src":"raft.go:30"}
+            {"ts":21,"peer":1,"task":2,"term":4,"kind":"term","src":"raft.go:60"}
+
+            error term-regression: currentTerm of peer 1 decreases from 5 to 4
+              raft.go:30 peer 1 moves to term 5
+              raft.go:60 peer 1 moves to term 4
+            "#,
+        );
+    }
+
+    #[test]
     fn a_sender_may_be_preempted_before_it_records_the_send() {
         check_ended(
             r#"
