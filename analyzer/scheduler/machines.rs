@@ -6,6 +6,7 @@
 
 mod disk;
 mod events;
+mod handlers;
 pub(crate) mod host;
 mod operations;
 mod requests;
@@ -16,6 +17,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use self::disk::Disk;
+use self::handlers::Handlers;
 use self::host::Handle;
 use self::undo::{Loss, Operation, Verb};
 use crate::baton::Baton;
@@ -72,6 +74,7 @@ pub(crate) struct Machines {
     /// The changes of this [`Operation::line`] are synced at once.
     kept_line: u64,
     uses_other_files: bool,
+    handlers: Handlers,
     /// The working directory of the test, and the node whose directory has replaced it.
     home: Option<Handle>,
     visited: Option<usize>,

@@ -110,6 +110,12 @@ impl Places {
         self.offsets(stack).filter(|offset| self.get(*offset).line != 0).nth(1).unwrap_or(0)
     }
 
+    /// The calling thread's innermost return addresses in the user's code, up to the first one in a test.
+    pub(crate) fn callers_outside_tests(&mut self, stack: &Range<usize>, most: usize) -> Vec<u32> {
+        let own = self.offsets(stack).map(|offset| (offset, self.get(offset))).filter(|(_, place)| place.line != 0);
+        own.take_while(|(_, place)| !place.is_in_test).take(most).map(|(offset, _)| offset).collect()
+    }
+
     /// Whether each of the user's frames inside the frame `boundary` is at an `.await`.
     pub(crate) fn is_awaited(&mut self, stack: &Range<usize>, boundary: usize) -> bool {
         for (frame, address) in frames(stack) {

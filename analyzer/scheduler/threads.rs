@@ -116,6 +116,7 @@ impl Baton {
             _ => Point::Sync,
         };
         self.advance(1, false);
+        self.record_handler(&site);
         self.pace(&site);
         self.inject(&site, point);
         true

@@ -113,11 +113,13 @@ impl Disk {
         Some([&self.trash, format!("/{}", self.trashed).as_bytes()].concat()).filter(|name| host::link(path, name))
     }
 
-    /// Makes the changes up to `time` durable: those of all names, and those of one file or of all.
+    /// Makes the changes up to `time` durable: those of all names and sizes, and those of one file or of all.
     pub(super) fn commit(&mut self, inode: Option<u64>, time: u64) {
         self.journal.commit(time).iter().for_each(|(_, undo)| undo.discard());
-        for file in self.files.iter_mut().filter(|file| inode.is_none_or(|inode| inode == file.inode)) {
-            self.saved -= file.log.commit(time).iter().map(cost).sum::<u64>();
+        for file in &mut self.files {
+            let is_synced = inode.is_none_or(|inode| inode == file.inode);
+            let durable = if is_synced { file.log.commit(time) } else { file.log.commit_truncations(time) };
+            self.saved -= durable.iter().map(cost).sum::<u64>();
         }
         self.files.retain(|file| file.is_mapped || !file.log.is_empty());
     }

@@ -20,10 +20,9 @@ impl Simulation {
         self.record_for(thread, origin, Kind::Event, [text.len() as u64, machine as u64, 0]);
     }
 
-    /// Records an event of the test's own thread. Each value begins with its type.
+    /// Records an event of the test's own thread.
     pub(super) fn report(&mut self, origin: Origin, machine: MachineId, kind: &str, fields: &[[&str; 2]]) {
-        let parts = Vec::from_iter([&kind].into_iter().chain(fields.iter().flatten()).map(|part| part.as_bytes()));
-        self.record_event(self.owners.first_leader(), origin, machine, &parts.join(&SEPARATOR));
+        self.record_event(self.owners.first_leader(), origin, machine, &encode(kind, fields));
     }
 
     /// Says where a node crashes: before `next`, and perhaps in the middle of a change that began with `previous`.
@@ -62,6 +61,11 @@ impl Simulation {
         ];
         self.report(operation.origin, machine, "fault", fields);
     }
+}
+
+/// Each value begins with its type.
+pub(super) fn encode(kind: &str, fields: &[[&str; 2]]) -> Vec<u8> {
+    Vec::from_iter([&kind].into_iter().chain(fields.iter().flatten()).map(|part| part.as_bytes())).join(&SEPARATOR)
 }
 
 fn words(verb: Verb) -> (&'static str, &'static str) {

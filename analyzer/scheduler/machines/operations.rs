@@ -9,6 +9,7 @@ use super::undo::{Change, Content, Operation, Verb};
 use crate::baton::Baton;
 use crate::files::{FileType, file_type, inode_at};
 use crate::kernel::*;
+use crate::protocol::mix;
 use crate::queue::NEVER;
 
 /// The calls that are intercepted only once there are nodes. So is `mmap` of shared memory.
@@ -119,8 +120,10 @@ impl Baton {
     fn begin(&mut self, verb: Verb, path: &[u8]) -> Operation {
         let (path, site) =
             (self.disk().relative(path).unwrap_or(b".").to_vec(), self.site_for_user().unwrap_or_default());
-        let operation =
-            Operation { verb, path, time: self.stamp(), origin: site.origin, line: 1 + (site.place.line >> 1) % 1000 };
+        // One call of a library can change many files.
+        let letters = path.iter().rev().take_while(|byte| **byte != b'/').filter(|byte| !byte.is_ascii_digit());
+        let line = 1 + letters.fold(site.place.line, |sum, byte| mix(sum, (*byte).into())) % 1000;
+        let operation = Operation { verb, path, time: self.stamp(), origin: site.origin, line };
         self.crash_if_due(&operation);
         operation
     }

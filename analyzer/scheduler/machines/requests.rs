@@ -46,6 +46,8 @@ impl Simulation {
             b"latency" => _ = self.sockets.links.latencies.insert(first, b),
             b"late" => self.sockets.links.late_percent = a,
             b"reset" => return self.reset_connections(first).into(),
+            b"handle" => self.note_request(),
+            b"server" => return self.take_server().unwrap_or(first) as u64,
             b"delays" => self.plan.delays_have_ended = a == 0,
             b"event" => {
                 let origin = self.site_for_user().filter(|_| b == 1).unwrap_or_default().origin;

@@ -1,7 +1,8 @@
 //! The model of a node's disk: which changes are not durable yet, and which of those a loss of power takes back.
 //!
 //! Each file has a log of its writes and truncations since its last sync. One journal has all changes of names in their
-//! order, and any sync commits it. A prefix of each log and of the journal survives. Nothing here touches a file.
+//! order, and any sync commits it, together with all truncations. A prefix of each log and of the journal survives.
+//! Nothing here touches a file.
 
 #![forbid(unsafe_code)]
 
@@ -35,7 +36,7 @@ pub(crate) struct Operation {
     /// No two have the same time.
     pub(crate) time: u64,
     pub(crate) origin: Origin,
-    /// Identifies the user's line in a step of a scenario, from 1 to 1,000.
+    /// Identifies the user's line and its kind of file in a step of a scenario, from 1 to 1,000.
     pub(crate) line: u64,
 }
 
@@ -93,6 +94,12 @@ impl<U> Log<U> {
     /// Makes the changes up to `time` durable, and returns them.
     pub(crate) fn commit(&mut self, time: u64) -> Vec<Change<U>> {
         self.0.drain(..self.0.partition_point(|(it, _)| it.time <= time)).collect()
+    }
+
+    /// The same up to the last truncation among them. A file system journals sizes, so the sync of any file does that.
+    pub(crate) fn commit_truncations(&mut self, time: u64) -> Vec<Change<U>> {
+        let last = self.0.iter().rposition(|(it, _)| it.verb == Verb::Truncate && it.time <= time);
+        self.0.drain(..last.map_or(0, |last| last + 1)).collect()
     }
 
     /// Removes the changes that a loss of power at the time `now` takes back, and returns them in their order.

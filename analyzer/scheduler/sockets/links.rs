@@ -61,6 +61,10 @@ impl Links {
         !self.cut.contains(&(from, to)) && !self.cut.contains(&(to, from))
     }
 
+    pub(super) fn host(&self, address: Address) -> Option<usize> {
+        address.receivers().iter().find_map(|address| self.hosts.get(&address.name())).copied()
+    }
+
     pub(super) fn add(&mut self, link: Link, client: Address) -> End {
         self.connections.push(Connection { link, client, error: None });
         End { connection: self.connections.len() - 1, link }
@@ -136,9 +140,8 @@ impl Simulation {
 
     /// The link from the running thread to `remote`, if they are on different nodes.
     pub(super) fn link_to(&self, remote: Address) -> Option<Link> {
-        let from = self.node()?;
-        let to = remote.receivers().iter().find_map(|address| self.sockets.links.hosts.get(&address.name()))?;
-        (from != *to).then_some((from, *to))
+        let (from, to) = (self.node()?, self.sockets.links.host(remote)?);
+        (from != to).then_some((from, to))
     }
 
     /// How long the next write on a link takes.

@@ -51,13 +51,16 @@ impl Simulation {
             }
         };
         match socket.end {
-            _ if result <= 0 || flags & PEEK != 0 || is_output(number) => {}
+            _ if !self.machines.exist() || result <= 0 || flags & PEEK != 0 || is_output(number) => {}
             Some(end) => self.note_received(end, result as usize),
             None if socket.kind != STREAM && matches!(number, kernel::READ | kernel::RECVFROM) => {
                 // SAFETY: the caller's promise.
                 self.note_datagram_received(unsafe { array(buffer, length.min(result as usize)) });
             }
-            None => {}
+            None if socket.remote.is_some() && self.node().is_some() => self.note_request(),
+            None => {
+                socket.remote.and_then(|it| self.sockets.links.host(it)).into_iter().for_each(|it| self.note_answer(it))
+            }
         }
         self.sockets.all.insert(inode, socket);
         result

@@ -61,6 +61,15 @@ fn a_sync_keeps_only_the_writes_before_it() {
 }
 
 #[test]
+fn a_sync_of_another_file_keeps_a_truncation_and_what_precedes_it() {
+    let mut log = Log::new();
+    for (verb, time) in [Verb::Write, Verb::Truncate, Verb::Write, Verb::Truncate].into_iter().zip(1..) {
+        log.push((Operation { verb, path: Vec::new(), time, origin: Default::default(), line: 1 }, ()));
+    }
+    assert_eq!([1, 3, 4].map(|time| log.commit_truncations(time).len()), [0, 2, 2]);
+}
+
+#[test]
 fn old_writes_are_durable() {
     assert_eq!(states(&APPENDS, 0, WRITE_BACK_NS + 1, Loss::All), [[(1, 5)]]);
 }

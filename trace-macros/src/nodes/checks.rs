@@ -2,16 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use super::clients::{CHECKING_CLIENT, NO_ANSWER, Operation, SHARED_KEYS};
+use super::clients::{Answer, CHECKING_CLIENT, NO_ANSWER, Operation, SHARED_KEYS};
 use super::scheduler::request;
 use super::world::{Checked, World, Written};
 
 /// How many timeouts a check waits for one answer.
 const PATIENT_CALL: u32 = 10;
 const RECOVERY_TIME: Duration = Duration::from_secs(30);
-
-/// The node that has answered and its value, or else the errors of all nodes.
-type Reply = Result<(usize, String), String>;
 
 /// Paces the attempts of a check.
 struct Deadline {
@@ -29,7 +26,7 @@ impl Deadline {
     }
 
     /// Repeats [`World::call_any`] until a node answers.
-    fn await_call(&mut self, first: usize, key: Option<&str>) -> Checked<Reply> {
+    fn await_call(&mut self, first: usize, key: Option<&str>) -> Checked<Answer> {
         loop {
             let reply = self.world.call_any(first, key);
             if reply.is_ok() || !self.retry()? {
@@ -39,7 +36,7 @@ impl Deadline {
     }
 
     /// Repeats that until the key has this value, and calls `between` before each further attempt.
-    fn await_value(&mut self, first: usize, [key, value]: [&str; 2], between: impl Fn()) -> Checked<Reply> {
+    fn await_value(&mut self, first: usize, [key, value]: [&str; 2], between: impl Fn()) -> Checked<Answer> {
         loop {
             match self.await_call(first, Some(key))? {
                 Ok((_, got)) if got != value && self.retry()? => between(),
@@ -155,11 +152,11 @@ impl World {
     }
 
     /// Tries each node in turn. Reads `key`, or without one makes a new write.
-    fn call_any(&'static self, first: usize, key: Option<&str>) -> Reply {
+    fn call_any(&'static self, first: usize, key: Option<&str>) -> Answer {
         let mut errors = Vec::new();
         for node in (first..self.system.nodes).chain(0..first).take_while(|_| !self.has_ended()) {
             match self.call(CHECKING_CLIENT, node, key.map_or_else(|| self.new_write(), Operation::get), PATIENT_CALL) {
-                Ok(value) => return Ok((node, value)),
+                Ok(answer) => return Ok(answer),
                 Err(error) => errors.push(format!("node {node}: {error:.100}")),
             }
         }

@@ -37,8 +37,8 @@ impl Operation {
     }
 }
 
-/// The value that was read, which is empty if there is none, or the text of an error.
-type Answer = Result<String, String>;
+/// The node that has answered and the value, which is empty if there is none; or the text of an error.
+pub(super) type Answer = Result<(usize, String), String>;
 
 impl World {
     pub(super) fn start_clients(&'static self) {
@@ -67,7 +67,7 @@ impl World {
                 );
             }
             ("await-leader", ..) => {
-                record_step(step, "the majority elects a leader");
+                record_step(step, "waiting for the next write");
                 let before = self.state().acknowledged;
                 for _ in (0..80).take_while(|_| self.state().acknowledged == before) {
                     self.sleep(self.system.timeout / 10)?;
@@ -114,10 +114,11 @@ impl World {
         }
         let answer =
             answer_within(machine, name, self.system.timeout * timeouts, move || self.perform(node, &operation));
+        let node = answer.as_ref().map_or(node, |(server, _)| *server);
         let (outcome, result) = match (&answer, value) {
             (Err(_), None) => ("fail", None),
             (Err(_), Some(_)) => ("unknown", None),
-            (Ok(result), None) => ("ok", Some(("result", Text(result)))),
+            (Ok((_, result)), None) => ("ok", Some(("result", Text(result)))),
             (Ok(_), Some(value)) => {
                 let mut state = self.state();
                 (state.latest, state.acknowledged) = (node, state.acknowledged + 1);
@@ -153,11 +154,16 @@ impl World {
 
     fn perform(&'static self, id: usize, Operation { key, value }: &Operation) -> Answer {
         let node = Node { world: self, id };
+        if self.system.is_in_process {
+            request("handle", []);
+        }
         let result = match value {
             Some(value) => (self.system.put)(&node, key, value).map(|()| None),
             None => (self.system.get)(&node, key),
         };
-        result.map(Option::unwrap_or_default).map_err(|error| error.to_string())
+        // A client may have followed a redirection.
+        let server = if self.system.is_in_process { id } else { request("server", [id as u64]) as usize };
+        result.map(|value| (server, value.unwrap_or_default())).map_err(|error| error.to_string())
     }
 
     fn run_client(&'static self, client: u64) {

@@ -12,7 +12,7 @@ use crate::recording::context::scope::with_current;
 use crate::recording::recorder::recorder;
 use crate::recording::site::Site;
 use crate::scenario::record;
-use crate::scenario::steps::{self, Step};
+use crate::scenario::steps::{self, Plan, Step};
 
 pub(super) fn run(system: System) -> Checked {
     if !scheduler::is_simulated() {
@@ -25,7 +25,7 @@ pub(super) fn run(system: System) -> Checked {
     let (root, directories) =
         create_disks(system.nodes).map_err(|error| format!("cannot create the nodes' directories: {error}"))?;
     let verdict = endings::watch(World::new(system, directories)).and_then(|world| {
-        let verdict = world.execute_all(&plan.steps);
+        let verdict = world.execute_all(&plan);
         world.stop_all();
         verdict.and_then(|()| world.pass())
     });
@@ -64,12 +64,20 @@ fn create_disks(count: usize) -> io::Result<(PathBuf, Vec<PathBuf>)> {
 }
 
 impl World {
-    fn execute_all(&'static self, steps: &[Step]) -> Checked {
+    fn execute_all(&'static self, Plan { steps, is_from_search, .. }: &Plan) -> Checked {
         let count = self.system.nodes as u64;
         Machine::TEST.emit(
             "test.phase",
             &[("name", Value::Text(&format!("{count} nodes start"))), ("nodes", Value::Number(count))],
         );
+        if !is_from_search {
+            let gap = [
+                ("msg", "faults of nodes, which only `peerscope search` injects"),
+                ("level", "warn"),
+                ("topic", "coverage"),
+            ];
+            Machine::TEST.emit("log", &gap.map(|(name, text)| (name, Value::Text(text))));
+        }
         for directory in &self.directories {
             request_with("add", directory.as_os_str().as_encoded_bytes(), []);
         }

@@ -14,7 +14,7 @@ const RESERVED_STEPS: usize = 1 << 10;
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Plan {
     /// False in a plain run of the test.
-    pub(super) is_from_search: bool,
+    pub(crate) is_from_search: bool,
     pub(super) seed: u64,
     pub(crate) steps: Vec<Step>,
 }
