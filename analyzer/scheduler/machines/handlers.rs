@@ -49,7 +49,7 @@ impl Simulation {
             for (depth, caller) in callers.into_iter().enumerate() {
                 let depth = format!("n{depth}");
                 let fields =
-                    [["msg", "thandles a request"], ["level", "ttrace"], ["topic", "thandler"], ["depth", &depth]];
+                    [["msg", "thandles a request"], ["level", "ttrace"], ["topic", "tnode-handler"], ["depth", &depth]];
                 let origin = Origin { caller, ..Origin::default() };
                 self.record_event(self.running, origin, self.machine_of(self.running), &encode("log", &fields));
             }

@@ -65,6 +65,7 @@ fn create_disks(count: usize) -> io::Result<(PathBuf, Vec<PathBuf>)> {
 
 impl World {
     fn execute_all(&'static self, Plan { steps, is_from_search, .. }: &Plan) -> Checked {
+        steps.iter().for_each(|step| self.prepare_disks(step));
         let count = self.system.nodes as u64;
         Machine::TEST.emit(
             "test.phase",
@@ -82,7 +83,6 @@ impl World {
             request_with("add", directory.as_os_str().as_encoded_bytes(), []);
         }
         request("timeout", [self.system.timeout.as_nanos() as u64]);
-        steps.iter().for_each(|step| self.prepare_disks(step));
         self.end_slowness();
         request("delays", [0]);
         self.start_all()?;
