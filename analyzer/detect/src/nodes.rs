@@ -13,6 +13,11 @@ pub fn starts(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
     trace.events_of(&[Kind::TestPhase]).filter(|phase| phase.field::<u64>("nodes").is_some()).filter(is_simulated)
 }
 
+/// Returns the names of their tests.
+pub fn tests(trace: &Trace) -> impl Iterator<Item = String> {
+    starts(trace).filter_map(|start| Some(trace.tests().name(start.test()?).to_string()))
+}
+
 /// Whether `test` runs such a scenario.
 pub fn run_in(trace: &Trace, test: Option<TestId>) -> bool {
     starts(trace).any(|start| start.test() == test)

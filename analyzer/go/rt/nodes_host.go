@@ -30,6 +30,7 @@ type host struct {
 // nodeProcess is one incarnation of a node, or the process of all clients.
 type nodeProcess struct {
 	daemon
+	world     *world
 	simulated runtime.PeerscopeNode
 	host      *host // nil for the clients.
 	isKilled  bool  // By the scenario.
@@ -53,7 +54,7 @@ func endAdoptedTask() {
 }
 
 func (w *world) newProcess(h *host, scope *Scope) *nodeProcess {
-	p := &nodeProcess{daemon: daemon{scope: scope, test: w.driver.test, isNode: true}, host: h}
+	p := &nodeProcess{daemon: daemon{scope: scope, test: w.driver.test, isNode: true}, world: w, host: h}
 	p.simulated.Killed, p.simulated.Tag = &p.killed, p
 	p.simulated.CreateVariables()
 	p.keep(p)
@@ -180,6 +181,9 @@ func (p *nodeProcess) release() {
 	p.simulated.CloseSockets()
 	h, how := p.host, "killed"
 	if h == nil {
+		if !p.isKilled {
+			p.world.fail(lineOf(p.world.Put), "a client ends with %v", p.status)
+		}
 		return
 	}
 	h.disk.unlockFiles()

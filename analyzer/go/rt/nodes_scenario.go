@@ -17,7 +17,9 @@ import (
 const (
 	// usualTimeout is the System.Timeout for which the times of steps are meant.
 	usualTimeout = 300 * time.Millisecond
-	maxNodes     = 9
+	// A scenario ends by itself, so this many timeouts do not count against that of `go test`.
+	longestRun = 1000
+	maxNodes   = 9
 )
 
 // world is a running scenario. Only one goroutine runs at a time, so it needs no lock.
@@ -57,10 +59,11 @@ func Scenario(t TB, system System) {
 	} else {
 		Gap(nil, "faults of nodes, which only `peerscope search` injects")
 	}
-	w.driver.Emit(nil, "test.phase", "name", strconv.Itoa(w.Nodes)+" nodes start", "nodes", w.Nodes)
 	for _, step := range steps {
 		w.prepareDisks(step)
 	}
+	w.driver.Emit(nil, "test.phase", "name", strconv.Itoa(w.Nodes)+" nodes start", "nodes", w.Nodes)
+	excuse(uint64(longestRun * w.Timeout))
 	w.watchesPaths = len(steps) == 0
 	w.connect()
 	allowDelays(false)

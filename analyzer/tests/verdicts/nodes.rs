@@ -26,9 +26,10 @@ fn each_check_has_its_report() {
     for (test, status, patterns) in [
         ("Machines", 0, "no errors found"),
         ("WithoutCrashes", 2, "no errors found\nnever fired"),
-        ("WrongAdapter", 1, "does not work even without faults\nwrong port\nnot cause unknown"),
+        ("WrongAdapter", 1, "does not work even without faults\nwrong port\nnot ^values\nnot cause unknown"),
         ("Incomplete", 1, "needs Start, Put and Get"),
         ("Stalls", 1, "no progress: no Put succeeds\nstill recovering\nnot role unknown"),
+        ("ClientExits", 1, "a client ends with exit status 3"),
         ("Disagrees", 1, "the nodes disagree"),
         ("Leaders", 1, "two-leaders-in-term\nnot found no `"),
     ] {

@@ -90,10 +90,9 @@ impl Suite<'_> {
         if self.note_failure_outside_tests(state, done) {
             return;
         }
-        let starts = done.outcome.traces.iter().flat_map(crate::nodes::starts);
-        let with_nodes = Vec::from_iter(starts.filter_map(|it| Some(it.trace().tests().name(it.test()?))));
+        let with_nodes = Vec::from_iter(done.outcome.traces.iter().flat_map(crate::nodes::tests));
         // Only a first run alone lets a test get scenarios.
-        for result in done.outcome.tests.iter().filter(|test| with_nodes.iter().all(|name| *name != test.name)) {
+        for result in done.outcome.tests.iter().filter(|test| !with_nodes.contains(&test.name)) {
             let Some(index) = state.position(done.run.binary, &result.name) else { continue };
             let test = &mut state.tests[index];
             if failed.contains(&&result.name) {

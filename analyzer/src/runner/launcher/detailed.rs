@@ -178,7 +178,12 @@ impl CommandTarget {
     /// Replays the first failed test of `run`, which was recorded in `place`.
     pub(super) fn detailed(&self, place: &Place, run: &Run<'_>, outcome: &Outcome, when: When) -> Option<Detailed> {
         let options = &self.session.checker.settings.options;
-        let is_wanted = |test: &&Test| when == When::Always || !is_explained(&outcome.report_of(test));
+        // No statement of the program leads to a check of its nodes.
+        let needs_values = |test: &Test| {
+            let has_nodes = outcome.traces.iter().flat_map(crate::nodes::tests).any(|name| name == test.name);
+            !has_nodes && !is_explained(&outcome.report_of(test))
+        };
+        let is_wanted = |test: &&Test| when == When::Always || needs_values(test);
         if let Some(failed) = outcome.failed_tests(options).find(is_wanted) {
             return self.replay(failed, place, run, outcome);
         }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -47,6 +48,12 @@ func TestMachines(t *testing.T) {
 func TestWrongAdapter(t *testing.T) {
 	s := system(func(*nodes.Node) {})
 	s.Put = func(*nodes.Node, string, string) error { return errors.New("wrong port") }
+	nodes.Scenario(t, s)
+}
+
+func TestClientExits(t *testing.T) {
+	s := system(func(*nodes.Node) {})
+	s.Put = func(*nodes.Node, string, string) error { os.Exit(3); return nil }
 	nodes.Scenario(t, s)
 }
 

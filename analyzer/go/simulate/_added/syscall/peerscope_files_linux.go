@@ -62,7 +62,7 @@ func PeerscopeNoteDirectory() (err error) {
 //go:norace
 func simFilePointers(trap uintptr) int {
 	switch trap {
-	case SYS_FTRUNCATE, SYS_FALLOCATE, SYS_FSYNC, SYS_FDATASYNC, SYS_MSYNC, SYS_FCHDIR, simNewerCalls[0]:
+	case SYS_FTRUNCATE, SYS_FALLOCATE, SYS_FSYNC, SYS_FDATASYNC, SYS_MSYNC, SYS_SYNC, SYS_FCHDIR, simNewerCalls[0]:
 		return 0
 	case SYS_TRUNCATE, SYS_CHDIR:
 		return 0b0001
@@ -116,7 +116,7 @@ func (a *simFileArguments) execute(trap uintptr) (result uintptr, err Errno) {
 	after := PeerscopeOnFileCall(call)
 	if call.Kind == "sync" {
 		err = Errno(simSync(a.numbers[0]))
-	} else if call.Kind != "sync-all" || trap != SYS_MSYNC && trap != simNewerCalls[0] {
+	} else if trap != SYS_SYNC && trap != SYS_MSYNC && trap != simNewerCalls[0] {
 		result, err = a.call(trap)
 	}
 	if after != nil {
