@@ -29,6 +29,10 @@ pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
         let admin = phases(start).find(|it| it.field("action") == Some("admin"));
         let known_until = raised.iter().any(is_early).then_some(start).or(admin).map(|it| it.id());
         raised.retain(|it| !needs_members(it) || known_until.is_none_or(|end| it.finding.key_event() < end));
+        // One bug usually spoils the history of several keys.
+        let wrong_read = |it: &Raised| (is_own(it) && it.detector == NOT_LINEARIZABLE).then(|| it.finding.key_event());
+        let first_read = raised.iter().filter_map(wrong_read).min();
+        raised.retain(|it| wrong_read(it) <= first_read);
         let is_error = |it: &Raised| it.finding.severity() == Severity::Error && it.detector != TEST_FAILED;
         for Raised { detector, finding } in raised.iter_mut().filter(|it| is_own(it) && is_error(it)) {
             let key = trace.event(finding.key_event());
@@ -102,8 +106,12 @@ fn reply_to_write<'t>(start: Event<'t>, value: &str) -> Option<Event<'t>> {
 fn show_read(facts: &Facts<'_>, reply: Event<'_>, finding: &mut Finding) {
     let Some(peer) = server(reply) else { return };
     let since = finding.witnesses.first().map(|witness| witness.event);
-    let partition = if show_reply(facts, reply, finding) { " while it is cut off" } else { "" };
-    finding.title += &format!("; {} answers{partition}", Words(facts.trace()).peer(peer));
+    finding.title += &format!("; {} answers", Words(facts.trace()).peer(peer));
+    if show_reply(facts, reply, finding) {
+        finding.title += " while it is cut off";
+        finding.fix =
+            "ask a majority before answering a read; if stale reads are intended, allow them in the test".into();
+    }
     show_damage(reply, finding, |change| Some(change.id()) > since);
     finding.order_witnesses();
 }
@@ -195,7 +203,8 @@ mod tests {
             {"ts":5,"kind":"op.return","client":0,"server":0}
             {"ts":6,"kind":"fault","what":"heal","peers":[0,1]}
             {"ts":7,"kind":"op.return","client":0,"server":1}"#;
-        let titles = Vec::from_iter(completed(events, NOT_LINEARIZABLE, &[4, 5, 7]).into_iter().map(|it| it.title));
+        let titles = [4, 5, 7].map(|at| completed(events, NOT_LINEARIZABLE, &[at]).remove(0).title);
+        assert_eq!(completed(events, NOT_LINEARIZABLE, &[5, 4]).len(), 1);
         assert_eq!(
             titles,
             ["title; peer 1 answers while it is cut off", "title; peer 0 answers", "title; peer 1 answers"]
