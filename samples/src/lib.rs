@@ -45,6 +45,8 @@ mod guides {
     mod hangs {}
     #[doc = include_str!("../../docs/guide/own-protocol.md")]
     mod own_protocol {}
+    #[doc = include_str!("../../docs/guide/nodes.md")]
+    mod nodes {}
     #[doc = include_str!("../../docs/guide/rust.md")]
     mod rust {}
     #[doc = include_str!("../../docs/topics/raft.md")]

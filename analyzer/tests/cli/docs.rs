@@ -92,6 +92,16 @@ fn explained_messages_are_in_the_source() {
 }
 
 #[test]
+fn the_guide_to_nodes_shows_the_tests_of_the_samples() {
+    let guide = read("docs/guide/nodes.md");
+    let tests =
+        files(&["samples/rust-store/tests"], "rs").into_iter().chain(["samples/go-store/scenario_test.go".into()]);
+    for text in tests.map(read) {
+        assert!(guide.contains(text.split_once("\n\n").expect("a header").1), "the guide lacks:\n{text}");
+    }
+}
+
+#[test]
 fn rust_examples_are_doctests() {
     let includes = read("samples/src/lib.rs");
     for page in pages().iter().filter(|page| read(page).contains("```rust")) {

@@ -59,8 +59,8 @@ fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
     expect(&mut replay("record plain.jsonl 1"), 2, &["delay 1 of the schedule never fired"]);
     fs::write(stage.path("lab.go"), "func write() {\n}\n").unwrap();
     expect(&mut replay(SCRIPT), 2, &["schedule.toml: delay 1 does not fit the source"]);
-    fs::write(stage.path("runs/2/schedule.toml"), "version = 9").unwrap();
-    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 9 is newer"]);
+    fs::write(stage.path("runs/2/schedule.toml"), "version = 99").unwrap();
+    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 99 is newer"]);
 }
 
 #[test]
