@@ -53,7 +53,8 @@ pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: 
     let Some(start) = nodes::starts(trace).find(|start| start.test() == failure.test()) else { return };
     if !trace.has_terms() {
         // These are the states of a Raft.
-        finding.witnesses.retain(|witness| witness.event == failure.id() || witness.event == finding.deed);
+        let kept = [failure.id(), finding.key_event()];
+        finding.witnesses.retain(|witness| kept.contains(&witness.event));
     }
     let value = message.split_once(" = ").and_then(|(_, rest)| Some(rest.split_once(", but node")?.0));
     if message.starts_with(nodes::FAILS_WITHOUT_FAULTS) {
