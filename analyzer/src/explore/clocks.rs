@@ -129,9 +129,10 @@ fn follows_unrecorded_wait(last: Option<Event<'_>>, event: Event<'_>) -> bool {
         Some(Kind::ChanRecv | Kind::TimerSet) if event.kind() == Some(Kind::ChanReceived) => {
             event.field::<u64>("seq").is_none()
         }
+        // A preemption spends no time, so it does not explain the wait.
+        Some(Kind::Fault) => last.field("what") == Some("preempt"),
         Some(
-            Kind::Fault
-            | Kind::ChanSend
+            Kind::ChanSend
             | Kind::ChanRecv
             | Kind::CondWait
             | Kind::GroupWait

@@ -120,6 +120,13 @@ fn a_wait_in_a_library_is_a_sleep_unless_a_task_ended_it() {
 }
 
 #[test]
+fn a_preemption_does_not_hide_a_wait_in_a_library() {
+    let preemption = (2, r#""kind":"fault","task":1,"what":"preempt","before":"sync","rule":1"#);
+    let doubt = doubt_in(r#""language":"go""#, &[DELAY, preemption], &[], "leak");
+    assert_eq!(doubt, Some(Doubt::Slept("a_test.go:3".into())));
+}
+
+#[test]
 fn an_assertion_of_a_delayed_test_is_in_doubt_and_none_without_a_delay_is() {
     let (go, own) = (r#""language":"go""#, DELAY.1.replace(r#""task":2"#, r#""task":1,"own":true"#));
     assert_eq!(doubt_in(go, &[(1, &own)], &[], "wrong"), Some(Doubt::TestDelayed));
