@@ -63,7 +63,10 @@ impl Lanes {
             (Some(peer), task) if self.by_peer || task.is_none() => {
                 self.hosts.get(&peer).map_or(Owner::Peer(peer), |task| Owner::Task(*task))
             }
-            (_, Some(task)) => self.clients.get(&task).map_or(Owner::Task(task), |client| Owner::Client(*client)),
+            (_, Some(task)) => {
+                let client = self.clients.get(&task).copied().or_else(|| client_that_spawned(event));
+                client.map_or(Owner::Task(task), Owner::Client)
+            }
             _ => Owner::Other,
         }
     }
@@ -163,6 +166,14 @@ pub(super) fn task_name(trace: &Trace, task: TaskId) -> String {
         Some((function, _)) => format!("{function} ({})", names::name(&trace.tasks().id(task).to_string())),
         None => Owner::Task(task).name(trace),
     }
+}
+
+/// A client with a timeout sends its request from a new task. Returns that client for an event of the task.
+fn client_that_spawned(event: Event<'_>) -> Option<ClientId> {
+    let trace = event.trace();
+    let spawn = trace.lifetime(event.task().filter(|_| event.peer().is_none())?).spawn?;
+    let call = trace.event(trace.previous_in_line(spawn)?);
+    names::client_of(call).filter(|_| call.kind() == Some(Kind::OpCall))
 }
 
 /// The Rust simulator does not know for which peer a task works, but the task's steps beside its events do.

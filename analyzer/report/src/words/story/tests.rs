@@ -167,6 +167,21 @@ fn a_restarted_peer_does_not_have_its_earlier_role() {
 }
 
 #[test]
+fn a_task_that_a_client_starts_for_its_request_has_no_lane_of_its_own() {
+    let events = r#"
+        {"ts":1,"task":1,"kind":"op.call","client":4,"op":"get"}
+        {"ts":2,"task":1,"kind":"task.spawn","child":2}
+        {"ts":3,"task":2,"kind":"log","msg":"the request"}
+        {"ts":4,"task":1,"kind":"op.return","client":4}
+        {"ts":5,"task":1,"kind":"task.spawn","child":3}
+        {"ts":6,"task":3,"kind":"log","msg":"other work"}
+    "#;
+    let trace = trace_from_jsonl(events);
+    let owners = [2, 5].map(|id| Lanes::new(true, &[]).owner(trace.event(EventId(id))).name(&trace));
+    assert_eq!(owners, ["client 4", "task 3"]);
+}
+
+#[test]
 fn an_operation_lasts_until_its_own_return() {
     let events = r#"
         {"ts":1,"task":1,"kind":"op.call","client":1,"op":"lock"}
