@@ -133,3 +133,13 @@ func TestAWriteTearsOnlyBetweenSectors(t *testing.T) {
 		t.Error(sizes)
 	}
 }
+
+func TestOneLineHasAnOriginForEachKindOfFile(t *testing.T) {
+	origin := func(path string) uint64 { return (&diskChange{site: &Site{Src: "store.go:7"}, path: path}).origin() }
+	if origin("/0/001.log") != origin("/1/002.log") {
+		t.Error("the numbered files of two nodes have different origins")
+	}
+	if origin("/0/001.log") == origin("/0/MANIFEST") {
+		t.Error("a log and a manifest have one origin")
+	}
+}

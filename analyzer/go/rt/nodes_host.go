@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -116,7 +117,8 @@ func repeatInitializer(path string, step func()) {
 // noteFailedInitializer recovers from a second registration with a dependency, whose variables all nodes share.
 func noteFailedInitializer(path string) {
 	if site, value := panicSite(), recover(); value != nil {
-		Gap(site, fmt.Sprintf("the rest of an init function of %s in each node, because it cannot run twice (%v)", path, value))
+		why := strings.TrimSpace(fmt.Sprint(value))
+		Gap(site, fmt.Sprintf("the rest of an init function of %s in each node, because it cannot run twice (%s)", path, why))
 	}
 }
 

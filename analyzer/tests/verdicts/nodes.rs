@@ -31,6 +31,10 @@ fn each_check_has_its_report() {
         ("Stalls", 1, "no progress: no Put succeeds\nstill recovering\nnot role unknown"),
         ("ClientExits", 1, "a client ends with exit status 3"),
         ("Disagrees", 1, "the nodes disagree"),
+        ("MemberExits", 1, "node 2 exits by itself"),
+        ("RemovedNodeExits", 0, "no errors found"),
+        ("BusyLoop", 0, "no errors found"),
+        ("Redirect", 1, "peer 1 answers"),
         ("Leaders", 1, "two-leaders-in-term\nnot found no `"),
     ] {
         project.expect(
@@ -43,6 +47,21 @@ fn each_check_has_its_report() {
 
 #[test]
 #[ignore = "needs Go"]
+fn an_init_function_that_cannot_run_twice_is_a_gap() {
+    let line = "METRIC=requests peerscope test --simulate --seed 1 -- $TESTS -run Machines";
+    Project::new(folder("nodes")).expect(line, 0, "the rest of an init function");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn only_the_data_frames_of_grpc_are_arrows() {
+    let line = "peerscope test -o out --simulate --seed 1 -- $TESTS -run Frames && peerscope convert out/*.pscope -";
+    let events = Project::new(folder("nodes")).expect(line, 0, "msg.send.*gRPC.*\"bytes\":11\nmsg.recv.*gRPC");
+    assert_eq!(events.matches("gRPC").count(), 2, "{events}");
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn a_stale_read_shows_its_node_and_handler_also_with_a_vendor_directory() {
     let project = sample();
     project.write("other/go.mod", "module example.com/other\n");
@@ -50,7 +69,7 @@ fn a_stale_read_shows_its_node_and_handler_also_with_a_vendor_directory() {
     project.write("uses.go", "package main\n\nimport _ \"example.com/other\"\n");
     project.expect("go mod edit -replace example.com/other=./other && go mod tidy && go mod vendor && go test", 0, "");
     project.expect("grep -r peerscope go.mod vendor", 1, "");
-    let report = "not-linearizable.*answers while it is cut off\nreturn s.get\nsends TCP\n^ +2\\. node . is cut off\nnot ^ +3\\. ";
+    let report = "not-linearizable.*answers while it is cut off\nreturn s.get\nclient . sends TCP\n^ +2\\. node . is cut off\nnot ^ +3\\. ";
     project.expect(&format!("STORE_BUG=local-read {SEARCH} -n 2 -- $TESTS -tags other"), 1, report);
 }
 

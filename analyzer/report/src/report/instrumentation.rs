@@ -136,3 +136,28 @@ fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
     let note = |why| GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() };
     texts.collect::<BTreeSet<_>>().into_iter().map(note)
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::report::{Options, check};
+
+    #[test]
+    fn the_replies_of_nodes_are_only_checked_if_their_fields_are_recorded() {
+        let report_of = |messages: &str| {
+            let start = r#"{"peerscope":1,"meta":{"simulated":true}}
+                {"ts":0,"kind":"test.phase","name":"3 nodes start","nodes":3}
+                {"ts":1,"peer":0,"term":1,"kind":"role","role":"follower"}"#;
+            let progress = r#"{"ts":9,"peer":0,"term":2,"kind":"progress","of":1,"match":8}"#;
+            let trace = crate::testing::trace_from_jsonl(&[start, messages, progress].join("\n"));
+            let report = check(&trace, &[], &Options::default());
+            let has_finding = report.findings.iter().any(|it| it.detector == "stale-index-from-reply");
+            (has_finding, report.gaps.iter().any(|gap| gap.why.contains("rules for requests and replies")))
+        };
+        let bytes = r#"{"ts":2,"peer":1,"term":2,"kind":"msg.send","msg":1,"method":"TCP","to":0}
+            {"ts":3,"peer":0,"term":2,"kind":"msg.recv","msg":1,"method":"TCP","from":1}"#;
+        let call = r#"{"ts":2,"peer":0,"term":2,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":1,"msg_term":2,"prev_index":4,"count":3}
+            {"ts":3,"peer":0,"term":2,"kind":"rpc.return","rpc":1,"from":1,"success":true}"#;
+        assert_eq!(report_of(bytes), (false, true));
+        assert_eq!(report_of(call), (true, false));
+    }
+}

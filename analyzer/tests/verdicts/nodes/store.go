@@ -3,6 +3,7 @@ package a
 
 import (
 	"errors"
+	"expvar"
 	"fmt"
 	"io"
 	"log/slog"
@@ -19,6 +20,13 @@ var (
 )
 
 func init() { starts["init"]++ }
+
+// A second registration of one name panics.
+func init() {
+	if name := os.Getenv("METRIC"); name != "" {
+		expvar.NewInt(name)
+	}
+}
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -73,5 +81,17 @@ func Fetch(address, path string) (string, error) {
 func Stall() {
 	for mu.Lock(); ; time.Sleep(time.Second) {
 		fmt.Println("still recovering")
+	}
+}
+
+// Poll never blocks, and panics after this many rounds.
+func Poll(rounds int) {
+	var own sync.Mutex
+	for {
+		own.Lock()
+		if rounds--; rounds == 0 {
+			panic("a busy loop is not slowed down")
+		}
+		own.Unlock()
 	}
 }
