@@ -42,6 +42,23 @@ pypi_go_install() {
     && chmod -R +x "$prefix/go/bin" "$prefix/go/pkg/tool" && hash -r && "$check"
 }
 
+has_git() { hash git 2>/dev/null; }
+has_go() { [[ $(go version 2>/dev/null) == *" go1.$minor"[.\ ]* ]] && command -v gofmt >/dev/null; }
+
+# Puts the newest Go on the PATH, and sets up what its tests need.
+install_newest_go() {
+  local newest=1.27.3
+  export GOTOOLCHAIN=local CGO_ENABLED=1 CC="${CC:-cc}" NO_COLOR=1
+  unset LAB_BUG LAB_DEBUG
+  command -v "${CC%% *}" >/dev/null || fail "go test -race needs a C compiler; install gcc or set CC"
+  command -v make >/dev/null || fail "the sample needs make; install it"
+  apt_install has_git git
+  minor=$(cut -d. -f2 <<<$newest)
+  has_go || unset GOROOT
+  pypi_go_install has_go $newest || fail "install pip, or put Go 1.$minor (https://go.dev/dl) on the PATH"
+  go version
+}
+
 macos=aarch64-apple-darwin
 windows=x86_64-pc-windows-msvc
 

@@ -65,6 +65,14 @@ build_programs_of() {
   cargo test --quiet --workspace --test "$1" --no-run
 }
 
+# The names of the Rust tests that only .ci/long runs.
+mapfile -t slow_tests < <(grep -rh -A1 --include '*.rs' --exclude-dir target '^ *#\[ignore = "slow; ' . | sed -n 's/^ *fn \(\w*\).*/\1/p')
+
+# test_ignored TARGET: runs the ignored tests of a test target, except the slow ones.
+test_ignored() {
+  cargo test --workspace --test "$1" -- --ignored "${slow_tests[@]/#/--skip=}"
+}
+
 # fuzz SECONDS FUZZER...: replays the corpus, then feeds damaged traces to the readers and the analyzer.
 fuzz() {
   local seconds=$1 sample fuzzer=("${@:2}")

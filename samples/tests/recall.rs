@@ -118,6 +118,7 @@ fn bugs_are_predicted_from_lucky_runs_but_not_for_safe_twins() {
 
 /// The first plan for a prediction makes the bug happen, and causes no error or hang in the fixed program.
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn predicted_bugs_can_be_provoked() {
     for kernel in LUCK {
         let [lucky, provoked] = [(); 2].map(|()| tempfile::tempdir().expect("a folder for traces"));

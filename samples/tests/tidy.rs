@@ -348,7 +348,11 @@ fn there_are_no_unfinished_markers_or_ignored_tests() {
     }
     let banned = ["todo!", "unimplemented!", "dbg!(", "#[ignore"];
     // CI runs these.
-    let reasons = ["needs a display; .ci/run gives it one", "needs `chromium` on PATH; .ci/run installs it"];
+    let reasons = [
+        "needs a display; .ci/long gives it one",
+        "needs `chromium` on PATH; .ci/long installs it",
+        "slow; .ci/long runs it",
+    ];
     let in_ci = |line: &String| {
         // A fixture has an ignored test for the simulator to report.
         ["analyzer/tests/simulate/", "analyzer/tests/verdicts/", "samples/flaky/"]
@@ -359,8 +363,10 @@ fn there_are_no_unfinished_markers_or_ignored_tests() {
     };
     let left: Vec<_> = uses("", &[], &banned).into_iter().filter(|line| !in_ci(line)).collect();
     assert_eq!(left, NOWHERE);
-    let ci = fs::read_to_string(root().join(".ci/run")).expect("what CI does");
-    assert!(ci.contains("-- --ignored"), "CI runs the ignored tests");
+    for (script, command) in [(".ci/run", "test_ignored"), (".ci/long", "-- --ignored \"${slow_tests[@]}\"")] {
+        let text = fs::read_to_string(root().join(script)).expect("what CI does");
+        assert!(text.contains(command), "{script} runs its ignored tests");
+    }
 }
 
 #[test]

@@ -72,6 +72,7 @@ func TestSimulatedCallsArePaired(t *testing.T) {
 }
 
 func TestRecordingCallsAddsNoRaces(t *testing.T) {
+	skipIfShort(t)
 	if out, _ := simulatedBinaryOf(t, "testdata/calls", "-race")("PEERSCOPE_SEED=1"); !strings.HasSuffix(out, "PASS\n") {
 		t.Error(out)
 	}

@@ -61,6 +61,7 @@ func TestSimulationFindsCauses(t *testing.T) {
 }
 
 func TestSimulationFindsCausesWithRaceDetector(t *testing.T) {
+	skipIfShort(t)
 	p := newPlannedRuns(t, "-race")
 	rules := append(chooseAll("1"), "effect=pause for=0", "effect=pause for=1000 ppm=100000", "effect=stall for=1000 ppm=100000")
 	p.run(1, ".*", append(rules, "effect=preempt at="+p.lineOf("door.go", "turned.Add"))...)

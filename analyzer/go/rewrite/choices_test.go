@@ -109,6 +109,7 @@ func checkSubtests(t *testing.T, run func(string, ...string) (string, string)) {
 
 // The recorder's package has another path there.
 func TestSimulationIgnoresTheRecordersChoicesWithVendoring(t *testing.T) {
+	skipIfShort(t)
 	dir := t.TempDir()
 	os.Mkdir(filepath.Join(dir, "vendor"), 0o700)
 	for name, text := range map[string]string{

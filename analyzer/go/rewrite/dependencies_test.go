@@ -39,6 +39,7 @@ func TestSpin(t *testing.T) { twice(t, (*lib.Counter).Spin) }
 `
 
 func TestDependenciesHavePreemptionPoints(t *testing.T) {
+	skipIfShort(t)
 	const goMod, libMod = "module example.com/app\ngo 1.22\nrequire example.com/lib v1.0.0\n", "module example.com/lib\ngo 1.12\n"
 	for layout, c := range map[string]struct {
 		files map[string]string

@@ -53,6 +53,7 @@ func (f *fixture) sameResults(t *testing.T) {
 }
 
 func TestTracedProgramsAreTheSame(t *testing.T) {
+	skipIfShort(t)
 	newest := len(build.Default.ReleaseTags)
 	for _, language := range []int{15, newest} {
 		t.Run(fmt.Sprint("go1.", language), func(t *testing.T) {

@@ -30,6 +30,7 @@ func TestSmall(t *testing.T) {
 `
 
 func TestGobSharesItsSetupWithoutChangingARun(t *testing.T) {
+	skipIfShort(t)
 	dir := writeSources(t, t.TempDir(), map[string]string{
 		"go.mod":    "module m\ngo 1.21\n",
 		"m_test.go": gobProgram,

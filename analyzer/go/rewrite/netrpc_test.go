@@ -22,6 +22,7 @@ func main() {
 }`
 
 func TestNetRPCValuesAreRecordedInLabsOrOnRequest(t *testing.T) {
+	skipIfShort(t)
 	for _, c := range []struct {
 		isLab     bool
 		setting   string

@@ -17,6 +17,13 @@ type fixture struct {
 	options  options
 }
 
+// skipIfShort marks a slow test, such as one that compiles the standard library again for -race.
+func skipIfShort(t *testing.T) {
+	if t.Helper(); testing.Short() {
+		t.Skip("slow; .ci/long runs it")
+	}
+}
+
 func newFixture(t testing.TB, dir string) *fixture {
 	f := &fixture{t: t, dir: dir, out: filepath.Join(t.TempDir(), "with space")}
 	f.rewrite()
@@ -140,6 +147,7 @@ func TestTestsAreRecorded(t *testing.T) {
 }
 
 func TestRaceDetectorIsUnaffected(t *testing.T) {
+	skipIfShort(t)
 	f := newFixture(t, "testdata/suite")
 	if out, _ := f.trace("test", "-race", "-run", "Race"); !strings.Contains(out, "DATA RACE") || !strings.Contains(out, f.lineOf("suite_test.go", "shared++")) {
 		t.Error("the planted race was not found")
@@ -211,6 +219,7 @@ func TestGopathWithUnrelatedRelativeImports(t *testing.T) {
 }
 
 func TestVendoredModule(t *testing.T) {
+	skipIfShort(t)
 	for _, version := range []string{"1.15", "1.21"} {
 		f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
 			"go.mod":                        "module m\ngo " + version + "\nrequire example.com/lib v1.0.0\n",

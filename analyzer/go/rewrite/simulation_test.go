@@ -186,7 +186,10 @@ func TestSimulationHasNoRealTimeLimit(t *testing.T) {
 	}
 }
 
-func TestSimulationWithRaceDetector(t *testing.T) { checkReplay(t, simulatedBinary(t, "-race")) }
+func TestSimulationWithRaceDetector(t *testing.T) {
+	skipIfShort(t)
+	checkReplay(t, simulatedBinary(t, "-race"))
+}
 
 func TestSimulationWithToolchainInModuleCache(t *testing.T) {
 	t.Setenv("GOMODCACHE", filepath.Dir(build.Default.GOROOT))

@@ -38,6 +38,7 @@ func TestSimulatedSocketsBehaveLikeTheKernels(t *testing.T) {
 }
 
 func TestSimulatedSocketsHaveNoRaces(t *testing.T) {
+	skipIfShort(t)
 	if out, _ := simulatedBinaryOf(t, "testdata/sockets", "-race")("PEERSCOPE_SEED=1"); !strings.HasSuffix(out, "\nPASS\n") {
 		t.Error(out)
 	}

@@ -204,6 +204,7 @@ fn tests_that_cannot_be_simulated_run_in_real_time() {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn a_search_leaves_out_tests_that_cannot_be_simulated_and_does_not_pass() {
     for search in ["soak -n 3 -j 1", "test --provoke"] {
         for (verdict, status) in [("pass", 2), ("fail", 1)] {

@@ -70,7 +70,7 @@ impl Lab {
 }
 
 #[test]
-#[ignore = "builds the recorder"]
+#[ignore = "slow; .ci/long runs it"]
 fn the_steps_for_talent_plan_compile_with_a_mutex_and_with_an_event_loop() {
     let lab = Lab::adapted();
     let check = r#"cargo check --tests --target-dir "$CARGO_TARGET_DIR/adapters""#;

@@ -1,6 +1,6 @@
 //! `--simulate` on Cargo commands, with the tests of `samples/flaky`.
 //!
-//! The ignored tests build that crate's optional dependencies. `.ci/run` runs them.
+//! Most ignored tests build that crate's optional dependencies. `.ci/run` runs them, and `.ci/long` the slow ones.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
@@ -188,6 +188,13 @@ fn a_failure_that_needs_a_delay_does_not_count() {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
+fn endless_polling_shows_its_line() {
+    let line = marked("tests/failures.rs", "endless_polling");
+    simulate("", "--test failures endless_polling").expect(1, &["did not finish", &line, "verified"]);
+}
+
+#[test]
 fn each_kind_of_failure_shows_its_line() {
     for (test, words) in [
         ("missed_signal", "waits on condition `Condvar`"),
@@ -196,7 +203,6 @@ fn each_kind_of_failure_shows_its_line() {
         ("leaked_guard_beside_a_ticker", "lock-never-released"),
         ("reader_that_never_leaves", "root cause: lock-never-released"),
         ("wait_of_a_former_holder", "waits in `Receiver::recv()`"),
-        ("endless_polling", "did not finish"),
         ("endless_spinning", "spins on memory"),
         ("panic_of_a_worker", "index out of bounds"),
     ] {
@@ -221,6 +227,7 @@ fn tests_that_cannot_be_simulated_run_in_real_time() {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn a_test_that_fails_only_in_simulation_is_undecided() {
     let line = marked("tests/differences.rs", "computing_takes_time");
     simulate("", "--test differences computing")
@@ -320,13 +327,14 @@ fn a_dev_dependency_is_built_only_if_a_test_needs_it() {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn each_test_of_a_soak_has_its_own_time_limit() {
     let soak = "peerscope soak -o \"$OUT\" -n 1 --simulate --time-limit 1s -- cargo test --test failures limited_";
     shell(&format!("{soak}; ls \"$OUT/1\""), &[]).expect(0, &["took longer than 1s", "failures.limited_quick_test."]);
 }
 
 #[test]
-#[ignore = "optimizes the standard library at link time"]
+#[ignore = "slow; .ci/long runs it"]
 fn the_users_compiler_flags_do_not_hide_a_race() {
     let flags =
         "RUSTFLAGS=\"-Ctarget-feature=+crt-static --remap-path-prefix=$(pwd -P)=/x\" CARGO_PROFILE_RELEASE_LTO=fat";
@@ -403,7 +411,7 @@ fn a_program_that_records_itself_gets_one_trace() {
 }
 
 #[test]
-#[ignore = "builds the peerscope crate with tokio"]
+#[ignore = "slow; .ci/long runs it"]
 fn the_recorder_delays_in_virtual_time_beside_tokio() {
     let search = "peerscope soak -o \"$OUT\" -j 1 -n 5 --simulate --provoke --stage delays";
     for (test, has_delays) in [("choices", true), ("paused_clock", false)] {

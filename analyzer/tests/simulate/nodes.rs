@@ -24,6 +24,7 @@ fn line(comment: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn a_search_names_the_write_that_the_store_does_not_sync() {
     let cause = "the write to `log` at src/table.rs:43 is lost";
     search_store("--until-failure -n 200", "").expect(1, &[cause, "a replay gave the same events"]);

@@ -24,7 +24,7 @@ fn the_first_panic_leads() {
 }
 
 #[test]
-#[ignore = "builds the peerscope crate"]
+#[ignore = "slow; .ci/long runs it"]
 fn the_first_panic_leads_beside_the_recorder() {
     check(&TESTS, "--simulate --seed 1", "--features recorded");
 }

@@ -4,6 +4,7 @@ use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use peerscope_test_support::is_thorough;
 use regex::Regex;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -77,10 +78,6 @@ fn updates() -> bool {
     env::var("PEERSCOPE_REPORTS").is_ok_and(|it| it == "update")
 }
 
-fn is_thorough() -> bool {
-    env::var_os("PEERSCOPE_TEST_THOROUGH").is_some()
-}
-
 fn corpus() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/rafts/rust")
 }
@@ -143,7 +140,7 @@ struct Case {
 impl Case {
     fn list() -> Vec<Case> {
         let runs = if is_thorough() { 100 } else { 4 };
-        let header = format!("test: test_snapshot_install_2d\nscenarios: {runs}\nlive: always");
+        let header = format!("test: test_snapshot_install_2d\nscenarios: {runs}");
         let designs = ["event_loop/correct", "mutex/correct"];
         let mut cases = Vec::from(designs.map(|name| Case { name: name.to_owned(), header: header.clone() }));
         let patches = shell("cd \"$CORPUS\" && ls */*.patch", &[("CORPUS", corpus().to_str().unwrap())]);

@@ -5,7 +5,7 @@ use std::fs;
 use super::{sample, shell};
 
 #[test]
-#[ignore = "builds the recorder"]
+#[ignore = "slow; .ci/long runs it"]
 fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
     // A package of its own, because that of the samples would also build the analyzer.
     let directory = tempfile::tempdir().unwrap();

@@ -64,7 +64,7 @@ fn the_trace_has_holds_sleeps_and_log_lines() {
 }
 
 #[test]
-#[ignore = "builds several versions of tokio"]
+#[ignore = "slow; .ci/long runs it"]
 fn older_versions_of_tokio_are_searched_or_reported() {
     let source = fs::read_to_string(sample().join("tests/tasks.rs")).unwrap();
     let (start, _) = source.split_once("/// Assumes that a message").unwrap();

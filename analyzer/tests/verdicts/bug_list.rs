@@ -5,7 +5,7 @@ use crate::project::{Project, folder};
 const LIMITS: &str = "-j 1 -n 30 --for 60min --values never";
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn bugs_keep_their_numbers_until_they_are_closed() {
     let project = Project::new(folder("bug_list"));
     let [search, confirm] =
@@ -48,7 +48,7 @@ fn tests_with_one_idiom_are_one_bug() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn a_guess_about_the_patch_does_not_override_the_runs() {
     let project = Project::new(folder("bug_list"));
     let confirm = |test| format!("peerscope confirm --seed 1 {LIMITS} -- $TESTS -run {test}");
@@ -65,7 +65,7 @@ fn a_guess_about_the_patch_does_not_override_the_runs() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn the_fix_of_a_data_race_needs_no_flag() {
     let line = format!(
         r"sed -i 's/calls++/atomic.AddInt64(\&calls, 1)/' sums.go && peerscope confirm --seed 1 {LIMITS} -- $TESTS -run Count"

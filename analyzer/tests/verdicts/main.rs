@@ -1,7 +1,7 @@
 //! Runs each program in the folders beside this file through `search`, `test` and `confirm`, which must agree.
 //!
 //! `expected.txt` has patterns for the report of `search`, and each patch begins with those for the answer of `confirm`.
-//! The ignored tests need Go. `.ci/run` runs them.
+//! The ignored tests need Go. `.ci/run` runs them, and `.ci/long` the slow ones.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
@@ -17,6 +17,8 @@ mod wrappers;
 
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use peerscope_test_support::is_thorough;
 
 use self::project::{LIMITS, Project, folder, is_rust};
 
@@ -57,17 +59,19 @@ fn check_all(in_rust: bool) {
     assert!(!results.is_empty() && !results.contains(&false));
 }
 
-fn is_checked_in_full(project: &Project) -> bool {
-    is_rust(&project.source) || std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some()
-}
+/// These run through every command in each test run. The others are only searched, except in `.ci/long`.
+const ALWAYS_IN_FULL: [&str; 4] = ["check_then_act", "early_attempt", "needs_real_machine", "joined_thread"];
 
 fn check(project: &Project, status: i32) {
     let expected = fs::read_to_string(project.source.join("expected.txt")).unwrap();
-    // The failing Go programs take many minutes in that mode, so `.ci/long` has them.
-    if status != 1 || is_checked_in_full(project) {
+    let is_in_full = is_thorough() || ALWAYS_IN_FULL.iter().any(|name| project.source.ends_with(name));
+    if is_in_full {
         check_default_mode(project, status);
     }
     project.expect(&format!("peerscope search {LIMITS} --save -- $TESTS"), status, &expected);
+    if !is_in_full {
+        return;
+    }
     if status == 1 {
         project.expect("peerscope test --simulate --values never -- $TESTS", 1, "^saved failure .* happened again");
         return check_patches(project);
@@ -92,10 +96,6 @@ fn check_default_mode(project: &Project, status: i32) {
 fn check_patches(project: &Project) {
     let mut patches = entries(&project.source);
     patches.retain(|it| it.extension().is_some_and(|it| it == "patch"));
-    // A Go program that has only its fix is there to test the search. `.ci/long` also confirms that fix.
-    if patches.len() == 1 && !is_checked_in_full(project) {
-        patches.clear();
-    }
     for patch in &patches {
         let text = fs::read_to_string(patch).unwrap();
         let (answer, _) = text.split_once("\n\n").unwrap();

@@ -61,7 +61,7 @@ fn only_the_data_frames_of_grpc_are_arrows() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn a_stale_read_shows_its_node_and_handler_also_with_a_vendor_directory() {
     let project = sample();
     project.write("other/go.mod", "module example.com/other\n");
@@ -74,7 +74,7 @@ fn a_stale_read_shows_its_node_and_handler_also_with_a_vendor_directory() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn a_lost_write_is_named_and_its_fix_is_confirmed() {
     let project = sample();
     project.expect(r#"sed -i 's/bug != "no-sync"/false/' table.go && commit"#, 0, "");

@@ -8,6 +8,7 @@ mod lab;
 use std::panic::catch_unwind;
 use std::{env, fs};
 
+use peerscope_test_support::is_thorough;
 use regex::Regex;
 
 use self::case::Case;
@@ -39,7 +40,7 @@ fn new_traces_get_the_same_blame() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn designs_pass_every_test() {
     let is_selected = |case: &Case| case.is_design() && (!case.is_service() || runs_live(case));
     for_each(is_selected, |lab, _| {
@@ -66,10 +67,6 @@ fn searches_get_their_reports() {
 
 fn updates() -> bool {
     env::var("PEERSCOPE_REPORTS").is_ok_and(|it| it == "update")
-}
-
-fn is_thorough() -> bool {
-    env::var_os("PEERSCOPE_TEST_THOROUGH").is_some()
 }
 
 fn runs_live(case: &Case) -> bool {

@@ -5,7 +5,7 @@ use crate::project::{Project, folder};
 const SEARCH: &str = "peerscope search --seed 1 -j 1 --for 60min";
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn later_go_builds_quotes_and_saved_files_ignore_an_edit() {
     let project = Project::new(folder("versions/go"));
     let expected = "^1 flaky, 2 passed\ncurrent a.go and 2 more, edited";
@@ -29,7 +29,7 @@ fn rust_quotes_ignore_an_edit_and_doc_tests_stop() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn a_failure_is_old_only_if_the_old_version_fails_as_easily() {
     let project = Project::new(folder("versions/go"));
     let gate = |edit: &str, status, expected| {

@@ -19,7 +19,7 @@ fn search(options: &str) -> String {
 const SHORTEN: &str = "sed -i s/Second/Millisecond/ limits/limits.go";
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn a_script_is_searched_replayed_and_confirmed_with_its_directory_and_environment() {
     let shop = shop();
     shop.write("check.sh", "cd mail && EXTRA_ROW=extra $TESTS -run Rows/extra");
@@ -45,7 +45,7 @@ fn a_broken_package_does_not_stop_the_others_even_if_they_have_one_name() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn the_gate_follows_imports_and_moves() {
     let shop = shop();
     shop.expect(SHORTEN, 0, "");
@@ -58,7 +58,7 @@ fn the_gate_follows_imports_and_moves() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn an_accepted_failure_covers_one_cause_in_one_row() {
     let shop = shop();
     shop.expect(SHORTEN, 0, "");
@@ -90,7 +90,7 @@ fn a_file_that_is_named_after_our_clock_fails_no_later_run() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn scenarios_find_the_raft_bugs_of_the_sample() {
     let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
@@ -104,7 +104,7 @@ fn scenarios_find_the_raft_bugs_of_the_sample() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn a_raft_over_sockets_is_checked_without_the_lab() {
     let lab = lab();
     lab.expect("cd sockets && peerscope test -- $TESTS", 0, "");
@@ -116,7 +116,7 @@ fn a_raft_over_sockets_is_checked_without_the_lab() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn a_mapping_that_fails_in_one_run_casts_doubt_on_the_findings_of_others() {
     let lab = lab();
     lab.write("peerscope.toml", "[go]\nsnapshot_index = 'none'\n");
@@ -160,7 +160,7 @@ fn a_group_that_has_left_does_not_restart() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "slow; .ci/long runs it"]
 fn a_client_that_polls_forever_fails_its_test() {
     let lab = lab();
     lab.write("kvraft/polling_test.go", include_str!("groups/polling_test.go"));

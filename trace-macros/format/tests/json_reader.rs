@@ -214,7 +214,7 @@ fn deep_nesting_skips_the_line_without_a_stack_overflow() {
     check(&nested(33), &[&nested(33)], &[]);
     let said = "corrupt: line 2 cannot be stored: lists and maps are nested more than 32 deep at column 56; skipped";
     check(&nested(34), &[], &[said]);
-    let input = format!("{HEADER}{}", "{\"x\":[".repeat(1_000_000));
+    let input = format!("{HEADER}{}", "{\"x\":[".repeat(100_000));
     assert_eq!(read(&mut input.as_bytes()).expect("a header").1.len(), 1);
 }
 

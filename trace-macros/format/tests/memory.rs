@@ -22,6 +22,7 @@ fn assert_peak(what: &str, input: usize, factor: usize, peak: usize) {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn memory_is_in_proportion_to_the_input() {
     native_files();
     #[cfg(feature = "json")]

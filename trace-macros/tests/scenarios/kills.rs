@@ -226,7 +226,8 @@ fn a_trace_can_be_read_while_it_is_written() {
     let stage = Stage::new(|| log_forever(Path::new("page")));
     let page = Page::make(&stage.path("page"), 0);
     let actor = stage.start();
-    for round in 1..=50 {
+    let rounds = if std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some() { 50 } else { 15 };
+    for round in 1..=rounds {
         // The threads keep recording during the read.
         page.allowed().store(round * 1_000, Ordering::Relaxed);
         eventually("more lines", || (page.total() >= round * 1_000).then_some(()));

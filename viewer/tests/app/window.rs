@@ -1,6 +1,6 @@
 //! Tests the viewer in a real window on a virtual display: the window opens, draws, and responds to keys.
 //!
-//! It needs xdotool and ImageMagick's `import`. `.ci/run` runs it under Xvfb:
+//! It needs xdotool and ImageMagick's `import`. `.ci/long` runs it under Xvfb:
 //! `xvfb-run -s "-screen 0 1600x900x24 -noreset" cargo test --workspace --test app -- --ignored`.
 
 use std::path::{Path, PathBuf};
@@ -138,7 +138,7 @@ fn difference(one: &Path, other: &Path) -> f64 {
 }
 
 #[test]
-#[ignore = "needs a display; .ci/run gives it one"]
+#[ignore = "needs a display; .ci/long gives it one"]
 fn a_window_comes_up_answers_keys_and_remembers() {
     let window = Window::open(Folder::new());
     let first = window.picture_when_still("first.png");

@@ -294,6 +294,7 @@ fn locks_need_no_search() {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn one_read_at_the_end_fixes_the_order_of_a_thousand_appends() {
     let (clients, rounds) = (8, 125);
     // Concurrent appends take effect in reverse order of their calls.

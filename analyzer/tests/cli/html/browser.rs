@@ -11,7 +11,7 @@ const FLAGS: &str = "--headless --disable-gpu --disable-quic --no-first-run --di
     --disable-component-update --disable-sync --enable-logging=stderr --timeout=120000 --dump-dom";
 
 #[test]
-#[ignore = "needs `chromium` on PATH; .ci/run installs it"]
+#[ignore = "needs `chromium` on PATH; .ci/long installs it"]
 fn pages_render_in_chromium() {
     let folder = Folder::new();
     let traces = [(TWO_LEADERS, 1), (CLEAN, 0), (&trace_with(MARKUP), 1)];

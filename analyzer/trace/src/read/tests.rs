@@ -141,6 +141,7 @@ fn a_file_that_is_not_a_trace_gets_an_error_with_advice() {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn a_million_events_with_late_timestamps_follow_their_lock_order() {
     let tasks = 8_u64;
     let lines = |task: u64| {

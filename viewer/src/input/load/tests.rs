@@ -55,6 +55,7 @@ fn a_findings_file_adds_its_findings() {
 }
 
 #[test]
+#[ignore = "slow; .ci/long runs it"]
 fn long_run_yields_its_outline_first() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("long.pscope");
