@@ -201,9 +201,11 @@ impl<'a> Translator<'a> {
     fn emit<const N: usize>(&mut self, kind: &'static str, fields: [(&'static str, Option<Value>); N]) {
         let (ts, task) = (self.record.stamp, Some(self.task()));
         let src = self.symbols.src(self.record.origin).map(|src| Value::from(&*src));
-        let fields = fields.into_iter().chain([("src", src)]).filter_map(|(name, value)| Some((name, value?)));
+        // With room for `src`, and for two fields that the caller may add.
+        let mut present = Vec::with_capacity(fields.iter().filter(|(_, value)| value.is_some()).count() + 3);
+        present.extend(fields.into_iter().chain([("src", src)]).filter_map(|(name, value)| Some((name, value?))));
         let peer = self.lab.running(self.record.thread).0.max(self.nodes.machine(self.record.thread));
-        self.events.push(Event { peer, ..Event::new(ts, task, kind, fields.collect()) });
+        self.events.push(Event { peer, ..Event::new(ts, task, kind, present) });
     }
 
     /// An event that rests on inference, and on a trace that lacks most of the program's synchronization.

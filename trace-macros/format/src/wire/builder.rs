@@ -3,6 +3,7 @@
 //! Unlike the recorder, it has a single writer, and it stores the events in the order of the calls.
 
 use std::collections::HashMap;
+use std::mem::take;
 
 use super::{
     CHUNK_HEAD, Context, Corrupt, Definition, EventChunk, FIRST_SHAPE, Image, Tables, Tick, put_context, put_head,
@@ -36,7 +37,12 @@ pub struct ImageBuilder {
     image: Image,
     texts: HashMap<Box<str>, u32>,
     shapes: HashMap<Shape, u32>,
+    /// The same ids, by a key that an event can write without allocating a [`Shape`].
+    event_shapes: HashMap<Box<[u8]>, u32>,
     contexts: HashMap<Box<[u8]>, u32>,
+    /// Reused buffers, for the key of a lookup and for the values of an event.
+    key: Vec<u8>,
+    values: Vec<u8>,
     payload: Vec<u8>,
     base_ticks: u64,
     now: u64,
@@ -55,7 +61,10 @@ impl ImageBuilder {
             image: Image { header, tick: Tick::Nanosecond, tables, chunks: Vec::new(), lost_events: 0, lost_bytes: 0 },
             texts: HashMap::new(),
             shapes: HashMap::new(),
+            event_shapes: HashMap::new(),
             contexts: HashMap::new(),
+            key: Vec::new(),
+            values: Vec::new(),
             payload: Vec::new(),
             base_ticks: 0,
             now: 0,
@@ -89,16 +98,16 @@ impl ImageBuilder {
 
     /// The id of `context`.
     pub fn context(&mut self, context: &Context) -> u32 {
-        let mut key = Vec::new();
+        self.key.clear();
         let Context { test, cluster, peer, incarnation, task } = context;
         for value in [test, cluster, peer, incarnation, task] {
-            value.as_ref().unwrap_or(&Value::Null).encode(&mut key);
+            value.as_ref().unwrap_or(&Value::Null).encode(&mut self.key);
         }
-        if let Some(&id) = self.contexts.get(&key[..]) {
+        if let Some(&id) = self.contexts.get(&self.key[..]) {
             return id;
         }
         let id = self.contexts.len() as u32;
-        self.contexts.insert(key.into(), id);
+        self.contexts.insert(self.key[..].into(), id);
         self.define(Definition::Context(id, context.clone()));
         id
     }
@@ -194,28 +203,57 @@ impl ImageBuilder {
         kind: &str,
         fields: &[(&str, Value)],
     ) -> Result<bool, Corrupt> {
-        let mut values = Vec::new();
-        let field = |(name, value): &(&str, Value)| {
-            let number = match value {
-                Value::U64(number) => Some((Encoding::U64, *number)),
-                Value::Text(text) => self.texts.get(text.as_str()).map(|id| (Encoding::TextRef, u64::from(*id))),
-                _ => None,
-            };
-            match &number {
-                Some((_, number)) => put_u64(&mut values, *number),
+        let (mut key, mut values) = (take(&mut self.key), take(&mut self.values));
+        key.clear();
+        values.clear();
+        put_name(&mut key, kind);
+        for (name, value) in fields {
+            let number = self.as_number(value);
+            match number {
+                Some((_, number)) => put_u64(&mut values, number),
                 None => value.encode(&mut values),
             }
-            Field { name: (*name).into(), encoding: number.map_or(Encoding::Any, |(encoding, _)| encoding) }
-        };
-        let fields = fields.iter().map(field).collect();
-        let shape = self.shape(&Shape { kind: kind.into(), fields });
+            put_name(&mut key, name);
+            key.push(match number {
+                None => 0,
+                Some((Encoding::U64, _)) => 1,
+                Some(_) => 2,
+            });
+        }
+        let shape = self.event_shape(&key, kind, fields);
+        self.key = key;
         let writer = self.writer(&head.context);
-        self.push_as(head.ts, writer, head.term, shape, &values)
+        let result = self.push_as(head.ts, writer, head.term, shape, &values);
+        self.values = values;
+        result
+    }
+
+    /// The encoding of a value that is stored as a bare number, and that number.
+    fn as_number(&self, value: &Value) -> Option<(Encoding, u64)> {
+        match value {
+            Value::U64(number) => Some((Encoding::U64, *number)),
+            Value::Text(text) => self.texts.get(text.as_str()).map(|id| (Encoding::TextRef, u64::from(*id))),
+            _ => None,
+        }
+    }
+
+    /// The id of an event's shape. `key` holds its kind, and the name and the encoding of each field.
+    fn event_shape(&mut self, key: &[u8], kind: &str, fields: &[(&str, Value)]) -> u32 {
+        if let Some(&id) = self.event_shapes.get(key) {
+            return id;
+        }
+        let field = |(name, value): &(&str, Value)| Field {
+            name: (*name).into(),
+            encoding: self.as_number(value).map_or(Encoding::Any, |(encoding, _)| encoding),
+        };
+        let id = self.shape(&Shape { kind: kind.into(), fields: fields.iter().map(field).collect() });
+        self.event_shapes.insert(key.into(), id);
+        id
     }
 
     fn close_chunk(&mut self) {
         if !self.payload.is_empty() {
-            let payload = std::mem::take(&mut self.payload).into();
+            let payload = take(&mut self.payload).into();
             self.image.chunks.push(EventChunk { offset: 0, base_ticks: self.base_ticks, payload });
         }
         self.base_ticks = self.now;
@@ -227,5 +265,34 @@ impl ImageBuilder {
     pub fn finish(mut self) -> Image {
         self.close_chunk();
         self.image
+    }
+}
+
+fn put_name(key: &mut Vec<u8>, name: &str) {
+    put_u64(key, name.len() as u64);
+    key.extend_from_slice(name.as_bytes());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn events_share_a_shape_only_if_their_names_and_encodings_are_equal() {
+        let mut builder = ImageBuilder::new(TraceHeader::default());
+        builder.text("in the table");
+        let events = [
+            ("a", "bc", Value::U64(1)),
+            ("a", "bc", Value::U64(2)),
+            ("ab", "c", Value::U64(1)),
+            ("a", "bc", "in the table".into()),
+            ("a", "bc", "not in it".into()),
+            ("a", "bc", Value::Null),
+        ];
+        let shapes = events.map(|(kind, name, value)| {
+            builder.event(&EventHead::default(), kind, &[(name, value)]).unwrap();
+            builder.shapes.len()
+        });
+        assert_eq!(shapes, [1, 1, 2, 3, 4, 4]);
     }
 }
