@@ -68,6 +68,8 @@ pub(crate) struct Access {
     /// The user's lines, from the innermost. There is at least one.
     stack: Vec<String>,
     is_read: bool,
+    /// Whether it fails instead of waiting, as `try_lock` does.
+    is_attempt: bool,
     has_failed: bool,
     /// The number of the program's events before it.
     position: usize,
@@ -94,15 +96,15 @@ impl Access {
         matches!(&self.stack[..], [src] if src.contains('@') || src.split('/').any(|part| part == "vendor"))
     }
 
-    fn conflicts_with(&self, other: &Access) -> bool {
+    /// Whether the order of the two calls can matter, unless both only read.
+    fn competes_with(&self, other: &Access) -> bool {
         let is_pair = |[one, another]: &[&str; 2]| {
             (self.call == *one && other.call == *another) || (self.call == *another && other.call == *one)
         };
         // A task that waits for a lock gets it after its release anyway. Only an attempt can come too early.
-        let is_awaited = |release: &Access, next: &Access| release.call == UNLOCK && !next.call.contains("try_");
+        let is_awaited = |release: &Access, next: &Access| release.call == UNLOCK && !next.is_attempt;
         self.task != other.task
-            && !(self.is_read && other.is_read)
-            && !(COMMUTING.iter().any(is_pair) || is_awaited(self, other) || is_awaited(other, self))
+            && !(is_awaited(self, other) || is_awaited(other, self) || COMMUTING.iter().any(is_pair))
     }
 }
 
@@ -202,6 +204,7 @@ impl Watched {
             call: call.into(),
             stack,
             is_read: note.field("reads") == Some(true),
+            is_attempt: call.contains("try_"),
             has_failed: note.field("failed") == Some(true),
             position,
         });
@@ -300,19 +303,21 @@ impl<'w> Runs<'w> {
         // A timer fires only in one run, and is stopped only in the other. An earlier operation then identifies it.
         let earlier = || passing.accesses[..common].iter().rposition(|it| it.object == object);
         let own_object = in_failing.or_else(earlier).map(|index| failing.accesses[index].object);
+        let task_end = failing.ends.get(&second.task);
         let overtakes = move |first: &&Access| {
-            let is_same_object = match passing.get(first.key).filter(|_| in_failing.is_none()) {
-                Some(first) => first.object == object,
-                None => own_object == Some(first.object),
+            let is_same_object = || match in_failing {
+                None if let Some(first) = passing.get(first.key) => first.object == object,
+                _ => own_object == Some(first.object),
             };
             // An atomic that leaves its value as it is counts as a read, which can differ between the runs.
-            let conflicts = || passing.get(first.key).into_iter().chain([*first]).any(|it| it.conflicts_with(second));
+            let both_read = || second.is_read && first.is_read && passing.get(first.key).is_none_or(|it| it.is_read);
+            let conflicts = || first.competes_with(second) && !both_read();
             let matters = match scope {
-                Conflicts::OnOneObject => is_same_object && conflicts(),
-                Conflicts::Anywhere => first.task != second.task && (!is_same_object || conflicts()),
+                Conflicts::OnOneObject => is_same_object() && conflicts(),
+                Conflicts::Anywhere => first.task != second.task && (!is_same_object() || conflicts()),
             };
             // A task that has ended without its operation is not late. Something earlier has changed its path.
-            let is_pending = failing.ends.get(&second.task).is_none_or(|end| *end > first.position);
+            let is_pending = task_end.is_none_or(|end| *end > first.position);
             matters && is_pending && passing.by_key.get(&first.key).is_none_or(|index| *index > in_passing)
         };
         Some(failing.accesses[common.min(end)..end].iter().filter(overtakes))
