@@ -429,3 +429,8 @@ func (g *G) Emit(site *Site, name string, pairs ...interface{}) {
 func Gap(site *Site, text string) {
 	Current().Emit(site, "log", "msg", text, "topic", "coverage", "level", "warn")
 }
+
+// Unchecked records a gap that leaves a whole part of what the user has asked for unchecked, such as a kind of fault.
+func Unchecked(site *Site, asked, text string) {
+	Current().Emit(site, "log", "msg", text, "topic", "coverage", "level", "warn", "asked", asked)
+}
