@@ -16,7 +16,7 @@ pub(super) enum Condition {
     /// Any of these values, which are in lower case.
     Key(Key, Vec<String>),
     Term(Vec<RangeInclusive<u64>>),
-    /// A comparison. With a text, it also matches the log lines that contain that text.
+    /// A comparison. With a text, it also matches the events whose description contains that text.
     Field(Comparison, Option<String>),
     /// The wait, hold or RPC that the event begins is longer or shorter than this many ns.
     Lasts(Ordering, u64),
@@ -70,10 +70,15 @@ impl Condition {
     pub(super) fn cost(&self) -> u8 {
         match self {
             Condition::Key(..) | Condition::Term(_) => 0,
-            Condition::Field(..) => 1,
+            Condition::Field(_, None) => 1,
             Condition::Lasts(..) => 2,
-            Condition::Text(..) => 3,
+            Condition::Field(_, Some(_)) | Condition::Text(..) => 3,
         }
+    }
+
+    /// Whether it searches the descriptions of events.
+    pub(super) fn has_text(&self) -> bool {
+        matches!(self, Condition::Field(_, Some(_)) | Condition::Text(..))
     }
 
     /// `has_text` searches the descriptions of `event`.
@@ -83,7 +88,7 @@ impl Condition {
             Condition::Term(ranges) => event.term().is_some_and(|term| ranges.iter().any(|it| it.contains(&term.0))),
             Condition::Field(comparison, text) => {
                 comparison.holds(facts, event, field::get(facts, event, &comparison.field))
-                    || text.as_ref().is_some_and(|text| prints_operator(event) && has_text(text))
+                    || text.as_deref().is_some_and(has_text)
             }
             Condition::Lasts(relation, ns) => lasts(facts, event).is_some_and(|own| own.cmp(ns) == *relation),
             Condition::Text(text, comparison) => {
@@ -153,11 +158,6 @@ impl Comparison {
             _ => None,
         }
     }
-}
-
-/// Whether `event` is a log line that may contain a comparison as text. This is much faster than formatting it.
-fn prints_operator(event: Event<'_>) -> bool {
-    event.kind() == Some(Kind::Log) && event.field::<&str>("msg").is_some_and(|text| text.contains(['<', '>', '=']))
 }
 
 /// The duration of the wait, RPC or hold that `event` begins, in ns. If it never ends, it is measured up to the end of

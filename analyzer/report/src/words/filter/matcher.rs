@@ -6,7 +6,6 @@
 use peerscope_format::shape::{Encoding, ResolvedShape};
 use peerscope_format::value::FromValue;
 use peerscope_format::varint::Cursor;
-use peerscope_format::vocabulary::Kind;
 
 use super::condition::{Condition, Key};
 use super::{Query, Texts, Word};
@@ -74,12 +73,13 @@ fn prepare(word: &Word, trace: &Trace) -> (By, Vec<Option<bool>>) {
         }
         Condition::Key(Key::Task, _) => return (By::Task, vec![None; trace.tasks().len() + 1]),
         Condition::Key(key, values) => trace.shapes().map(|shape| of_shape(*key, values, shape)).collect(),
-        Condition::Field(comparison, text) => {
-            let may_be_text = |shape: &ResolvedShape| text.is_some() && shape.kind == Some(Kind::Log);
-            let shapes = trace.shapes().zip(field::shapes_with(trace, &comparison.field));
-            shapes.map(|(shape, may_have)| if may_have || may_be_text(shape) { None } else { Some(false) }).collect()
+        Condition::Field(comparison, None) => {
+            let shapes = field::shapes_with(trace, &comparison.field).into_iter();
+            shapes.map(|may_have| if may_have { None } else { Some(false) }).collect()
         }
-        Condition::Lasts(..) | Condition::Text(..) => trace.shapes().map(|_| None).collect(),
+        Condition::Field(_, Some(_)) | Condition::Lasts(..) | Condition::Text(..) => {
+            trace.shapes().map(|_| None).collect()
+        }
     };
     (By::Shape, results.into_iter().map(|result| result.map(|holds| holds != word.is_negated)).collect())
 }

@@ -62,6 +62,24 @@ fn each_form_of_word_selects_its_events() {
 }
 
 #[test]
+fn a_comparison_matches_its_own_text_in_any_event_except_in_a_rule() {
+    let trace = trace_from_jsonl(
+        r#"
+            {"ts":0,"task":1,"kind":"log","msg":"check {what}","args":{"what":"len>0"}}
+            {"ts":1,"task":1,"kind":"lock.acquire","lock":"len>0","seq":1}
+            {"ts":2,"task":1,"kind":"queue.push","len":1}
+            {"ts":3,"task":1,"kind":"queue.pop","len":0}
+            {"ts":4,"task":1,"kind":"panic","msg":"assertion failed: len>0"}
+            "#,
+    );
+    let facts = Facts::new(&trace, &[]);
+    let found = |query: Query| Vec::from_iter(Matcher::new(&query, &facts, None).events().map(|event| event.id().0));
+    assert_eq!(found(Query::parse("len>0").unwrap().with_log_text()), [0, 1, 2, 4]);
+    assert_eq!(found(Query::parse("-len>0").unwrap().with_log_text()), [3]);
+    assert_eq!(found(Query::parse_strictly("len>0").unwrap()), [2]);
+}
+
+#[test]
 fn a_filter_without_matches_gets_what_exists() {
     let trace = trace_from_jsonl(TRACE);
     let hint = |text| hints(&Query::parse(text).unwrap(), &Facts::new(&trace, &[]), None).unwrap_or_default();
