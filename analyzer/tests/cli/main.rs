@@ -17,6 +17,7 @@ mod own_events;
 mod perfetto;
 mod reading;
 mod reference;
+mod releases;
 mod settings;
 mod state;
 mod stored;
