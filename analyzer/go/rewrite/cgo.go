@@ -42,3 +42,13 @@ func (l *loader) generatedByCgo(pkg *listing) *ast.File {
 	}
 	return nil
 }
+
+// isDeclaredByCgo reports whether a variable belongs to C, or to the code that cgo generates. A process has it only once.
+func (l *loader) isDeclaredByCgo(v *types.Var) bool {
+	for _, generated := range l.cgoTypes {
+		if generated != nil && l.fset.File(generated.Package) == l.fset.File(v.Pos()) {
+			return true
+		}
+	}
+	return false
+}

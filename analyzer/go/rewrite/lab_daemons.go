@@ -112,8 +112,13 @@ func (r *rewriter) host(p *Package, u unit) {
 			}
 		}
 	}
+	linked := r.linkedVariables(p)
+	steps = append(steps, restoreLinked(p, linked)...)
 	for _, initializer := range p.Info.InitOrder {
 		value := initializer.Rhs
+		if r.isDeclaredByCgo(initializer.Lhs[0]) || slices.Contains(linked, initializer.Lhs[0]) {
+			continue
+		}
 		f := p.Files[slices.IndexFunc(p.Files, func(f *File) bool { return f.tokens == p.Fset.File(value.Pos()) })]
 		var targets []string
 		onPanic := ""
@@ -161,7 +166,7 @@ func (r *rewriter) hostNode(p *Package, f *File, node ast.Node) bool {
 
 func (r *rewriter) hostVariable(p *Package, f *File, use ast.Expr, object types.Object) {
 	v, ok := object.(*types.Var)
-	if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() {
+	if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() || r.isDeclaredByCgo(v) {
 		return
 	}
 	if !p.inNodes && listed("os.Args flag.CommandLine", v.Pkg().Path()+"."+v.Name()) || r.local[v.Pkg().Path()] != nil && !isEmbedded(p, v) && !(p.inNodes && r.isSharedByNodes(p, v)) {

@@ -5,6 +5,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"go/ast"
 	"go/types"
 	"path/filepath"
@@ -88,4 +89,40 @@ func (r *rewriter) isSharedByNodes(p *Package, v *types.Var) bool {
 	_, isTraced := r.traced[v.Pkg().Path()]
 	isTraced = isTraced && r.untraced[r.local[v.Pkg().Path()]] == ""
 	return !isTraced || r.isSharedFile(p.Fset.PositionFor(v.Pos(), false).Filename) || ast.IsExported(v.Name()) && v.Type().String() == "error"
+}
+
+// linkedVariables returns the variables of nodes that `-ldflags -X` can set: strings with a constant initializer, or none.
+func (r *rewriter) linkedVariables(p *Package) (linked []*types.Var) {
+	if !p.inNodes {
+		return nil
+	}
+	isComputed := map[*types.Var]bool{}
+	for _, initializer := range p.Info.InitOrder {
+		for _, v := range initializer.Lhs {
+			isComputed[v] = p.Info.Types[initializer.Rhs].Value == nil
+		}
+	}
+	for _, name := range p.Types.Scope().Names() {
+		v, isVariable := p.Types.Scope().Lookup(name).(*types.Var)
+		if !isVariable || !types.Identical(v.Type(), types.Typ[types.String]) {
+			continue
+		}
+		if !isComputed[v] && !r.isDeclaredByCgo(v) && !r.isSharedByNodes(p, v) {
+			linked = append(linked, v)
+		}
+	}
+	return linked
+}
+
+// restoreLinked returns the names of functions that give a node the values with which the process has started.
+func restoreLinked(p *Package, linked []*types.Var) (steps []string) {
+	first := p.Files[0]
+	for i, v := range linked {
+		// Go initializes the copy before any other variable that depends on the original, and so before that can change.
+		first.Insert(first.afterImports(), fmt.Sprintf("; var _psLinked%d = %s", i, v.Name()))
+		step := fmt.Sprint("_psRestore", i)
+		first.Append(fmt.Sprintf("func %s() { *_ps.Own(&%s) = _psLinked%d }", step, v.Name(), i))
+		steps = append(steps, step)
+	}
+	return steps
 }

@@ -103,15 +103,22 @@ func (in *instrumenter) simulate(node ast.Node) {
 
 // beforeVariables has an expression evaluated before the file's package-level variables, if it has any.
 func (f *File) beforeVariables(expression string) {
-	afterImports := f.AST.Name.End()
 	for _, decl := range f.AST.Decls {
-		if d, ok := decl.(*ast.GenDecl); ok && d.Tok == token.IMPORT {
-			afterImports = d.End()
-		} else if ok && d.Tok == token.VAR {
-			f.Insert(afterImports, "; var _ = "+expression)
+		if d, ok := decl.(*ast.GenDecl); ok && d.Tok == token.VAR {
+			f.Insert(f.afterImports(), "; var _ = "+expression)
 			return
 		}
 	}
+}
+
+func (f *File) afterImports() token.Pos {
+	end := f.AST.Name.End()
+	for _, decl := range f.AST.Decls {
+		if d, ok := decl.(*ast.GenDecl); ok && d.Tok == token.IMPORT {
+			end = d.End()
+		}
+	}
+	return end
 }
 
 // loopWeight is larger for a loop that may wait for another goroutine than for one that counts.

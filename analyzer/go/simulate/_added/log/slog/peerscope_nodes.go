@@ -1,4 +1,4 @@
-// Gives each node of a scenario its own default logger.
+// Gives each node of a scenario its own default logger, and its own level for that.
 
 package slog
 
@@ -9,4 +9,5 @@ import (
 
 func init() {
 	runtime.PeerscopePerNode((**Logger)(unsafe.Pointer(&defaultLogger)), Default)
+	runtime.PeerscopePerNode((*int64)(unsafe.Pointer(&logLoggerLevel)), func() int64 { return int64(logLoggerLevel.Level()) })
 }
