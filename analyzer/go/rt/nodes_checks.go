@@ -24,6 +24,7 @@ func (w *world) fail(site *Site, format string, args ...interface{}) {
 	if w.hasFailed {
 		return
 	}
+	w.noteMemoryOfC()
 	w.hasFailed, w.isOver = true, true
 	why := fmt.Sprintf(format, args...)
 	TracedTest{site, w.t}.Error(why)

@@ -142,12 +142,14 @@ func (h *host) start() {
 		h.recordFault("restart", h)
 	}
 	p := h.newProcess(h, NewScope(h.driver.Scope.Test, nil, h.id, h.starts))
+	syscall.PeerscopeAssignPid(&p.simulated)
 	p.server = h.rafts.servers[h.id]
 	h.process, h.applied = p, 0
 	h.node = &Node{ID: h.id, Dir: h.disk.data(), All: h.all, Restarts: h.starts, host: h}
 	h.starts++
 	// The node may have removed its directory.
 	os.Mkdir(h.node.Dir, 0o700)
+	h.releaseLocksOfC()
 	directory, err := syscall.Open(h.node.Dir, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 	refuseIf(err)
 	p.simulated.Directory = directory
@@ -189,6 +191,7 @@ func (p *nodeProcess) release() {
 		return
 	}
 	h.disk.unlockFiles()
+	p.keepForC()
 	if p.status != nil {
 		how = "crashed"
 		h.fail(lineOf(h.Start), "node %d ends with %v", h.id, p.status)

@@ -34,6 +34,7 @@ type world struct {
 	rafts     *labNet
 	seed      uint64
 	commands  table[appliedCommand] // By index.
+	c         codeInC
 	hasFailed bool
 	term      int // Of the latest leader that the story has named.
 
@@ -118,6 +119,8 @@ func (w *world) addHosts(root string) {
 	root, err := filepath.EvalSymlinks(root)
 	refuseIf(err)
 	refuseIf(syscall.PeerscopeNoteDirectory())
+	syscall.PeerscopeForgetPids()
+	w.watchC(root)
 	w.all = make([]*Node, w.Nodes)
 	for id := range w.all {
 		h := &host{world: w, id: id, disk: nodeDisk{root: filepath.Join(root, strconv.Itoa(id)), dice: w.dice("disk", id)}}
@@ -130,6 +133,7 @@ func (w *world) addHosts(root string) {
 
 // end stops all processes, and restores what the test had before.
 func (w *world) end(onSend sendHook, onSocket socketHook) {
+	w.stopWatchingC()
 	w.clients.kill()
 	for _, h := range w.hosts {
 		if h.disk.syncAll(); h.isUp() {
@@ -240,6 +244,7 @@ func (w *world) executeCrash(step *planRule, h *host) bool {
 		h.crash()
 	case step.action == "crash-on-write" || step.action == "crash-on-new-file":
 		recordStep(step, "node %d will crash while it uses its disk", h.id)
+		w.noteWritesOfC()
 		h.fuse = fuse{calls: int(step.amount), awaitsNewFile: step.action == "crash-on-new-file"}
 	default:
 		return false

@@ -82,17 +82,12 @@ var randomEdits = []edit{
 }
 
 // outsideEdits refuse what the clock cannot wait for. Files and pipes need no waiting.
-func outsideEdits(goos, goarch string) []edit {
+func outsideEdits() []edit {
 	refuse := func(file, function, cause string) edit {
 		return atStart("syscall/"+file, function, `simRefuse("the program `+cause+`")`)
 	}
-	kill := "zsyscall_linux_" + goarch + ".go"
-	if goos == "darwin" {
-		kill = "syscall_darwin.go"
-	}
 	return []edit{
 		refuse("exec_unix.go", "forkExec", "starts a child process"),
-		refuse(kill, "Kill", "sends a signal"),
 		atStart("runtime/cgocall.go", "cgocallbackg", "simEnterFromC()"),
 		atStart("runtime/cpuprof.go", "SetCPUProfileRate", `PeerscopeRefuse("the program records a CPU profile")`),
 		atStart("runtime/trace.go", "StartTrace", `PeerscopeRefuse("the program records an execution trace")`),

@@ -13,4 +13,24 @@ var nodeEdits = []edit{
 	replace("syscall/env_unix.go", "func Environ() []string {", "$0 return simEnviron(sharedEnviron()) }; func sharedEnviron() []string {"),
 
 	atStart("net/fd_unix.go", "(fd *netFD) connect", "if err := simAwaitLink(ctx, fd, ra); err != nil { return nil, err }"),
+
+	atStart("runtime/cgocall.go", "cgocall", "simAroundC(true)"),
+	replace("runtime/cgocall.go", "KeepAlive(mp)", "$0; simAroundC(false)"),
+}
+
+// pidEdits also refuse signals. Nodes exist only on Linux.
+func pidEdits(goos, goarch string) []edit {
+	if goos != "linux" {
+		return []edit{atStart("syscall/syscall_darwin.go", "Kill", `simRefuse("the program sends a signal")`)}
+	}
+	generated := "syscall/zsyscall_linux_" + goarch + ".go"
+	return []edit{
+		atStart(generated, "Getpid", "if own := simOwnPid(); own != 0 { return own }"),
+		atStart(generated, "Kill", "simCheckKill(pid, sig)"),
+		// All other ways to make a system call end here.
+		atStart("syscall/syscall_linux.go", "RawSyscall6",
+			"if simProcesses != nil { if err = simTranslatePids(trap, &a1, &a2, &a3); err != 0 { return ^uintptr(0), 0, err } }"),
+		// Go would try a pidfd with the node's id, and remember the failure for the whole process.
+		atStart("os/pidfd_linux.go", "pidfdWorks", "if simIsInNode() { return false }").from(23),
+	}
 }

@@ -8,6 +8,7 @@
 mod bug_list;
 mod go_checks;
 mod nodes;
+mod nodes_process;
 mod project;
 mod rafts;
 mod stubs;

@@ -8,6 +8,7 @@ import "unsafe"
 type PeerscopeNode struct {
 	Killed    *bool
 	Tag       any                // For the recorder.
+	Pid       int                // Made up, or 0 for the clients.
 	Directory int                // A descriptor of its working directory, or 0 for that of the test.
 	values    [16]unsafe.Pointer // See simVariables.
 }

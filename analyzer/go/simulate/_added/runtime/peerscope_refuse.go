@@ -46,6 +46,13 @@ func PeerscopeRefuse(cause string) {
 	simBlame(getg().sim.test, getg().sim.subtest)
 }
 
+// PeerscopeRefuseInCall is for a goroutine that has entered a system call, and so cannot grow its stack.
+//
+//go:nosplit
+func PeerscopeRefuseInCall(cause string) {
+	systemstack(func() { simRefuse(cause) })
+}
+
 func simRefuse(cause string) {
 	print("\npeerscope: cannot simulate: ", cause, "\n")
 	simBlame(0, nil)
@@ -82,13 +89,19 @@ func simMonitor() {
 	checkdead()
 	unlock(&sched.lock)
 	var calls uint32
-	blocked := 0
+	blocked, asleep := 0, 0
 	for seen, idle := sim.turns, 0; ; idle++ {
 		if usleep(100_000); sim.turns != seen {
 			seen, idle = sim.turns, 0
 		}
 		if blocked++; idle == 0 || allp[0].syscalltick != calls {
-			calls, blocked = allp[0].syscalltick, 0
+			calls, blocked, asleep = allp[0].syscalltick, 0, 0
+		}
+		if blocked > 0 && simNodeSleepsInC() {
+			asleep++
+		}
+		if asleep == 5 {
+			simRefuse(simSleepsInC)
 		}
 		if blocked == 30 && simIsInSystemCall() {
 			simRefuse("a goroutine has been blocked in one system call for 3 s")

@@ -1,0 +1,5 @@
+// Numbers of system calls that package syscall lacks, or names differently for each architecture.
+
+package syscall
+
+const simFstatat, simStatx = 79, 291

@@ -1,0 +1,88 @@
+//go:build peerscope
+
+package a
+
+import (
+	"os"
+	"runtime"
+	"testing"
+	"time"
+
+	"peerscope/nodes"
+)
+
+func require(holds bool, otherwise string) {
+	if !holds {
+		panic(otherwise)
+	}
+}
+
+// system keeps its files in a directory that Go creates after the first call of C, and never syncs.
+func system(save func(path, text string), onStart func(n *nodes.Node)) nodes.System {
+	return nodes.System{
+		Nodes:     1,
+		InProcess: true,
+		Start: func(n *nodes.Node) {
+			require(Compute(), "a variable of C has changed")
+			os.Mkdir(n.Dir+"/values", 0o700)
+			n.State = true
+			onStart(n)
+		},
+		Put: func(n *nodes.Node, key, value string) error {
+			save(n.Dir+"/values/"+key, value)
+			return nil
+		},
+		Get: func(n *nodes.Node, key string) (string, error) {
+			value, _ := os.ReadFile(n.Dir + "/values/" + key)
+			return string(value), nil
+		},
+	}
+}
+
+func killed(onStart func(n *nodes.Node)) nodes.System {
+	s := system(Save, onStart)
+	s.Without = []nodes.Fault{nodes.PowerLoss}
+	return s
+}
+
+func TestWritesInC(t *testing.T) { nodes.Scenario(t, system(Save, func(*nodes.Node) {})) }
+
+func TestComputesInC(t *testing.T) {
+	save := func(path, text string) {
+		Compute()
+		os.WriteFile(path, []byte(text), 0o600)
+		Compute()
+	}
+	nodes.Scenario(t, system(save, func(*nodes.Node) {}))
+}
+
+func TestLocksInC(t *testing.T) {
+	const hole = 1 << 36
+	nodes.Scenario(t, killed(func(n *nodes.Node) {
+		path := n.Dir + "/lock"
+		require(Lock(path), "the lock has survived")
+		file, _ := os.OpenFile(path, os.O_RDWR, 0)
+		if n.Restarts == 0 {
+			file.WriteAt([]byte("end"), hole)
+			os.Link(path, n.Dir+"/link")
+			database := new([64]byte)
+			runtime.SetFinalizer(database, func(*[64]byte) { panic("a finalizer has outlived its node") })
+			n.State = database
+			return
+		}
+		end := make([]byte, 3)
+		file.ReadAt(end, hole)
+		require(string(end) == "end", "the contents have changed")
+		one, _ := file.Stat()
+		other, _ := os.Stat(n.Dir + "/link")
+		require(os.SameFile(one, other), "the link is broken")
+		time.Sleep(time.Second)
+		runtime.GC()
+	}))
+}
+
+func TestStaticInC(t *testing.T) {
+	nodes.Scenario(t, killed(func(*nodes.Node) { require(IsFirstUse(), "already open") }))
+}
+
+func TestSleepsInC(t *testing.T) { nodes.Scenario(t, killed(func(*nodes.Node) { Sleep() })) }
