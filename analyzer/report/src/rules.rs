@@ -5,25 +5,30 @@
 
 mod check;
 mod followed;
+mod hidden_order;
 pub(crate) mod parse;
 mod preceded;
+mod selector;
+mod shortfall;
 #[cfg(test)]
 mod tests;
+mod unseen;
 mod values;
+mod whole;
 
 use self::check::Check;
-pub use self::check::{lacks_input, matches_nothing};
+use self::selector::Selector;
+pub use self::shortfall::{Shortfall, lacks_input};
 use crate::detect::custom::{Custom, Timing};
 use crate::detect::finding::Outcome;
 use crate::facts::Facts;
 use crate::report::duration;
 use crate::text::enumerate;
-use crate::words::query::Query;
 
 #[derive(Debug)]
 pub(crate) struct Rule {
     name: &'static str,
-    each: Query,
+    each: Selector,
     per: Vec<String>,
     form: Form,
     fix: Option<String>,
@@ -36,11 +41,11 @@ enum Form {
     NeverDecreases(Vec<String>),
     AtMost(usize),
     FollowedBy {
-        filter: Query,
+        filter: Selector,
         within_ns: Option<u64>,
     },
     PrecededBy {
-        filter: Query,
+        filter: Selector,
         quorum: Option<Quorum>,
     },
 }

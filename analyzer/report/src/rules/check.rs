@@ -7,7 +7,10 @@ use peerscope_format::header::{UNSCOPED_ONE_TEST, UNSCOPED_PEERS};
 use peerscope_format::value::Value;
 use rustc_hash::FxHashMap;
 
-use super::{Form, Rule};
+use super::selector::{Choice, Selection, Selector};
+use super::shortfall::{LOG_A_SCALAR, MATCHES_NOTHING, NO_FIELD, NO_LINE_IS_SEEN, NO_VALUE_IS_WHOLE};
+use super::whole::Wholeness;
+use super::{Form, Rule, unseen};
 use crate::describe::Words;
 use crate::detect::custom::Custom;
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
@@ -16,23 +19,11 @@ use crate::facts::Facts;
 use crate::model::{Dense, Event, TestId};
 use crate::report::escape::clip;
 use crate::words::field::{self, Scalar};
-use crate::words::filter::{Matcher, Query, hints};
 use crate::words::story;
 
 /// The longest value in a title, in characters.
 const MAX_VALUE: usize = 60;
-const NO_FIELD: &str = "have no field";
-const MATCHES_NOTHING: &str = "`, which matches nothing";
-
-/// Whether this is the coverage gap of a rule that has no event to check.
-pub fn matches_nothing(gap: &str) -> bool {
-    gap.contains(MATCHES_NOTHING)
-}
-
-/// Whether this is that gap, or that of a rule whose events lack a field.
-pub fn lacks_input(gap: &str) -> bool {
-    matches_nothing(gap) || gap.contains(NO_FIELD)
-}
+const NOT_WHOLE: &str = "have only a part of the value of";
 
 /// The check of one rule on one trace.
 pub(super) struct Check<'a, 't> {
@@ -41,7 +32,15 @@ pub(super) struct Check<'a, 't> {
     may_mix_tests: bool,
     /// Numbers each key by the number of its prefix and its last value.
     keys: Vec<FxHashMap<(u32, Scalar<'t>), u32>>,
+    wholeness: Wholeness,
     has_matched: bool,
+    has_matched_other: bool,
+    /// Whether a line of a logging library has matched either filter.
+    has_matched_logger: bool,
+    /// Whether an event of `each` had all the values that the rule needs of it.
+    has_checked: bool,
+    /// How often a value was not recorded whole.
+    incomplete_values: usize,
     /// Whether an event of the second filter could not be used.
     pub(super) has_skipped_other: bool,
     /// Only the first violation at each line of each test is described.
@@ -69,7 +68,12 @@ impl<'a, 't> Check<'a, 't> {
             facts,
             may_mix_tests: trace.tests().len() > 1 || marks.any(|mark| *mark != Value::from(UNSCOPED_ONE_TEST)),
             keys: vec![FxHashMap::default(); rule.per.len()],
+            wholeness: Wholeness::of(trace),
             has_matched: false,
+            has_matched_other: false,
+            has_matched_logger: false,
+            has_checked: false,
+            incomplete_values: 0,
             has_skipped_other: false,
             findings: BTreeMap::new(),
             unchecked: BTreeMap::new(),
@@ -79,25 +83,41 @@ impl<'a, 't> Check<'a, 't> {
     /// Visits the events of `each` and `other` in order, each with the state of its group. Returns the final states.
     pub(super) fn scan<S: Default>(
         &mut self,
-        other: Option<&Query>,
+        other: Option<&'a Selector>,
         mut visit: impl FnMut(&mut Self, Match<'t>, &mut S),
     ) -> Vec<S> {
-        let mut each = Matcher::new(&self.rule.each, self.facts, None);
-        let mut other = other.map(|filter| Matcher::new(filter, self.facts, None));
+        let mut each = Selection::new(&self.rule.each, self.facts);
+        let mut other = other.map(|filter| Selection::new(filter, self.facts));
         let may_match = |row| each.may_match(row) || other.iter().any(|other| other.may_match(row));
         let trace = self.facts.trace();
         let is_simulated = trace.sources().iter().any(|source| source.header.meta("simulated").is_some());
+        let is_of_logger = unseen::shapes_of_loggers(trace);
         let mut states = Vec::new();
         for event in trace.events_of_shapes(may_match) {
-            let (is_each, is_other) = (each.matches(event), other.as_mut().is_some_and(|other| other.matches(event)));
-            if !is_each && !is_other {
+            let by_each = each.choose(event);
+            let by_other = other.as_mut().map_or(Choice::No, |other| other.choose(event));
+            if by_each == Choice::No && by_other == Choice::No {
                 continue;
             }
             // The search's own events have the lines of the program, and must not break its rules.
             if is_simulated && event.is_of_search() {
                 continue;
             }
-            self.has_matched |= is_each;
+            self.has_matched |= by_each != Choice::No;
+            self.has_matched_other |= by_other != Choice::No;
+            self.has_matched_logger |= is_of_logger[event.shape_row() as usize];
+            if let Choice::Unknown(name) = by_each {
+                self.skip_incomplete(event, name);
+            }
+            if let Choice::Unknown(name) = by_other {
+                self.skip_incomplete(event, name);
+                self.has_skipped_other = true;
+            }
+            let is_each = by_each == Choice::Yes;
+            let is_other = by_other == Choice::Yes;
+            if !is_each && !is_other {
+                continue;
+            }
             let Some(group) = self.group(event) else {
                 self.has_skipped_other |= is_other;
                 continue;
@@ -105,7 +125,9 @@ impl<'a, 't> Check<'a, 't> {
             if group >= states.len() {
                 states.resize_with(group + 1, S::default);
             }
+            let incomplete_before = self.incomplete_values;
             visit(self, Match { event, is_each, is_other }, &mut states[group]);
+            self.has_checked |= is_each && self.incomplete_values == incomplete_before;
         }
         states
     }
@@ -128,13 +150,22 @@ impl<'a, 't> Check<'a, 't> {
         Some(number as usize)
     }
 
-    /// Returns a field of `event`. It is a coverage gap if there is none.
+    /// Returns a field of `event`. It is a coverage gap if there is none, or if it is not recorded whole.
     pub(super) fn value(&mut self, event: Event<'t>, name: &'a str) -> Option<Scalar<'t>> {
-        let value = field::get(self.facts, event, name);
-        if value.is_none() {
+        let Some(value) = field::get(self.facts, event, name) else {
             self.skip_for(event, NO_FIELD, name);
+            return None;
+        };
+        if !self.wholeness.is_whole(event, name, &value) {
+            self.skip_incomplete(event, name);
+            return None;
         }
-        value
+        Some(value)
+    }
+
+    fn skip_incomplete(&mut self, event: Event<'t>, name: &'a str) {
+        self.incomplete_values += 1;
+        self.skip_for(event, NOT_WHOLE, name);
     }
 
     /// The same, but a peer differs from those with the same id in other clusters.
@@ -161,7 +192,28 @@ impl<'a, 't> Check<'a, 't> {
     pub(super) fn may_miss_events(&self) -> bool {
         let coverage = self.facts.coverage();
         let began_late = self.facts.trace().peers().ids().any(|peer| coverage.peer(peer).attached);
-        [self.has_skipped_other, coverage.lost, coverage.damaged, began_late, self.is_filtered()].contains(&true)
+        let are_lost = coverage.lost || coverage.damaged || began_late;
+        are_lost || self.has_skipped_other || self.is_filtered() || self.may_miss_all_others()
+    }
+
+    /// Whether the second filter may be about lines that the recorder cannot see. It is not if any has been seen.
+    fn may_miss_all_others(&self) -> bool {
+        !self.has_matched_other && self.other().is_some_and(|other| self.unseen_lines(other).is_some())
+    }
+
+    fn other(&self) -> Option<&'a Selector> {
+        match &self.rule.form {
+            Form::FollowedBy { filter, .. } | Form::PrecededBy { filter, .. } => Some(filter),
+            _ => None,
+        }
+    }
+
+    /// Describes the lines that `selector` may miss, unless the rule is evidently about other events.
+    fn unseen_lines(&self, selector: &Selector) -> Option<&'t str> {
+        if self.has_matched && !self.has_matched_logger {
+            return None;
+        }
+        unseen::lines(self.facts.trace(), selector)
     }
 
     fn is_filtered(&self) -> bool {
@@ -197,9 +249,8 @@ impl<'a, 't> Check<'a, 't> {
 
     /// Returns "txn=7 commit=true".
     pub(super) fn show(&self, event: Event<'t>, fields: &[String]) -> String {
-        let pair = |name: &String| {
-            Some(format!("{name}={}", clip(&field::get(self.facts, event, name)?.to_string(), MAX_VALUE)))
-        };
+        let pair =
+            |name: &String| Some(format!("{name}={}", shorten(&field::get(self.facts, event, name)?.to_string())));
         Vec::from_iter(fields.iter().filter_map(pair)).join(" ")
     }
 
@@ -211,32 +262,70 @@ impl<'a, 't> Check<'a, 't> {
     }
 
     pub(super) fn finish(self) -> Outcome {
-        let (name, mut gaps) = (self.rule.name, Vec::new());
-        // `at_most = 0` forbids an event, so it holds when nothing matches.
-        if !self.has_matched && !matches!(self.rule.form, Form::AtMost(0)) {
-            let hint = hints(&self.rule.each, self.facts, None).map(|hint| format!(": {hint}"));
-            gaps.push(Gap::everywhere(format!("rule `{name}{MATCHES_NOTHING}{}", hint.unwrap_or_default())));
-        }
+        let mut gaps = Vec::from_iter(self.gap_of_no_events());
         for ((reason, field), event) in &self.unchecked {
-            let at = event.src().map_or_else(|| format!("such as #{}", event.id().0), |src| format!("at {src}"));
-            let mut why = format!("rule `{name}`, for events {at} that {reason}");
-            if !field.is_empty() {
-                let all = Vec::from_iter(field::all(*event, true).into_iter().map(|(name, _)| name));
-                why += &format!(" `{field}` (fields: {})", clip(&all.join(", "), 2 * MAX_VALUE));
-            }
-            gaps.push(Gap::everywhere(why));
+            gaps.push(self.gap_of_skipped(*event, reason, field));
         }
+        gaps.extend(self.gap_of_unseen_lines());
         if self.is_filtered() {
             gaps.push(Gap::everywhere("events that the filter in PEERSCOPE has disabled"));
         }
         gaps.extend(missing_parts(self.facts));
+        let may_be_misspelled = !self.has_matched_other && !self.findings.is_empty();
+        let hint = if may_be_misspelled { self.other().and_then(|other| other.hints(self.facts)) } else { None };
         let mut findings = Vec::from_iter(self.findings.into_values());
-        if let Form::FollowedBy { filter, .. } | Form::PrecededBy { filter, .. } = &self.rule.form
-            && !findings.is_empty()
-            && let Some(hint) = hints(filter, self.facts, None)
-        {
+        if let Some(hint) = hint {
             findings.iter_mut().for_each(|finding| finding.fix += &format!(". Also check the rule's spelling: {hint}"));
         }
         Outcome::new(findings, gaps)
     }
+
+    fn gap_of_no_events(&self) -> Option<Gap> {
+        // `at_most = 0` forbids an event, so it holds when nothing matches.
+        let is_prohibition = matches!(self.rule.form, Form::AtMost(0));
+        if self.has_matched || is_prohibition && !self.rule.each.may_subtract(self.facts) {
+            return None;
+        }
+        let mut why = format!("rule `{}{MATCHES_NOTHING}", self.rule.name);
+        why.extend(self.rule.each.hints(self.facts).map(|hint| format!(": {hint}")));
+        why.extend(self.unseen_lines(&self.rule.each).map(|lines| format!("; the trace also lacks {lines}")));
+        Some(Gap::everywhere(why))
+    }
+
+    fn gap_of_skipped(&self, event: Event<'t>, reason: &str, field: &str) -> Gap {
+        let at = event.src().map_or_else(|| format!("such as #{}", event.id().0), |src| format!("at {src}"));
+        let why = format!("rule `{}`, for events {at} that {reason}", self.rule.name);
+        if reason == NOT_WHOLE {
+            let value = self.show(event, &[field.to_owned()]);
+            let advice = if self.has_checked { LOG_A_SCALAR } else { NO_VALUE_IS_WHOLE };
+            return Gap::everywhere(format!("{why} `{field}` ({value})")).advise(advice);
+        }
+        if field.is_empty() {
+            return Gap::everywhere(why);
+        }
+        let all = Vec::from_iter(field::all(event, true).into_iter().map(|(name, _)| name));
+        Gap::everywhere(format!("{why} `{field}` (fields: {})", clip(&all.join(", "), 2 * MAX_VALUE)))
+    }
+
+    fn gap_of_unseen_lines(&self) -> Option<Gap> {
+        let is_prohibition = matches!(self.rule.form, Form::AtMost(0));
+        if !self.has_matched && !is_prohibition {
+            // The gap for having no events names them.
+            return None;
+        }
+        let lines = self.other().into_iter().chain([&self.rule.each]).find_map(|it| self.unseen_lines(it))?;
+        let gap = Gap::everywhere(format!("rule `{}`, for {lines}", self.rule.name));
+        Some(if self.may_miss_all_others() { gap.advise(NO_LINE_IS_SEEN) } else { gap })
+    }
+}
+
+/// Keeps both ends of a long value. Two that begin alike then differ in their ends, or in their digests.
+fn shorten(value: &str) -> String {
+    const END: usize = 24;
+    let length = value.chars().count();
+    if length <= MAX_VALUE {
+        return value.to_owned();
+    }
+    let start = value.chars().take(MAX_VALUE - END - 3);
+    start.chain("...".chars()).chain(value.chars().skip(length - END)).collect()
 }

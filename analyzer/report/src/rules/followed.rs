@@ -7,11 +7,11 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::check::{Check, Match};
+use super::selector::Selector;
 use super::within;
 use crate::detect::finding::Class;
 use crate::model::{Accuracy, Event, EventId, TestId};
 use crate::report::duration;
-use crate::words::query::Query;
 
 #[derive(Default)]
 struct Group {
@@ -23,7 +23,7 @@ struct Group {
     late: Option<EventId>,
 }
 
-pub(super) fn check(check: &mut Check<'_, '_>, filter: &Query, limit_ns: Option<u64>) {
+pub(super) fn check<'a>(check: &mut Check<'a, '_>, filter: &'a Selector, limit_ns: Option<u64>) {
     let trace = check.facts.trace();
     let mut groups = check.scan(Some(filter), |_, Match { event, is_each, is_other }, group: &mut Group| {
         if group.late.is_some() {

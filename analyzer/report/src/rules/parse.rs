@@ -2,10 +2,10 @@
 
 use serde_json::{Map, Value};
 
+use super::selector::Selector;
 use super::{Form, Quorum, Rule};
 use crate::report::{custom, duration};
 use crate::words::field;
-use crate::words::query::Query;
 
 const COMMON: [&str; 4] = ["name", "each", "per", "fix"];
 const FORMS: [&str; 5] = ["same", "never_decreases", "at_most", "followed_by", "preceded_by"];
@@ -95,10 +95,10 @@ impl<'a> Table<'a> {
         self.0.contains_key(key).then(|| read(key)).transpose()
     }
 
-    fn filter(&self, key: &str) -> Result<Query, Invalid> {
+    fn filter(&self, key: &str) -> Result<Selector, Invalid> {
         let read = |value: &'a Value| value.as_str().filter(|text| !text.trim().is_empty());
         let text = self.get(key, "a filter in quotes, such as \"topic:decide\"", read)?;
-        Query::parse_strictly(text).map_err(|why| invalid(key, why))
+        Selector::parse(text).map_err(|why| invalid(key, why))
     }
 
     fn fields(&self, key: &str, least: usize) -> Result<Vec<String>, Invalid> {

@@ -4,6 +4,7 @@ mod naive;
 
 use serde_json::{Value, json};
 
+use super::Shortfall;
 use crate::facts::Facts;
 use crate::model::Trace;
 use crate::read::{Problem, ProblemKind};
@@ -19,18 +20,22 @@ fn settings(rule: &str) -> Result<Settings, String> {
     Settings::nearest(folder.path()).map_err(|error| error.to_string().split_once(FILE).unwrap().1.into())
 }
 
-/// Builds a trace from events such as `my.ask peer=0 txn=1`, which are 1 ms apart. Each peer has one task.
+/// Builds a trace from events such as `my.ask peer=0 txn=1`, which are 1 ms apart. A peer has one task by default.
 fn trace(events: &str) -> Trace {
+    trace_from_jsonl(&lines(events))
+}
+
+fn lines(events: &str) -> String {
     let line = |(number, event): (u64, &str)| {
         let mut words = event.split_whitespace();
         let mut line = json!({"ts": number * 1_000_000, "kind": words.next()});
         for (name, value) in words.filter_map(|word| word.split_once('=')) {
             line[name] = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
         }
-        line["task"] = line.get("peer").cloned().unwrap_or(json!(99));
+        line["task"] = line.get("task").or(line.get("peer")).cloned().unwrap_or(json!(99));
         format!("{line}\n")
     };
-    trace_from_jsonl(&String::from_iter((0..).zip(events.split(';')).map(line)))
+    String::from_iter((0..).zip(events.split(';')).map(line))
 }
 
 fn check(rule: &str, trace: &Trace, problems: &[Problem]) -> Report {
@@ -125,6 +130,146 @@ fn an_earlier_event_must_have_been_heard_of() {
     expect(rule, &format!("{start}; my.b peer=0"), &format!("info: {violation}"));
     expect(rule, "lost events=1; my.b peer=0", "may be preceded by an event that is missing");
     expect(&format!("{rule}; distinct = 'from'"), "my.a peer=0 from=1; my.a peer=0 from=2; my.b peer=0", "clean");
+}
+
+#[test]
+fn an_order_that_may_be_unrecorded_is_a_gap() {
+    let rule = "each = 'kind:my.b'; preceded_by = 'kind:my.a'";
+    let unknown = "log both while you hold the same lock";
+    let violation = "error: `kind:my.b` on peer 0 is not preceded";
+    let sent = "my.a peer=1; msg.send peer=1 msg=1";
+    expect(rule, &format!("{sent}; msg.recv peer=0 msg=1; my.b peer=0 task=5"), unknown);
+    expect(rule, &format!("{sent}; my.b peer=0 task=5; msg.recv peer=0 msg=1"), violation);
+    expect(rule, "msg.send peer=1 msg=1; my.a peer=1; msg.recv peer=0 msg=1; my.b peer=0 task=5", violation);
+    expect(rule, "my.a peer=0; msg.send peer=0 msg=1; my.b peer=0 task=5", unknown);
+    expect(rule, "my.a task=1; msg.send task=1 msg=1; my.b task=2", unknown);
+    expect(rule, "my.b peer=0 task=5; my.a peer=0", violation);
+    // Another peer passes it on between two of its tasks.
+    let relayed = "msg.recv peer=2 msg=1; msg.send peer=2 task=5 msg=2; msg.recv peer=0 msg=2";
+    expect(rule, &format!("{sent}; {relayed}; my.b peer=0"), unknown);
+    // The context of one peer is canceled by an unknown task.
+    expect(rule, &format!("{sent}; chan.received peer=0 chan=1 outcome=closed; my.b peer=0"), unknown);
+    // A gap does not hide a later violation of its group.
+    expect(rule, &format!("{sent}; my.b peer=1 task=5; my.b peer=0"), violation);
+    let many = "my.a peer=1; ".repeat(200);
+    expect(rule, &format!("{many} my.b peer=1 task=5"), "have too many earlier events; add a field to `per`");
+}
+
+/// Checks log lines with these values of `v`, in a trace with this metadata.
+fn check_values(rule: &str, meta: Value, values: &[&str]) -> Report {
+    let mut text = format!("{}\n", json!({"peerscope": 1, "unit": "ns", "meta": meta}));
+    for value in values {
+        text += &format!("{}\n", json!({"ts": 1, "kind": "log", "topic": "my", "msg": "m", "args": {"v": value}}));
+    }
+    check(rule, &trace_from_jsonl(&text), &[])
+}
+
+fn shortfalls(report: &Report) -> Vec<Shortfall> {
+    report.gaps.iter().filter_map(Shortfall::of).collect()
+}
+
+#[test]
+fn a_value_that_is_not_whole_is_neither_equal_nor_different() {
+    let old_go = json!({"language": "go"});
+    let new_go = json!({"language": "go", "marks_values": true});
+    let long = "x".repeat(8 << 10) + "...";
+    let described = ["[len 32]", "{Cmd:[1 bytes]}", "<app.Decision>", "[0 0 …6 more]", "{1 <*int>}", "\u{fffd}", &long];
+    let marked = ["x[... cut]", "[cut: the event is too large]", "<app.Decision>[... not read]"];
+    for (meta, values) in [(&old_go, &described[..]), (&new_go, &marked), (&json!({}), &marked)] {
+        for value in values {
+            for rule in [
+                "each = 'topic:my'; same = 'v'",
+                "each = 'topic:my'; per = 'v'; at_most = 1",
+                "each = 'topic:my v!=a'; at_most = 0",
+                "each = 'topic:my -v==a'; at_most = 0",
+            ] {
+                let report = check_values(rule, meta.clone(), &[value, value]);
+                assert_eq!((report.findings.len(), shortfalls(&report)), (0, vec![Shortfall::Total]), "{rule} {value}");
+            }
+            let report = check_values("each = 'topic:my'; same = 'v'", meta.clone(), &[value, "a"]);
+            assert_eq!((report.findings.len(), shortfalls(&report)), (0, vec![Shortfall::Partial]), "{value}");
+        }
+    }
+    for (meta, value) in [(&new_go, "[len 32]"), (&old_go, "{a:<nil>}"), (&old_go, "#1"), (&new_go, "x[... #0a]")] {
+        let report = check_values("each = 'topic:my'; same = 'v'", meta.clone(), &[value, "a"]);
+        assert_eq!((report.findings.len(), shortfalls(&report)), (1, vec![]), "{value}");
+    }
+    expect("each = 'topic:my'; same = ['v', 'w']", "my.a v=\"[...\\u0020cut]\" w=1; my.a v=1 w=2", "error: ");
+}
+
+#[test]
+fn the_summary_of_a_go_request_is_not_compared() {
+    let header = json!({"peerscope": 1, "unit": "ns", "meta": {"language": "go", "marks_values": true}});
+    let trace = trace_from_jsonl(&format!("{header}\n{}", lines(r#"rpc.send request={"Key":"a","Value":"70:…x"}"#)));
+    for (field, expected) in [("Key", &[][..]), ("Value", &[Shortfall::Total]), ("request", &[Shortfall::Total])] {
+        assert_eq!(shortfalls(&check(&format!("each = 'kind:rpc.send'; same = '{field}'"), &trace, &[])), expected);
+    }
+}
+
+#[test]
+fn the_title_shows_where_long_values_differ() {
+    let start = "x".repeat(100);
+    let report =
+        check_values("each = 'topic:my'; same = 'v'", json!({}), &[&format!("{start}1"), &format!("{start}2")]);
+    let title = &report.findings[0].title;
+    assert!(title.contains("x1, ") && title.ends_with("x2") && title.len() < 200, "{title}");
+}
+
+#[test]
+fn lines_that_the_recorder_cannot_see_are_a_gap() {
+    let lines = json!({"unseen_lines": "some lines"});
+    let field = json!({"unseen_field.tenant": "some attributes"});
+    for (meta, rule, findings, expected) in [
+        (&lines, "each = 'topic:my'; same = 'v'", 0, &[Shortfall::Partial][..]),
+        (&lines, "each = 'topic:other'; at_most = 0", 0, &[Shortfall::Partial]),
+        (&lines, "each = 'topic:other'; same = 'v'", 0, &[Shortfall::NoEvents]),
+        (&lines, "each = 'topic:my'; preceded_by = 'topic:other'", 0, &[Shortfall::Partial, Shortfall::Total]),
+        (&lines, "each = 'topic:my'; preceded_by = 'topic:my'", 1, &[Shortfall::Partial]),
+        (&field, "each = 'topic:my'; same = 'v'", 0, &[]),
+        (&field, "each = 'topic:my tenant==a'; at_most = 0", 0, &[Shortfall::Partial]),
+    ] {
+        let report = check_values(rule, meta.clone(), &["a"]);
+        assert_eq!((report.findings.len(), &shortfalls(&report)[..]), (findings, expected), "{rule}");
+    }
+}
+
+#[test]
+fn a_word_that_looks_like_a_comparison_is_one() {
+    let trace = trace_from_jsonl(
+        r#"{"ts":1,"kind":"log","msg":"paid","args":{"new-balance":-5,"ok":false,"leader":1,"sender":1,"role":"leader"}}
+        {"ts":2,"kind":"log","msg":"ok = true; S0->S1 Vec<u8> === [term=3] /get?key=x len(log)>3 last-seen>2"}"#,
+    );
+    let selected = |filter: &str| {
+        let report = check(&format!("each = '{filter}'; at_most = 0"), &trace, &[]);
+        report.findings.first().map(|finding| finding.witnesses[0].event)
+    };
+    let comparisons = ["new-balance<0", "ok == false", "ok ==false", "ok== false", "ok = false", "leader > 0"];
+    for filter in comparisons.into_iter().chain(["leader==sender", "leader!=ok", "role==leader", "-ok == true paid"]) {
+        assert_eq!(selected(filter), Some(0), "{filter}");
+    }
+    for filter in ["new-balance>0", "ok != false", "leader!=sender", "leader==\"sender\"", "role!=leader", "leader=12"]
+    {
+        assert_eq!(selected(filter), None, "{filter}");
+    }
+    let texts = ["ok = true", "S0->S1", "Vec<u8>", "===", "[term=3]", "term=", "/get?key=x", "\"len(log)>3\""];
+    for filter in texts.into_iter().chain(["last-seen>2"]) {
+        assert_eq!(selected(filter), Some(1), "{filter}");
+    }
+    let report = check("each = 'leader-sender<0'; at_most = 0", &trace, &[]);
+    assert_eq!(shortfalls(&report), [Shortfall::NoEvents]);
+}
+
+#[test]
+fn any_other_such_word_is_refused() {
+    let invalid = ["len(log)>3", "log[0]=1", "0<n", "n>last-1", "n<>1", "n===1", "n=<1", "n=>1", "n==", "n ==", "== 1"];
+    let combined = ["1<n<5", "topic:a == 1", "a==1&&b==2", "a==1,b==2", "a==1 || b==2", "balance <0", "name>\"b\""];
+    for filter in invalid.into_iter().chain(combined) {
+        let error = settings(&format!("each = '{filter}'; at_most = 0")).expect_err(filter);
+        assert!(error.starts_with(":3: ") && error.contains('`'), "{error}");
+    }
+    for filter in ["err==<nil>", "key==YQ==", "n<-1", "lock >5ms", "why==\"a==b\"", "src:a=b", "done!"] {
+        settings(&format!("each = '{filter}'; at_most = 0")).expect(filter);
+    }
 }
 
 #[test]

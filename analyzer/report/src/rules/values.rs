@@ -19,31 +19,40 @@ struct Reference {
     is_violated: bool,
 }
 
+/// The state of a group for `same`.
+#[derive(Default)]
+struct Agreement {
+    /// For each field, the first event that has its whole value.
+    first: Vec<Option<EventId>>,
+    is_violated: bool,
+}
+
 pub(super) fn same<'a>(check: &mut Check<'a, '_>, fields: &'a [String]) {
-    check.scan(None, |check, Match { event, .. }, group: &mut Reference| {
-        let first = group.event.map(|id| event.trace().event(id));
-        let mut differs = false;
-        for name in fields {
-            let Some(value) = check.identity(event, name) else { return };
-            differs |= first.is_some_and(|first| check.identity(first, name) != Some(value));
-        }
-        match first {
-            None => group.event = Some(event.id()),
-            Some(first) if differs && !group.is_violated => {
-                group.is_violated = true;
-                check.report(Class::Happened, event, |check| {
-                    let [one, other] = [first, event].map(|it| check.who(it));
-                    let [old, new] = [first, event].map(|it| check.show(it, fields));
-                    let title = match fields {
-                        [only] if only == "peer" => format!("both {one} and {other} have `{}`", check.rule.each),
-                        _ if one == other => format!("{one} has {old}, and later {new}"),
-                        _ => format!("{one} has {old}, but {other} has {new}"),
-                    };
-                    (title, vec![first])
-                });
+    check.scan(None, |check, Match { event, .. }, group: &mut Agreement| {
+        group.first.resize(fields.len(), None);
+        let mut differs_from = None;
+        for (name, first) in fields.iter().zip(&mut group.first) {
+            let Some(value) = check.identity(event, name) else { continue };
+            let first = event.trace().event(*first.get_or_insert(event.id()));
+            if check.identity(first, name) != Some(value) {
+                differs_from.get_or_insert(first);
             }
-            Some(_) => {}
         }
+        let Some(first) = differs_from else { return };
+        if group.is_violated {
+            return;
+        }
+        group.is_violated = true;
+        check.report(Class::Happened, event, |check| {
+            let [one, other] = [first, event].map(|it| check.who(it));
+            let [old, new] = [first, event].map(|it| check.show(it, fields));
+            let title = match fields {
+                [only] if only == "peer" => format!("both {one} and {other} have `{}`", check.rule.each),
+                _ if one == other => format!("{one} has {old}, and later {new}"),
+                _ => format!("{one} has {old}, but {other} has {new}"),
+            };
+            (title, vec![first])
+        });
     });
 }
 

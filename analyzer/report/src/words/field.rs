@@ -88,8 +88,11 @@ impl fmt::Display for Scalar<'_> {
 
 /// Whether `text` can name a field. A dot leads into a nested map.
 pub(crate) fn is_name(text: &str) -> bool {
-    text.starts_with(|it: char| it.is_alphabetic() || it == '_')
-        && text.chars().all(|it| it.is_alphanumeric() || matches!(it, '_' | '.'))
+    // A hyphen joins two words, so `last-1` and the start of `S0->S1` are not names.
+    text.split('-').all(|word| {
+        word.starts_with(|it: char| it.is_alphabetic() || it == '_')
+            && word.chars().all(|it| it.is_alphanumeric() || matches!(it, '_' | '.'))
+    })
 }
 
 /// Returns the field `name` of `event`. A recorded field hides the part of the context with its name, except `peer`.

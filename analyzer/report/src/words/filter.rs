@@ -13,6 +13,7 @@ use std::fmt;
 use self::condition::Condition;
 pub use self::hints::hints;
 pub use self::matcher::Matcher;
+pub(crate) use self::parse::split_words;
 pub use self::texts::Texts;
 use crate::facts::Facts;
 use crate::model::{Event, EventId};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_report::rules::matches_nothing;
+use peerscope_report::rules::Shortfall;
 
 use crate::report::{Options, Report};
 
@@ -10,27 +10,49 @@ use crate::report::{Options, Report};
 pub(super) struct RuleGaps {
     /// The rules that have had something to check. Most tests of a project do not concern a given rule.
     used: BTreeSet<&'static str>,
-    /// For each rule, its first gap for having no events, and its first other one.
-    first: BTreeMap<(&'static str, bool), String>,
+    /// The rules that have also been able to check some of it.
+    checked: BTreeSet<&'static str>,
+    /// For each rule, the text of its first gap of each kind.
+    first: BTreeMap<(&'static str, Shortfall), String>,
 }
 
 impl RuleGaps {
     pub(super) fn add(&mut self, report: &Report, options: &Options) {
         for name in options.thresholds.custom().iter().map(|rule| rule.name()) {
-            let own = report.gaps.iter().filter(|gap| gap.detector == name);
-            if !own.clone().any(|gap| matches_nothing(&gap.why)) {
-                self.used.insert(name);
+            let mut shortfalls = BTreeSet::new();
+            for gap in report.gaps.iter().filter(|gap| gap.detector == name) {
+                let Some(shortfall) = Shortfall::of(gap) else { continue };
+                shortfalls.insert(shortfall);
+                let separator = if gap.advice.is_empty() { "" } else { "; " };
+                self.first.entry((name, shortfall)).or_insert_with(|| format!("{}{separator}{}", gap.why, gap.advice));
             }
-            // The other gaps are those of all detectors, such as that of a truncated trace.
-            for gap in own.filter(|gap| gap.why.contains(&format!("`{name}`"))) {
-                self.first.entry((name, matches_nothing(&gap.why))).or_insert_with(|| gap.why.clone());
+            if shortfalls.contains(&Shortfall::NoEvents) {
+                continue;
+            }
+            self.used.insert(name);
+            if !shortfalls.contains(&Shortfall::Total) {
+                self.checked.insert(name);
             }
         }
     }
 
+    /// Returns the lesser gaps, which are not those of [`Self::unchecked`].
     pub(super) fn gaps(&self) -> impl Iterator<Item = String> {
-        let open = self.first.iter().filter(|((name, is_unused), _)| !is_unused || !self.used.contains(name));
-        open.map(|(_, why)| why.clone())
+        let is_lesser = |name, shortfall| match shortfall {
+            Shortfall::Total => self.checked.contains(name),
+            Shortfall::Partial => true,
+            Shortfall::NoEvents => !self.used.contains(name),
+        };
+        let lesser = self.first.iter().filter(move |((name, shortfall), _)| is_lesser(name, *shortfall));
+        lesser.map(|(_, text)| text.clone())
+    }
+
+    /// Returns each rule that has had events, but could check none in any run because of the recorder's limits. Its text
+    /// follows "not checked: ", and has the reason and a remedy.
+    #[allow(dead_code)]
+    pub(super) fn unchecked(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let total = self.first.iter().filter(|((_, shortfall), _)| *shortfall == Shortfall::Total);
+        total.filter(|((name, _), _)| !self.checked.contains(name)).map(|((name, _), text)| (*name, text.clone()))
     }
 }
 
@@ -49,6 +71,22 @@ mod tests {
         for (kind, expected) in [("log", 1), ("my.own", 0), ("log", 0)] {
             gaps.add(&check(&trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}"}}"#)), &[], &options), &options);
             assert_eq!(gaps.gaps().count(), expected);
+        }
+    }
+
+    #[test]
+    fn a_rule_is_unchecked_until_some_run_has_a_whole_value() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'kind:my.own', same = 'v' }]").unwrap();
+        let options = Settings::nearest(folder.path()).unwrap().options;
+        let mut gaps = RuleGaps::default();
+        for (kind, value, unchecked, lesser) in
+            [("log", "x", 0, 1), ("my.own", "x[... cut]", 1, 0), ("log", "x", 1, 0), ("my.own", "x", 0, 1)]
+        {
+            let trace = trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}","v":"{value}"}}"#));
+            gaps.add(&check(&trace, &[], &options), &options);
+            assert_eq!((gaps.unchecked().count(), gaps.gaps().count()), (unchecked, lesser), "{kind} {value}");
+            assert!(gaps.unchecked().all(|(name, text)| name == "a" && text.ends_with("an id or a hash")));
         }
     }
 }

@@ -27,7 +27,7 @@ pub struct Seen {
 impl Seen {
     /// Adds what the rules could not check in one run.
     pub(in crate::explore) fn add_gaps(&mut self, report: &Report) {
-        let gaps = report.gaps.iter().filter(|gap| lacks_input(&gap.why));
+        let gaps = report.gaps.iter().filter(|gap| lacks_input(gap));
         let gaps = BTreeMap::from_iter(gaps.map(|gap| (gap.detector, gap.why.clone())));
         self.unchecked_rules.get_or_insert_with(|| gaps.clone()).retain(|rule, _| gaps.contains_key(rule));
     }

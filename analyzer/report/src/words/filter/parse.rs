@@ -11,7 +11,7 @@ use crate::words::field::{Scalar, is_name};
 /// With `is_strict`, comparisons do not also match as text.
 pub(super) fn words(text: &str, is_strict: bool) -> Result<Vec<Word>, String> {
     let mut words = Vec::new();
-    for source in split(text, char::is_whitespace).filter(|word| !word.is_empty()) {
+    for source in split_words(text) {
         let negated =
             source.strip_prefix('-').filter(|rest| rest.starts_with(|it: char| it.is_alphabetic() || it == '"'));
         let condition = condition(negated.unwrap_or(source), is_strict)?;
@@ -19,6 +19,10 @@ pub(super) fn words(text: &str, is_strict: bool) -> Result<Vec<Word>, String> {
     }
     words.sort_by_key(|word| word.condition.cost());
     Ok(words)
+}
+
+pub(crate) fn split_words(text: &str) -> impl Iterator<Item = &str> {
+    split(text, char::is_whitespace).filter(|word| !word.is_empty())
 }
 
 /// Splits at the separators that are not between a pair of double quotes.

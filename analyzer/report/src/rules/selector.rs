@@ -1,0 +1,155 @@
+//! The filter of a rule. It is stricter than that of `--where`, because nobody looks at what it has selected.
+//!
+//! A word that looks like a comparison is one, or is refused. A comparison of a value that is not recorded whole is
+//! neither true nor false.
+
+mod read;
+
+use std::fmt;
+
+use super::whole::Wholeness;
+use crate::facts::Facts;
+use crate::model::Event;
+use crate::words::field;
+use crate::words::filter::{Matcher, Query, hints};
+
+#[derive(Debug)]
+pub(super) struct Selector {
+    /// All words, for messages.
+    all: Query,
+    /// The words that are not comparisons.
+    plain: Query,
+    comparisons: Vec<Comparison>,
+}
+
+#[derive(Debug)]
+struct Comparison {
+    /// The word without its leading `-`.
+    query: Query,
+    is_negated: bool,
+    field: String,
+    operator: Operator,
+    /// The right side, if it could name a field.
+    other_field: Option<String>,
+    /// `commit = true` and `new-balance<0` used to be text. They still are for an event without the field.
+    as_text: Option<Query>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Operator {
+    Equal,
+    Unequal,
+    Order,
+}
+
+/// Whether a filter selects an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Choice<'a> {
+    Yes,
+    No,
+    /// That depends on this field, which is not recorded whole.
+    Unknown(&'a str),
+}
+
+impl Selector {
+    /// Says which word leaves no event.
+    pub(super) fn hints(&self, facts: &Facts<'_>) -> Option<String> {
+        hints(&self.all, facts, None)
+    }
+
+    /// Whether it compares a field such as `last-first` that no event has. Its author may have meant a difference.
+    pub(super) fn may_subtract(&self, facts: &Facts<'_>) -> bool {
+        let ordered = self.comparisons.iter().filter(|comparison| comparison.operator == Operator::Order);
+        let names = self.fields().chain(ordered.filter_map(|comparison| comparison.other_field.as_deref()));
+        let is_missing = |name| {
+            let mut events = Matcher::new(&self.plain, facts, None).events();
+            events.all(|event| field::get(facts, event, name).is_none())
+        };
+        names.filter(|name| name.contains('-')).any(is_missing)
+    }
+
+    /// Returns the fields on the left of its comparisons.
+    pub(super) fn fields(&self) -> impl Iterator<Item = &str> {
+        self.comparisons.iter().map(|comparison| comparison.field.as_str())
+    }
+}
+
+impl fmt::Display for Selector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.all.fmt(f)
+    }
+}
+
+/// A [`Selector`] that is prepared for one trace.
+pub(super) struct Selection<'a, 't> {
+    facts: &'a Facts<'t>,
+    wholeness: Wholeness,
+    plain: Matcher<'a, 't>,
+    comparisons: Vec<(&'a Comparison, Matcher<'a, 't>)>,
+}
+
+impl<'a, 't> Selection<'a, 't> {
+    pub(super) fn new(selector: &'a Selector, facts: &'a Facts<'t>) -> Self {
+        let prepare = |comparison: &'a Comparison| (comparison, Matcher::new(&comparison.query, facts, None));
+        Selection {
+            facts,
+            wholeness: Wholeness::of(facts.trace()),
+            plain: Matcher::new(&selector.plain, facts, None),
+            comparisons: selector.comparisons.iter().map(prepare).collect(),
+        }
+    }
+
+    /// Whether the events with the layout in `row` may be selected.
+    pub(super) fn may_match(&self, row: usize) -> bool {
+        let may_hold = |(comparison, matcher): &(&Comparison, Matcher<'_, '_>)| {
+            let needs_field = !comparison.is_negated && comparison.as_text.is_none();
+            !needs_field || matcher.may_match(row)
+        };
+        self.plain.may_match(row) && self.comparisons.iter().all(may_hold)
+    }
+
+    pub(super) fn choose(&mut self, event: Event<'t>) -> Choice<'a> {
+        if !self.plain.matches(event) {
+            return Choice::No;
+        }
+        let mut choice = Choice::Yes;
+        for (comparison, matcher) in &mut self.comparisons {
+            match comparison.evaluate(self.facts, &self.wholeness, matcher, event) {
+                Ok(holds) if holds == comparison.is_negated => return Choice::No,
+                Ok(_) => {}
+                Err(field) => choice = Choice::Unknown(field),
+            }
+        }
+        choice
+    }
+}
+
+impl Comparison {
+    /// Ignores the negation. The error is the name of a field that is not recorded whole.
+    fn evaluate<'t>(
+        &self,
+        facts: &Facts<'t>,
+        wholeness: &Wholeness,
+        matcher: &mut Matcher<'_, 't>,
+        event: Event<'t>,
+    ) -> Result<bool, &str> {
+        let Some(value) = field::get(facts, event, &self.field) else {
+            return Ok(self.as_text.as_ref().is_some_and(|text| text.matches(facts, event.id())));
+        };
+        if !wholeness.is_whole(event, &self.field, &value) {
+            return Err(&self.field);
+        }
+        let holds = matcher.matches(event);
+        let Some(name) = self.other_field.as_deref() else { return Ok(holds) };
+        let Some(other) = field::get(facts, event, name) else { return Ok(holds) };
+        match self.operator {
+            // `role==leader` means the text, even in an event that also has a field `leader`.
+            Operator::Equal if holds => Ok(true),
+            Operator::Unequal if !holds => Ok(false),
+            _ if !wholeness.is_whole(event, name, &other) => Err(name),
+            Operator::Equal => Ok(value == other),
+            Operator::Unequal => Ok(value != other),
+            Operator::Order => Ok(holds),
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! What a recorder says about the log lines and attributes that it could not see.
+
+use peerscope_format::shape::Encoding;
+use peerscope_format::value::Value;
+use peerscope_format::vocabulary::Kind;
+
+use super::selector::Selector;
+use crate::model::Trace;
+
+/// The metadata that describes such lines, in the form "WHAT, because WHY; REMEDY".
+const LINES: &str = "unseen_lines";
+/// The same for an attribute. Its name follows.
+const FIELD: &str = "unseen_field.";
+
+/// Returns the description of the lines that `selector` may miss.
+pub(super) fn lines<'t>(trace: &'t Trace, selector: &Selector) -> Option<&'t str> {
+    let mut keys = vec![LINES.to_owned()];
+    keys.extend(selector.fields().chain(["topic"]).map(|name| format!("{FIELD}{name}")));
+    for source in trace.sources() {
+        if let Some(Value::Text(text)) = keys.iter().find_map(|key| source.header.meta(key)) {
+            return Some(text);
+        }
+    }
+    None
+}
+
+/// For each layout of the trace, whether its events come from a logging library. `dprintf!`, which no library can hide,
+/// has a constant message.
+pub(super) fn shapes_of_loggers(trace: &Trace) -> Vec<bool> {
+    let mut results = Vec::new();
+    for shape in trace.shapes() {
+        let message = shape.shape.fields.iter().find(|field| &*field.name == "msg");
+        let is_constant = message.is_some_and(|field| matches!(field.encoding, Encoding::Const(_)));
+        results.push(shape.kind == Some(Kind::Log) && !is_constant);
+    }
+    results
+}
