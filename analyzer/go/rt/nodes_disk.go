@@ -1,7 +1,8 @@
 //go:build linux
 
-// The model of a node's disk. The node changes real files, and a log of what it has not synced lets a loss of power undo
-// that. docs/reference/nodes.md describes the model. This file needs no simulation, so that plain tests can run it.
+// The model of a node's disk. The node changes real files, and logs of what it has not synced let a loss of power undo
+// that. docs/reference/nodes.md describes the model, and analyzer/tests/probes/disk keeps it equal to that of Rust.
+// This file needs no simulation, so that plain tests can run it.
 
 package rt
 
@@ -19,9 +20,34 @@ const (
 	sectorSize = 512
 	// Linux writes changes back after this time.
 	writebackTime = uint64(30 * time.Second)
-	// A change that replaces more bytes than this is never lost.
-	maxUndoSize = 16 << 20
-	atEnd       = -1
+	// The logs of a node's files hold at most this many bytes.
+	maxSaved = 8 << 20
+	// What a change counts against that, apart from the bytes that it replaces.
+	costOfChange = 128
+	atEnd        = -1
+	// No file has these inodes. A sync of the first one commits only the journal.
+	noFile   = uint64(0)
+	allFiles = ^uint64(0)
+)
+
+// diskGap says what a run has not checked. The empty one stands for none.
+type diskGap string
+
+const (
+	gapOutside diskGap = "crashes during changes to files outside a node's directory, because only that directory is simulated; " +
+		"keep each node's files in it"
+	gapCrossing diskGap = "the loss of changes to a file that is moved or linked into or out of a node's directory, " +
+		"because nothing outside it is ever undone; copy the file instead"
+	gapMapped diskGap = "the loss of changes to a file with a writable, shared mapping, because writes to memory cannot be undone; " +
+		"let the test use system calls to write it"
+	gapTooLarge diskGap = "the loss of some changes to a file, because a node has replaced more than 8 MiB without a sync; " +
+		"use smaller files in the test"
+	gapUnknown diskGap = "the loss of changes by `fallocate` or `renameat2`, because the model does not know their flags; " +
+		"avoid those flags in the test"
+	gapFailed diskGap = "the loss of some changes to a node's files, because they could not be saved or undone; " +
+		"check `ulimit -n`, the free space, and that only the node changes them"
+	gapOtherTask diskGap = "crashes during calls on a node's files by a task outside that node, because such a task outlives it; " +
+		"start the task in the node"
 )
 
 // dice is a stream of random numbers.
@@ -50,23 +76,27 @@ type diskChange struct {
 	kind          changeKind
 	path, newPath string
 	offset, size  int64 // The offset of a truncation is the new size.
+	isExchange    bool  // Of a rename.
 	site          *Site
 	at            uint64
+	number        uint64 // Its place among the changes of its disk, from 1.
 
-	file         *dirtyFile // nil for a change of names.
-	oldSize      int64
-	oldBytes     []byte // From the offset on.
-	saved        string // A link to the file whose name has gone.
-	wasDirectory bool
-	kept         int64 // How much of a torn write remains.
+	file          *dirtyFile // nil for a change of names.
+	oldSize       int64
+	oldBytes      []byte // From the offset on. Any other bytes that it has written below oldSize were zeros.
+	saved         string // A link to the file whose name has gone.
+	directoryMode uint32 // Of the directory whose name has gone, or 0.
+	kept          int64  // How much of a torn write remains.
 }
 
-// dirtyFile has changes that were not synced. Its descriptor follows it through renames.
+// dirtyFile has changes that were not synced, or is mapped. Its descriptor follows it through renames.
 type dirtyFile struct {
-	inode      uint64
-	descriptor int
-	changes    []*diskChange
-	truncated  int // The number of those up to the last truncation.
+	inode       uint64
+	descriptor  int
+	changes     []*diskChange
+	truncations int   // How many of those are truncations.
+	cost        int64 // See maxSaved.
+	isMapped    bool  // Writes through a mapping are not seen, so no change of such a file can be undone.
 }
 
 type nodeDisk struct {
@@ -74,14 +104,18 @@ type nodeDisk struct {
 	root    string // Nothing outside it is ever changed.
 	files   []*dirtyFile
 	journal []*diskChange // The changes of names since any sync.
+	changes uint64        // The number of the latest change.
 	links   int
 }
 
 func (d *nodeDisk) data() string { return privateCopy(d.root) + "/data" }
 func (d *nodeDisk) temp() string { return privateCopy(d.root) + "/tmp" }
 
+// trash has the files whose removal is not durable yet.
+func (d *nodeDisk) trash() string { return privateCopy(d.root) + ".removed" }
+
 func (d *nodeDisk) format() error {
-	return errors.Join(os.MkdirAll(d.data(), 0o700), os.Mkdir(d.temp(), 0o700), os.Mkdir(d.root+"/removed", 0o700))
+	return errors.Join(os.MkdirAll(d.data(), 0o700), os.Mkdir(d.temp(), 0o700), os.Mkdir(d.trash(), 0o700))
 }
 
 func (d *nodeDisk) contains(path string) bool { return strings.HasPrefix(path+"/", d.root+"/") }
@@ -136,67 +170,6 @@ func (d *nodeDisk) describe(c *diskChange) string {
 	return noun + d.shortName(c.path) + " at " + privateCopy(c.site.Src)
 }
 
-// prepare saves what a change is about to replace. The target is a path to the file whose contents change.
-func (d *nodeDisk) prepare(c *diskChange, target string) error {
-	var old syscall.Stat_t
-	if c.kind == renames {
-		target = c.newPath
-	}
-	switch {
-	case c.kind == writesFile || c.kind == truncatesFile:
-		return d.saveContents(c, target)
-	case c.kind == createsName || syscall.Lstat(target, &old) != nil:
-	case c.path == c.newPath:
-		return syscall.EINVAL
-	case old.Mode&syscall.S_IFMT == syscall.S_IFDIR:
-		c.wasDirectory = true
-	default:
-		d.links++
-		c.saved = d.root + "/removed/" + strconv.Itoa(d.links)
-		return syscall.Link(target, c.saved)
-	}
-	return nil
-}
-
-func (d *nodeDisk) saveContents(c *diskChange, target string) (err error) {
-	var old syscall.Stat_t
-	if syscall.Stat(target, &old) != nil || old.Mode&syscall.S_IFMT != syscall.S_IFREG {
-		return syscall.EINVAL
-	}
-	if c.file = d.dirty(old.Ino); c.file == nil {
-		c.file = &dirtyFile{inode: old.Ino}
-		if c.file.descriptor, err = syscall.Open(target, syscall.O_RDWR|syscall.O_CLOEXEC, 0); err != nil {
-			return err
-		}
-		d.files = push(d.files, c.file)
-	}
-	if c.oldSize = old.Size; c.offset == atEnd {
-		c.offset = old.Size
-	}
-	replaced := old.Size - c.offset
-	if c.kind == writesFile && replaced > c.size {
-		replaced = c.size
-	}
-	if replaced > maxUndoSize {
-		return syscall.EFBIG
-	} else if replaced > 0 {
-		c.oldBytes = make([]byte, replaced)
-		return transfer(syscall.SYS_PREAD64, c.file.descriptor, c.oldBytes, c.offset)
-	}
-	return nil
-}
-
-// transfer reads or writes without showing the bytes to the race detector.
-func transfer(trap uintptr, descriptor int, bytes []byte, offset int64) error {
-	n, _, errno := syscall.Syscall6(trap, uintptr(descriptor), uintptr(dataWord(&bytes[0])), uintptr(len(bytes)), uintptr(offset), 0, 0)
-	if errno != 0 {
-		return errno
-	} else if int(n) < len(bytes) {
-		return syscall.EIO
-	}
-	return nil
-}
-
 func (d *nodeDisk) dirty(inode uint64) *dirtyFile {
 	for _, f := range d.files {
 		if f.inode == inode {
@@ -206,99 +179,220 @@ func (d *nodeDisk) dirty(inode uint64) *dirtyFile {
 	return nil
 }
 
+// hasRoomFor reports whether the logs can take a change that replaces this many bytes.
+func (d *nodeDisk) hasRoomFor(replaced int64) bool {
+	total := replaced
+	for _, f := range d.files {
+		total += f.cost
+	}
+	return total <= maxSaved
+}
+
 // add notes a prepared change that has succeeded.
 func (d *nodeDisk) add(c *diskChange) {
+	d.changes++
+	c.number = d.changes
 	if c.file == nil {
 		d.journal = push(d.journal, c)
-	} else if c.file.changes = push(c.file.changes, c); c.kind == truncatesFile {
-		c.file.truncated = len(c.file.changes)
+	} else {
+		c.file.add(c)
 	}
 }
 
-func (c *diskChange) discard() {
-	if c.saved != "" {
-		syscall.Unlink(privateCopy(c.saved))
+func (f *dirtyFile) add(c *diskChange) {
+	f.changes = push(f.changes, c)
+	f.cost += costOfChange + int64(len(c.oldBytes))
+	if c.kind == truncatesFile {
+		f.truncations++
 	}
 }
 
-func (d *nodeDisk) sync(path string) {
-	var file syscall.Stat_t
-	if len(d.files)+len(d.journal) > 0 && syscall.Stat(path, &file) == nil {
-		d.syncFile(d.dirty(file.Ino))
+func (f *dirtyFile) setChanges(changes []*diskChange) {
+	f.changes = nil
+	f.cost = 0
+	f.truncations = 0
+	for _, c := range changes {
+		f.add(c)
 	}
 }
 
-// syncFile also commits all changes of names and all truncations, as a journaling file system does. The file may be nil.
-func (d *nodeDisk) syncFile(f *dirtyFile) {
-	for len(d.journal) > 0 {
-		pop(&d.journal).discard()
-	}
-	for _, other := range d.files {
-		other.changes, other.truncated = other.changes[other.truncated:], 0
-	}
-	if f != nil {
-		syscall.Close(f.descriptor)
-		d.files = without(d.files, f)
-	}
-}
-
-func (d *nodeDisk) syncAll() {
-	for d.syncFile(nil); len(d.files) > 0; {
-		d.syncFile(d.files[0])
+// addDurable notes a change that has succeeded, and cannot be undone. It is no sync: only what the order of its own log
+// requires becomes durable with it.
+func (d *nodeDisk) addDurable(c *diskChange) {
+	d.add(c)
+	switch {
+	case c.file == nil:
+		d.keepNames(c.number)
+	case c.kind == truncatesFile:
+		c.file.keepTruncations(c.number)
+	default:
+		c.file.keep(c.number)
 	}
 }
 
-// losePower undoes the end of each log, and returns those changes. Unless it tears, it undoes all that is recent.
-func (d *nodeDisk) losePower(at uint64, tears bool) (lost []*diskChange, err error) {
-	defer d.syncAll()
+// sync makes the changes up to a number durable: those of one file, and those of all names and sizes, as a journaling
+// file system does.
+func (d *nodeDisk) sync(inode, upTo uint64) {
+	d.keepNames(upTo)
+	var stillDirty []*dirtyFile
+	for _, f := range d.files {
+		if inode == f.inode || inode == allFiles {
+			f.keep(upTo)
+		} else {
+			f.keepTruncations(upTo)
+		}
+		if len(f.changes) > 0 || f.isMapped {
+			stillDirty = push(stillDirty, f)
+		} else {
+			syscall.Close(f.descriptor)
+		}
+	}
+	d.files = stillDirty
+}
+
+func (d *nodeDisk) syncAll() { d.sync(allFiles, d.changes) }
+
+// reset makes everything durable at the end of a process, whose mappings end with it.
+func (d *nodeDisk) reset() {
+	for _, f := range d.files {
+		f.isMapped = false
+	}
+	d.syncAll()
+}
+
+func (d *nodeDisk) keepNames(upTo uint64) {
+	for len(d.journal) > 0 && d.journal[0].number <= upTo {
+		d.journal[0].discard()
+		d.journal = d.journal[1:]
+	}
+}
+
+func (f *dirtyFile) keep(upTo uint64) {
+	rest := f.changes
+	for len(rest) > 0 && rest[0].number <= upTo {
+		rest = rest[1:]
+	}
+	f.setChanges(rest)
+}
+
+// keepTruncations makes the size of the file durable, but not its data. If a write before a truncation is lost, the
+// file has the new size, with the old bytes or zeros in place of that write.
+func (f *dirtyFile) keepTruncations(upTo uint64) {
+	if f.truncations == 0 {
+		return
+	}
+	const unknown = -1
+	size := int64(unknown)     // After the last of those truncations.
+	smallest := int64(unknown) // The smallest size that one of them has set after the current change.
+	var reversed []*diskChange
+	for i := len(f.changes) - 1; i >= 0; i-- {
+		c := f.changes[i]
+		switch {
+		case c.kind == truncatesFile && c.number <= upTo:
+			if size == unknown {
+				size = c.offset
+			}
+			if smallest == unknown || c.offset < smallest {
+				smallest = c.offset
+			}
+		case size == unknown:
+			reversed = push(reversed, c)
+		case c.offset < smallest:
+			c.shorten(smallest - c.offset)
+			c.oldSize = size
+			reversed = push(reversed, c)
+		}
+	}
+	f.setChanges(nil)
+	for len(reversed) > 0 {
+		f.add(pop(&reversed))
+	}
+}
+
+// shorten limits the size of a write.
+func (c *diskChange) shorten(size int64) {
+	if c.size > size {
+		c.size = size
+	}
+	if int64(len(c.oldBytes)) > size {
+		c.oldBytes = c.oldBytes[:size]
+	}
+}
+
+// recent returns the end of a log that Linux need not have written back at this time.
+func recent(log []*diskChange, at uint64) []*diskChange {
+	for len(log) > 0 && log[0].at+writebackTime <= at {
+		log = log[1:]
+	}
+	return log
+}
+
+// writeBack makes room in the logs.
+func (d *nodeDisk) writeBack(at uint64) {
+	for _, f := range d.files {
+		f.setChanges(recent(f.changes, at))
+	}
+}
+
+// chooseLost returns the end of a log that a loss of power undoes. Unless it tears, that is all that is recent.
+func (d *nodeDisk) chooseLost(log []*diskChange, at uint64, tears bool) []*diskChange {
+	log = recent(log, at)
+	if !tears || len(log) == 0 {
+		return log
+	}
+	count := d.below(len(log) + 1)
+	if d.below(2) == 0 {
+		count %= 3 // The last changes are the likeliest to be lost.
+	}
+	lost := log[len(log)-count:]
+	if count > 0 && lost[0].kind == writesFile && lost[0].size > 0 {
+		first := lost[0]
+		end := (first.offset + int64(d.below(int(first.size)))) / sectorSize * sectorSize
+		if end > first.offset {
+			first.kept = end - first.offset
+		}
+	}
+	return lost
+}
+
+// losePower undoes the end of each log, and returns those changes.
+func (d *nodeDisk) losePower(at uint64, tears bool) (lost []*diskChange, gaps []diskGap) {
+	defer d.reset()
+	found := survey(privateCopy(d.root), d.trash())
+	defer found.restorePermissions()
+	if d.keepSharedFiles(found) {
+		gaps = push(gaps, gapCrossing)
+	}
 	var logs [][]*diskChange
 	for _, f := range d.files {
 		logs = push(logs, f.changes)
 	}
 	for _, log := range push(logs, d.journal) {
-		for len(log) > 0 && log[0].at+writebackTime <= at {
-			log = log[1:]
+		log = d.chooseLost(log, at, tears)
+		// If a change cannot be undone, those before it stay too.
+		remaining := len(log)
+		for remaining > 0 && log[remaining-1].undo() == nil {
+			remaining--
 		}
-		if tears && len(log) > 0 {
-			// The last changes are the likeliest to be lost.
-			log = log[len(log)-d.below(len(log)+1)%(3<<(8*d.below(2))):]
+		if remaining > 0 {
+			gaps = push(gaps, gapFailed)
 		}
-		if tears && len(log) > 0 && log[0].kind == writesFile && log[0].size > 0 {
-			end := (log[0].offset + int64(d.below(int(log[0].size)))) / sectorSize * sectorSize
-			if end > log[0].offset {
-				log[0].kept = end - log[0].offset
-			}
-		}
-		for i := range log {
-			lost, err = push(lost, log[i]), errors.Join(err, log[len(log)-1-i].undo())
+		for _, c := range log[remaining:] {
+			lost = push(lost, c)
 		}
 	}
-	return lost, err
+	return lost, gaps
 }
 
-func (c *diskChange) undo() (err error) {
-	if c.file != nil {
-		size := c.oldSize
-		if c.kept > 0 && c.offset+c.kept > size {
-			size = c.offset + c.kept
+// keepSharedFiles makes the changes of each file durable that has a name outside the disk, and reports whether there were any.
+func (d *nodeDisk) keepSharedFiles(found *diskSurvey) (hasKept bool) {
+	for _, f := range d.files {
+		if len(f.changes) > 0 && !found.hasAllNamesOf(f.descriptor) {
+			f.setChanges(nil)
+			hasKept = true
 		}
-		if int64(len(c.oldBytes)) > c.kept {
-			err = transfer(syscall.SYS_PWRITE64, c.file.descriptor, c.oldBytes[c.kept:], c.offset+c.kept)
-		}
-		return errors.Join(err, syscall.Ftruncate(c.file.descriptor, size))
 	}
-	path := privateCopy(c.path)
-	if c.kind == createsName {
-		return os.RemoveAll(path) // A directory may still hold the file of a socket.
-	} else if c.kind == renames {
-		err, path = syscall.Rename(privateCopy(c.newPath), path), privateCopy(c.newPath)
-	}
-	if c.wasDirectory {
-		return errors.Join(err, syscall.Mkdir(path, 0o700))
-	} else if c.saved != "" {
-		return errors.Join(err, syscall.Rename(privateCopy(c.saved), path))
-	}
-	return err
+	return hasKept
 }
 
 // unlockFiles releases the locks of a process that has ended. Its descriptors stay open, since finalizers close them.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -17,7 +18,7 @@ type testDisk struct {
 }
 
 func newTestDisk(t *testing.T, seed int) *testDisk {
-	d := &testDisk{nodeDisk{root: t.TempDir(), dice: dice(mix(uint64(seed), 1))}, t}
+	d := &testDisk{nodeDisk{root: t.TempDir() + "/0", dice: dice(mix(uint64(seed), 1))}, t}
 	d.check(d.format())
 	return d
 }
@@ -31,7 +32,17 @@ func (d *testDisk) check(err error) {
 func (d *testDisk) path(name string) string { return filepath.Join(d.data(), name) }
 
 func (d *testDisk) change(c *diskChange, do func() error) {
-	d.check(d.prepare(c, c.path))
+	var gap diskGap
+	if c.kind == writesFile || c.kind == truncatesFile {
+		var old syscall.Stat_t
+		d.check(syscall.Stat(c.path, &old))
+		gap = d.prepareEdit(c, c.path, &old)
+	} else {
+		gap = d.prepareNames(c)
+	}
+	if gap != "" {
+		d.t.Fatal(gap)
+	}
 	d.check(do())
 	d.add(c)
 }
@@ -70,8 +81,10 @@ func (d *testDisk) contents() map[string]string {
 
 func (d *testDisk) expectAfterLoss(at uint64, want map[string]string) {
 	d.t.Helper()
-	_, err := d.losePower(at, false)
-	if d.check(err); !reflect.DeepEqual(d.contents(), want) {
+	if _, gaps := d.losePower(at, false); len(gaps) > 0 {
+		d.t.Fatal(gaps)
+	}
+	if !reflect.DeepEqual(d.contents(), want) {
 		d.t.Errorf("the disk has %q; expected %q", d.contents(), want)
 	}
 }
@@ -108,8 +121,46 @@ func TestAnySyncCommitsNamesAndSizesButNoOtherContents(t *testing.T) {
 	d.write("mapped", 0, "")
 	d.truncate("mapped", 2)
 	d.write("log", 0, "kept")
-	d.sync(d.path("log"))
+	d.sync(d.files[len(d.files)-1].inode, d.changes)
 	d.expectAfterLoss(0, map[string]string{"state": "", "mapped": "\x00\x00", "log": "kept"})
+}
+
+func TestASyncOfTheJournalKeepsSizesAndNoData(t *testing.T) {
+	for seed := 0; seed < 50; seed++ {
+		d := newTestDisk(t, seed)
+		durable := strings.Repeat("o", 10)
+		d.write("file", 0, durable)
+		d.syncAll()
+		journaled := durable // As if there were only the truncations.
+		for step := 0; step < 20; step++ {
+			switch d.below(4) {
+			case 0:
+				size := d.below(20)
+				d.truncate("file", int64(size))
+				journaled = (journaled + strings.Repeat("\x00", size))[:size]
+			case 1:
+				d.sync(noFile, d.changes)
+				durable = journaled
+			default:
+				d.write("file", int64(d.below(20)), strings.Repeat("n", 1+d.below(8)))
+			}
+		}
+		d.expectAfterLoss(0, map[string]string{"file": durable})
+	}
+}
+
+func TestUndoingFollowsNoLinkThatTheModelHasNotSeen(t *testing.T) {
+	d := newTestDisk(t, 0)
+	outside := t.TempDir() + "/moved"
+	d.check(os.Mkdir(d.path("folder"), 0o700))
+	d.write("folder/file", 0, "kept")
+	d.check(os.Rename(d.path("folder"), outside))
+	d.check(os.Symlink(outside, d.path("folder")))
+	_, gaps := d.losePower(0, false)
+	text, _ := os.ReadFile(outside + "/file")
+	if string(text) != "kept" || !reflect.DeepEqual(gaps, []diskGap{gapCrossing, gapFailed}) {
+		t.Errorf("the file has %q, and the gaps are %q", text, gaps)
+	}
 }
 
 func TestOldChangesAreWrittenBack(t *testing.T) {
@@ -125,8 +176,7 @@ func TestAWriteTearsOnlyBetweenSectors(t *testing.T) {
 		d.write("log", 0, strings.Repeat("a", 100))
 		d.syncAll()
 		d.write("log", 100, strings.Repeat("b", 1400))
-		_, err := d.losePower(0, true)
-		d.check(err)
+		d.losePower(0, true)
 		sizes[len(d.contents()["log"])] = true
 	}
 	if !reflect.DeepEqual(sizes, map[int]bool{100: true, 512: true, 1024: true, 1500: true}) {

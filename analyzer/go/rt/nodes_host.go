@@ -147,12 +147,11 @@ func (h *host) start() {
 	h.process, h.applied = p, 0
 	h.node = &Node{ID: h.id, Dir: h.disk.data(), All: h.all, Restarts: h.starts, host: h}
 	h.starts++
-	// The node may have removed its directory.
-	os.Mkdir(h.node.Dir, 0o700)
-	h.releaseLocksOfC()
-	directory, err := syscall.Open(h.node.Dir, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	h.prepareDirectory()
+	directory, err := syscall.Open(h.node.Dir, pathOnly|syscall.O_CLOEXEC, 0)
 	refuseIf(err)
 	p.simulated.Directory = directory
+	p.simulated.Disk = h.disk.root
 	emitIn(Current(), p.scope, nil, "peer.start", "how", how, "members", ids(h.hosts))
 	p.spawn("Start", h.boot)
 	h.sleep(startupTime)

@@ -39,8 +39,8 @@ type world struct {
 	term      int // Of the latest leader that the story has named.
 
 	losesPower, tears bool
-	keptOrigin        uint64 // The writes of this line are synced at once.
-	watchesPaths      bool   // For a change outside a node's directory. The run without steps is enough for that.
+	keptOrigin        uint64      // The writes of this line are synced at once.
+	diskGaps          table[bool] // Those that have been recorded, by their hash.
 }
 
 // Scenario starts the nodes, injects the faults of the plan while clients read and write, and checks the result.
@@ -51,7 +51,7 @@ func Scenario(t TB, system System) {
 	w := newWorld(t, system)
 	root, err := os.MkdirTemp("", "nodes")
 	refuseIf(err)
-	defer os.RemoveAll(root)
+	defer removeDisks(root)
 	defer w.end(runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket)
 	w.addHosts(root)
 	var steps []*planRule
@@ -65,7 +65,6 @@ func Scenario(t TB, system System) {
 	}
 	w.driver.Emit(nil, "test.phase", "name", strconv.Itoa(w.Nodes)+" nodes start", "nodes", w.Nodes)
 	excuse(uint64(longestRun * w.Timeout))
-	w.watchesPaths = len(steps) == 0
 	w.connect()
 	allowDelays(false)
 	for _, h := range w.hosts {
@@ -111,14 +110,15 @@ func newWorld(t TB, system System) *world {
 	}
 	w.rafts = &labNet{test: w.driver.Scope.Test, isOfNodes: true}
 	w.clients = w.newProcess(nil, NewScope(w.driver.Scope.Test, nil, nil, 0))
-	hasNodes, busyPause, syscall.PeerscopeOnFileCall = true, w.Timeout/100, onFileCall
+	hasNodes, busyPause = true, w.Timeout/100
 	return w
 }
 
 func (w *world) addHosts(root string) {
 	root, err := filepath.EvalSymlinks(root)
 	refuseIf(err)
-	refuseIf(syscall.PeerscopeNoteDirectory())
+	root, err = filepath.Abs(root)
+	refuseIf(err)
 	syscall.PeerscopeForgetPids()
 	w.watchC(root)
 	w.all = make([]*Node, w.Nodes)
@@ -129,6 +129,7 @@ func (w *world) addHosts(root string) {
 		w.rafts.servers = push(w.rafts.servers, &labServer{net: w.rafts, id: id})
 	}
 	w.latest = w.hosts[0]
+	w.watchFiles()
 }
 
 // end stops all processes, and restores what the test had before.
@@ -136,11 +137,12 @@ func (w *world) end(onSend sendHook, onSocket socketHook) {
 	w.stopWatchingC()
 	w.clients.kill()
 	for _, h := range w.hosts {
-		if h.disk.syncAll(); h.isUp() {
+		if h.isUp() {
 			h.process.kill()
 		}
 	}
-	runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket, syscall.PeerscopeOnFileCall = onSend, onSocket, nil
+	w.unwatchFiles()
+	runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket = onSend, onSocket
 }
 
 // dice returns a stream of its own for each use, so that removing a step changes little else.

@@ -26,17 +26,29 @@ var (
 //
 //go:norace
 func simListStamped(path string) {
-	if simStampedList == "" || path == "" || path == simLastStamped || runtime.PeerscopeOwnNode() != nil {
+	if simStampedList == "" || path == "" || path == simLastStamped || simIsOnNodeDisk(path) {
 		return
 	}
 	simLastStamped = path
 	// These calls must not order goroutines for the race detector.
 	race.Disable()
+	defer runtime.PeerscopeBypassDisks(runtime.PeerscopeBypassDisks(true))
 	if fd, err := syscall.Open(simStampedList, syscall.O_WRONLY|syscall.O_CREAT|syscall.O_APPEND|syscall.O_CLOEXEC, 0o600); err == nil {
 		syscall.Write(fd, []byte(simAbsolute(path)+"\x00"))
 		syscall.Close(fd)
 	}
 	race.Enable()
+}
+
+// simIsOnNodeDisk reports whether a path is among the files of the caller's node, which do not outlast the run.
+//
+//go:norace
+func simIsOnNodeDisk(path string) bool {
+	node := runtime.PeerscopeOwnNode()
+	if node == nil || node.Disk == "" {
+		return false
+	}
+	return path[0] != '/' || len(path) >= len(node.Disk) && path[:len(node.Disk)] == node.Disk
 }
 
 // simStampIf stamps a regular file that has just been written.

@@ -10,6 +10,8 @@ type PeerscopeNode struct {
 	Tag       any                // For the recorder.
 	Pid       int                // Made up, or 0 for the clients.
 	Directory int                // A descriptor of its working directory, or 0 for that of the test.
+	Disk      string             // The path of the directory that has its files, or "".
+	HasSynced bool               // It has called unix.Sync, and the model of its disk does not know that yet.
 	values    [16]unsafe.Pointer // See simVariables.
 }
 
@@ -37,6 +39,7 @@ func simLeaveNode() {
 func PeerscopeSetNode(n *PeerscopeNode) {
 	getg().sim.node = n
 	simShowVariables(n)
+	simEnterDirectory(n)
 }
 
 // PeerscopeFollow shows the race detector that the caller has seen all that a live goroutine has done so far.

@@ -27,6 +27,8 @@ type simG struct {
 
 	steps, values, choices, children uint64 // Random streams.
 
+	bypassesDisks bool // See PeerscopeBypassDisks.
+
 	pollOrder    uint64 // Replaces the stream of choices in the current select, if a rule has matched that.
 	hasPollOrder bool
 

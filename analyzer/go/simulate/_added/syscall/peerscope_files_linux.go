@@ -1,4 +1,4 @@
-// Reports the system calls with which a node of a scenario changes files, and gives it its working directory.
+// Reports the system calls that change or sync files while a scenario runs, and changes the working directory for it.
 
 package syscall
 
@@ -7,53 +7,97 @@ import (
 	"unsafe"
 )
 
-// PeerscopeFileCall describes such a call. Its paths need not be clean.
+// PeerscopePath is a path as a system call gets it.
+type PeerscopePath struct {
+	Directory int // A descriptor, or AT_FDCWD.
+	Name      string
+}
+
+// PeerscopeFileCall describes such a call.
 type PeerscopeFileCall struct {
-	Kind          string // open, write, truncate, create, rename, remove, sync, sync-all or print.
-	Descriptor    int    // -1 if the call has a path instead.
-	Path, NewPath string
-	Flags         int
+	// With a descriptor: write, truncate, allocate, map, sync or print. With a path: open, truncate-path, create, rename,
+	// remove or set-attributes. With neither: sync-all or sync-mapping.
+	Kind          string
+	Descriptor    int
+	Path, NewPath PeerscopePath
+	Flags         int   // Those of open, fallocate or renameat2. A write has those of open that apply to it alone.
 	Offset        int64 // Of a write, or -1 for the file's position. Of a truncation, the new size.
 	Size          int64
-	Text          string // The start of what is printed.
+	Address       uintptr // In a mapping.
+	Text          string  // The start of what is printed.
 }
 
 // PeerscopeOnFileCall precedes the call, and may block or never return. Its result, unless nil, follows the call.
 var PeerscopeOnFileCall func(PeerscopeFileCall) func(result int, hasFailed bool)
 
-// simNewerCalls has the numbers of syncfs, renameat2, copy_file_range and pwritev2, which this package lacks.
-var simNewerCalls = map[string][4]uintptr{"amd64": {306, 316, 326, 328}, "arm64": {267, 276, 285, 287}}[runtime.GOARCH]
+const (
+	simFchmodat2 = 452      // On all architectures.
+	simPathOnly  = 0x200000 // O_PATH
+)
 
-// simDirectory has descriptors of the process's working directory, or 0 for that of the test, and of the test's.
-var simDirectory struct{ current, test int }
-
-// simIsFileCall first moves the process to the caller's working directory. Only one goroutine runs at a time.
+// PeerscopeWatchFiles is called by a test before it starts its nodes.
 //
+//go:norace
+func PeerscopeWatchFiles() error {
+	directory, err := Open(".", simPathOnly|O_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	disks := &runtime.PeerscopeDisks
+	disks.TestDirectory = directory
+	disks.Entered = directory
+	disks.Enter = simEnter
+	return nil
+}
+
+// PeerscopeUnwatchFiles is called by that test after their end.
+//
+//go:norace
+func PeerscopeUnwatchFiles() {
+	disks := &runtime.PeerscopeDisks
+	if disks.Enter != nil {
+		disks.Enter = nil
+		Close(disks.TestDirectory)
+	}
+}
+
+// simNowhere is a directory in which no file can be created.
+var simNowhere = [...]byte{'/', 'p', 'r', 'o', 'c', '/', 's', 'e', 'l', 'f', 0}
+
+//go:nosplit
+//go:norace
+func simEnter(directory int) {
+	if _, _, err := RawSyscall6(SYS_FCHDIR, uintptr(directory), 0, 0, 0, 0, 0); err != 0 {
+		// A node can lose the permission to enter its directory. It must not get that of the test instead.
+		RawSyscall6(SYS_CHDIR, uintptr(unsafe.Pointer(&simNowhere)), 0, 0, 0, 0, 0)
+	}
+}
+
+// simKeepDirectory follows a change of the working directory, which concerns only the caller's node.
+//
+//go:norace
+func simKeepDirectory() {
+	disks := &runtime.PeerscopeDisks
+	own := &disks.TestDirectory
+	if node := runtime.PeerscopeOwnNode(); node != nil {
+		own = &node.Directory
+	}
+	directory, err := Open(".", simPathOnly|O_CLOEXEC, 0)
+	if err != nil {
+		simRefuse("the working directory of a node cannot be opened: " + err.Error())
+	}
+	if *own != 0 {
+		Close(*own)
+	}
+	*own = directory
+	disks.Entered = directory
+}
+
 //go:nosplit
 //go:norace
 func simIsFileCall(trap, a1 uintptr) bool {
-	node, directory := runtime.PeerscopeOwnNode(), 0
-	if node == nil && simDirectory.current == 0 || a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket {
-		return false
-	} else if node != nil {
-		directory = node.Directory
-	}
-	usesDirectory := int(a1) == _AT_FDCWD || a1 > runtime.PeerscopeLastSocket // The latter may point to a path.
-	if usesDirectory && directory != simDirectory.current {
-		if simDirectory.current = directory; directory == 0 {
-			directory = simDirectory.test
-		}
-		RawSyscall6(SYS_FCHDIR, uintptr(directory), 0, 0, 0, 0, 0)
-	}
-	return node != nil && node.Directory != 0 && simFilePointers(trap) >= 0
-}
-
-// PeerscopeNoteDirectory is called by a test before it starts its nodes.
-//
-//go:norace
-func PeerscopeNoteDirectory() (err error) {
-	simDirectory.test, err = Open(".", O_RDONLY|O_CLOEXEC, 0)
-	return err
+	isOnSocket := a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket
+	return runtime.PeerscopeUsesDisks() && !isOnSocket && simFilePointers(trap) >= 0
 }
 
 // simFilePointers has a bit for each argument that points to memory. It is -1 for a call that changes no file.
@@ -62,15 +106,23 @@ func PeerscopeNoteDirectory() (err error) {
 //go:norace
 func simFilePointers(trap uintptr) int {
 	switch trap {
-	case SYS_FTRUNCATE, SYS_FALLOCATE, SYS_FSYNC, SYS_FDATASYNC, SYS_MSYNC, SYS_SYNC, SYS_FCHDIR, simNewerCalls[0]:
+	case SYS_FTRUNCATE, SYS_FALLOCATE, SYS_FSYNC, SYS_FDATASYNC, SYS_MMAP, SYS_MSYNC, SYS_SYNC, simSyncfs, SYS_FCHDIR:
 		return 0
-	case SYS_TRUNCATE, SYS_CHDIR:
+	case SYS_TRUNCATE, SYS_CHDIR, simOpen, simCreat, simMkdir, simMknod, simUnlink, simRmdir, simChmod:
 		return 0b0001
-	case SYS_OPENAT, SYS_WRITE, SYS_PWRITE64, SYS_WRITEV, SYS_PWRITEV, SYS_MKDIRAT, SYS_UNLINKAT, simNewerCalls[3]:
+	case SYS_WRITE, SYS_PWRITE64, SYS_WRITEV, SYS_PWRITEV, simPwritev2:
 		return 0b0010
+	case SYS_OPENAT, SYS_MKDIRAT, SYS_MKNODAT, SYS_UNLINKAT, SYS_FCHMODAT, simFchmodat2:
+		return 0b0010
+	case simLink, simSymlink, simRename:
+		return 0b0011
+	case SYS_SENDFILE:
+		return 0b0100
 	case SYS_SYMLINKAT:
 		return 0b0101
-	case SYS_RENAMEAT, SYS_LINKAT, simNewerCalls[1], simNewerCalls[2]:
+	case simOpenat2:
+		return 0b0110
+	case SYS_RENAMEAT, simRenameat2, SYS_LINKAT, simCopyFileRange, SYS_SPLICE:
 		return 0b1010
 	}
 	return -1
@@ -100,29 +152,71 @@ func simFileCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errn
 //go:norace
 //go:noinline
 func (a *simFileArguments) execute(trap uintptr) (result uintptr, err Errno) {
-	node := runtime.PeerscopeOwnNode()
 	switch trap {
-	case simNewerCalls[2]:
-		return ^uintptr(0), EXDEV // Go then copies the bytes itself.
 	case SYS_CHDIR, SYS_FCHDIR:
-		if result, err = a.call(trap); err == 0 {
-			simDirectory.current = node.Directory
-			node.Directory, _ = Open(".", O_RDONLY|O_CLOEXEC, 0)
-			simDirectory.current = node.Directory
+		result, err = a.call(trap)
+		if err == 0 {
+			simKeepDirectory()
 		}
 		return result, err
+	case SYS_FSYNC, SYS_FDATASYNC, SYS_MSYNC, SYS_SYNC, simSyncfs:
+		err = a.sync(trap)
+		if err != 0 {
+			return ^uintptr(0), err
+		}
+		return 0, 0
 	}
-	call := a.describe(trap, node)
+	call := a.describe(trap)
+	if call.Kind == "" {
+		return a.call(trap)
+	}
 	after := PeerscopeOnFileCall(call)
-	if call.Kind == "sync" {
-		err = Errno(simSync(a.numbers[0]))
-	} else if trap != SYS_SYNC && trap != SYS_MSYNC && trap != simNewerCalls[0] {
-		result, err = a.call(trap)
-	}
+	result, err = a.call(trap)
 	if after != nil {
 		after(int(result), err != 0)
 	}
 	return result, err
+}
+
+// sync fails where the kernel would, but does not wait for the real disk.
+//
+//go:norace
+func (a *simFileArguments) sync(trap uintptr) Errno {
+	n := &a.numbers
+	call := PeerscopeFileCall{Kind: "sync-all"}
+	switch trap {
+	case SYS_MSYNC:
+		flags := n[2]
+		waits := flags&MS_SYNC != 0 && flags&MS_ASYNC == 0
+		if waits {
+			flags = flags&^MS_SYNC | MS_ASYNC // With this flag, Linux only checks the arguments.
+		}
+		_, _, err := RawSyscall6(SYS_MSYNC, n[0], n[1], flags, 0, 0, 0)
+		if err != 0 || !waits {
+			return err
+		}
+		call = PeerscopeFileCall{Kind: "sync-mapping", Address: n[0]}
+	case simSyncfs:
+		if !simIsOpen(n[0]) {
+			return EBADF
+		}
+	case SYS_FSYNC, SYS_FDATASYNC:
+		if !simIsOpen(n[0]) {
+			return EBADF
+		}
+		if err := simSync(n[0]); err != 0 {
+			return Errno(err)
+		}
+		call = PeerscopeFileCall{Kind: "sync", Descriptor: a.descriptor(0)}
+	}
+	PeerscopeOnFileCall(call)
+	return 0
+}
+
+//go:norace
+func simIsOpen(descriptor uintptr) bool {
+	flags, _, err := RawSyscall6(SYS_FCNTL, descriptor, F_GETFL, 0, 0, 0, 0)
+	return err == 0 && flags&simPathOnly == 0
 }
 
 //go:nosplit
@@ -134,69 +228,147 @@ func (a *simFileArguments) call(trap uintptr) (result uintptr, err Errno) {
 			n[i] = uintptr(a.pointers[i])
 		}
 	}
-	simIsFileCall(trap, n[0]) // The hook may have left the node's directory.
+	// A write to a full pipe blocks. The monitor notices that only in a goroutine that has announced its call.
+	runtime_entersyscall()
 	result, _, err = RawSyscall6(trap, n[0], n[1], n[2], n[3], n[4], n[5])
+	runtime_exitsyscall()
 	return result, err
 }
 
-//go:norace
-//go:nocheckptr
-func (a *simFileArguments) describe(trap uintptr, node *runtime.PeerscopeNode) PeerscopeFileCall {
-	n, p := &a.numbers, &a.pointers
-	onFile, onPath := PeerscopeFileCall{Descriptor: int(n[0]), Offset: -1}, PeerscopeFileCall{Descriptor: -1}
-	switch {
-	case trap == SYS_WRITE && n[0] <= 2:
-		const longest = 400
-		onFile.Kind, onFile.Text = "print", string(simBytes(p[1], min(n[2], longest)))
-	case trap == SYS_WRITE, trap == SYS_PWRITE64:
-		if onFile.Kind, onFile.Size = "write", int64(n[2]); trap == SYS_PWRITE64 {
-			onFile.Offset = int64(n[3])
-		}
-	case trap == SYS_FTRUNCATE:
-		onFile.Kind, onFile.Offset = "truncate", int64(n[1])
-	case trap == SYS_FSYNC, trap == SYS_FDATASYNC:
-		onFile.Kind = "sync"
-	case trap == SYS_OPENAT:
-		onPath.Kind, onPath.Path, onPath.Flags = "open", simPath(node, int(n[0]), p[1]), int(n[2])
-	case trap == SYS_TRUNCATE:
-		onPath.Kind, onPath.Path, onPath.Offset = "truncate", simPath(node, _AT_FDCWD, p[0]), int64(n[1])
-	case trap == SYS_MKDIRAT:
-		onPath.Kind, onPath.Path = "create", simPath(node, int(n[0]), p[1])
-	case trap == SYS_SYMLINKAT:
-		onPath.Kind, onPath.Path = "create", simPath(node, int(n[1]), p[2])
-	case trap == SYS_LINKAT:
-		onPath.Kind, onPath.Path = "create", simPath(node, int(n[2]), p[3])
-	case trap == SYS_UNLINKAT:
-		onPath.Kind, onPath.Path = "remove", simPath(node, int(n[0]), p[1])
-	case trap == SYS_RENAMEAT, trap == simNewerCalls[1] && n[4] == 0:
-		onPath.Kind, onPath.Path, onPath.NewPath = "rename", simPath(node, int(n[0]), p[1]), simPath(node, int(n[2]), p[3])
-	default:
-		// This includes the changes that the model of the disk cannot undo. A disk may always keep more than it must.
-		onPath.Kind = "sync-all"
-	}
-	if onFile.Kind != "" {
-		return onFile
-	}
-	return onPath
-}
-
-// simPath copies a C string, and makes it independent of the working directory.
+// describe returns no Kind if the call cannot change a file with these arguments.
 //
 //go:norace
 //go:nocheckptr
-func simPath(node *runtime.PeerscopeNode, directory int, name unsafe.Pointer) string {
-	length := 0
-	for name != nil && *(*byte)(unsafe.Add(name, length)) != 0 {
-		length++
+func (a *simFileArguments) describe(trap uintptr) PeerscopeFileCall {
+	const atPosition = -1
+	n := &a.numbers
+	switch trap {
+	case SYS_WRITE:
+		if n[0] <= 2 {
+			const longest = 400
+			return PeerscopeFileCall{Kind: "print", Text: string(simBytes(a.pointers[1], min(n[2], longest)))}
+		}
+		return simWrite(a.descriptor(0), atPosition, int64(n[2]))
+	case SYS_PWRITE64:
+		return simWrite(a.descriptor(0), int64(n[3]), int64(n[2]))
+	case SYS_WRITEV:
+		return simWrite(a.descriptor(0), atPosition, a.vectorSize())
+	case SYS_PWRITEV:
+		return simWrite(a.descriptor(0), int64(n[3]), a.vectorSize())
+	case simPwritev2:
+		call := simWrite(a.descriptor(0), int64(n[3]), a.vectorSize())
+		call.Flags = simAsOpenFlags(n[5])
+		return call
+	case SYS_SENDFILE:
+		return simWrite(a.descriptor(0), atPosition, int64(n[3]))
+	case simCopyFileRange, SYS_SPLICE:
+		if offset := (*int64)(a.pointers[3]); offset != nil {
+			return simWrite(a.descriptor(2), *offset, int64(n[4]))
+		}
+		return simWrite(a.descriptor(2), atPosition, int64(n[4]))
+	case SYS_FTRUNCATE:
+		return PeerscopeFileCall{Kind: "truncate", Descriptor: a.descriptor(0), Offset: int64(n[1])}
+	case SYS_FALLOCATE:
+		return PeerscopeFileCall{Kind: "allocate", Descriptor: a.descriptor(0), Flags: int(n[1]), Offset: int64(n[2]), Size: int64(n[3])}
+	case SYS_MMAP:
+		if n[2]&PROT_WRITE != 0 && n[3]&MAP_SHARED != 0 && n[3]&MAP_ANON == 0 {
+			return PeerscopeFileCall{Kind: "map", Descriptor: a.descriptor(4)}
+		}
+	case SYS_TRUNCATE:
+		return PeerscopeFileCall{Kind: "truncate-path", Path: a.path(0), Offset: int64(n[1])}
+	case SYS_OPENAT:
+		return simOpening(a.pathAt(0), int(n[2]))
+	case simOpenat2:
+		if flags := (*uint64)(a.pointers[2]); flags != nil {
+			return simOpening(a.pathAt(0), int(*flags))
+		}
+	case simOpen:
+		return simOpening(a.path(0), int(n[1]))
+	case simCreat:
+		return simOpening(a.path(0), O_WRONLY|O_CREAT|O_TRUNC)
+	case SYS_MKDIRAT, SYS_MKNODAT:
+		return PeerscopeFileCall{Kind: "create", Path: a.pathAt(0)}
+	case SYS_SYMLINKAT:
+		return PeerscopeFileCall{Kind: "create", Path: a.pathAt(1)}
+	case SYS_LINKAT:
+		return PeerscopeFileCall{Kind: "create", Path: a.pathAt(2)}
+	case simMkdir, simMknod:
+		return PeerscopeFileCall{Kind: "create", Path: a.path(0)}
+	case simLink, simSymlink:
+		return PeerscopeFileCall{Kind: "create", Path: a.path(1)}
+	case SYS_UNLINKAT:
+		return PeerscopeFileCall{Kind: "remove", Path: a.pathAt(0)}
+	case simUnlink, simRmdir:
+		return PeerscopeFileCall{Kind: "remove", Path: a.path(0)}
+	case SYS_RENAMEAT:
+		return PeerscopeFileCall{Kind: "rename", Path: a.pathAt(0), NewPath: a.pathAt(2)}
+	case simRenameat2:
+		return PeerscopeFileCall{Kind: "rename", Path: a.pathAt(0), NewPath: a.pathAt(2), Flags: int(n[4])}
+	case simRename:
+		return PeerscopeFileCall{Kind: "rename", Path: a.path(0), NewPath: a.path(1)}
+	case SYS_FCHMODAT, simFchmodat2:
+		return PeerscopeFileCall{Kind: "set-attributes", Path: a.pathAt(0)}
+	case simChmod:
+		return PeerscopeFileCall{Kind: "set-attributes", Path: a.path(0)}
 	}
-	path := string(simBytes(name, uintptr(length)))
-	if path == "" || path[0] == '/' {
-		return path
-	} else if directory == _AT_FDCWD {
-		directory = node.Directory
+	return PeerscopeFileCall{}
+}
+
+func simWrite(descriptor int, offset, size int64) PeerscopeFileCall {
+	return PeerscopeFileCall{Kind: "write", Descriptor: descriptor, Offset: offset, Size: size}
+}
+
+func simOpening(path PeerscopePath, flags int) PeerscopeFileCall {
+	if flags&(O_WRONLY|O_RDWR|O_CREAT|O_TRUNC) == 0 {
+		return PeerscopeFileCall{}
 	}
-	for path = "/" + path; directory > 0; directory /= 10 {
-		path = string(rune('0'+directory%10)) + path
+	return PeerscopeFileCall{Kind: "open", Path: path, Flags: flags}
+}
+
+// simAsOpenFlags converts the flags of pwritev2.
+func simAsOpenFlags(flags uintptr) (converted int) {
+	const syncs = 0x2 | 0x4 // RWF_DSYNC and RWF_SYNC
+	const appends = 0x10    // RWF_APPEND
+	if flags&syncs != 0 {
+		converted |= O_DSYNC
 	}
-	return "/proc/self/fd/" + path
+	if flags&appends != 0 {
+		converted |= O_APPEND
+	}
+	return converted
+}
+
+//go:norace
+func (a *simFileArguments) descriptor(index int) int { return int(int32(a.numbers[index])) }
+
+//go:norace
+//go:nocheckptr
+func (a *simFileArguments) vectorSize() (size int64) {
+	const mostParts = 1024 // With more, the call fails.
+	if a.pointers[1] == nil || a.numbers[2] > mostParts {
+		return 0
+	}
+	for _, part := range unsafe.Slice((*Iovec)(a.pointers[1]), a.numbers[2]) {
+		size += int64(part.Len)
+	}
+	return size
+}
+
+// path copies the argument with this index, which starts from the working directory.
+//
+//go:norace
+//go:nocheckptr
+func (a *simFileArguments) path(index int) PeerscopePath {
+	var name []byte
+	for next := a.pointers[index]; next != nil && *(*byte)(next) != 0; next = unsafe.Add(next, 1) {
+		name = append(name, *(*byte)(next))
+	}
+	return PeerscopePath{_AT_FDCWD, string(name)}
+}
+
+// pathAt is for a directory at this index, and a path after it.
+//
+//go:norace
+func (a *simFileArguments) pathAt(index int) PeerscopePath {
+	return PeerscopePath{a.descriptor(index), a.path(index + 1).Name}
 }
