@@ -10,13 +10,14 @@ mod handlers;
 pub(crate) mod host;
 mod operations;
 mod requests;
+mod survey;
 mod undo;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
-use self::disk::Disk;
+use self::disk::{Disk, Gap};
 use self::handlers::Handlers;
 use self::host::Handle;
 use self::undo::{Loss, Operation, Verb};
@@ -73,7 +74,10 @@ pub(crate) struct Machines {
     loss: Option<Loss>,
     /// The changes of this [`Operation::line`] are synced at once.
     kept_line: u64,
-    uses_other_files: bool,
+    /// Those that have been recorded.
+    disk_gaps: BTreeSet<Gap>,
+    /// The threads that are older than the nodes, and may work for any of them.
+    shared_threads: Vec<ThreadId>,
     handlers: Handlers,
     /// The working directory of the test, and the node whose directory has replaced it.
     home: Option<Handle>,
@@ -93,6 +97,15 @@ impl Machines {
 
     pub(crate) fn is_killed(&self, id: MachineId) -> bool {
         self.get(id).is_some_and(|machine| machine.state != State::Up)
+    }
+
+    /// Whether a node has started, and has not been taken down since.
+    fn is_running(&self, node: usize) -> bool {
+        self.all.iter().rev().find(|machine| machine.node == node).is_some_and(|machine| machine.state != State::Down)
+    }
+
+    fn is_any_running(&self) -> bool {
+        self.all.iter().rev().any(|machine| machine.state != State::Down)
     }
 
     fn note_interest(&mut self, epoll: usize, operation: usize, descriptor: usize) {
@@ -201,7 +214,10 @@ impl Simulation {
         self.close_descriptors(id, node);
         if let Some(loss) = self.machines.loss {
             let Node { disk, random, .. } = &mut self.machines.nodes[node];
-            let lost = disk.lose_power(self.queue.now, loss, random);
+            let (lost, gaps) = disk.lose_power(self.queue.now, loss, random);
+            for gap in gaps {
+                self.report_disk_gap(Origin::default(), gap);
+            }
             self.report_losses(id, &lost);
         }
         self.report(Origin::default(), id, "peer.stop", &[["how", "tkilled"]]);
@@ -218,7 +234,7 @@ impl Simulation {
                 FileType::Socket(inode) if self.machines.sockets.get(&inode) == Some(&id) => {
                     self.delay_close(descriptor)
                 }
-                FileType::Regular(_) | FileType::Directory if disk.relative(&host::path_of(descriptor)).is_some() => {
+                FileType::Regular(_) | FileType::Directory if disk.contains(&host::path_of(descriptor)) => {
                     host::unlock(descriptor);
                 }
                 _ => continue,
@@ -248,8 +264,15 @@ impl Baton {
         mut call: impl FnMut(&mut Baton) -> isize,
     ) -> isize {
         let id = self.machine_of(self.running);
-        if id == 0 || matches!(number, FUTEX | SCHED_YIELD | CLOCK_GETTIME | GETTIMEOFDAY | TIME | GETRANDOM | GETTID) {
+        if matches!(number, FUTEX | SCHED_YIELD | CLOCK_GETTIME | GETTIMEOFDAY | TIME | GETRANDOM | GETTID) {
             return call(self);
+        }
+        if id == 0 {
+            if !self.machines.is_any_running() && !matches!(number, CHDIR | FCHDIR) {
+                return call(self);
+            }
+            // SAFETY: the caller's promise.
+            return unsafe { self.use_disk(number, arguments, &mut call) };
         }
         let [a, b, c, ..] = arguments;
         match number {
@@ -275,7 +298,11 @@ impl Baton {
 
     /// Whether `descriptor` is neither a socket nor one of the node's files.
     fn is_foreign(&mut self, descriptor: usize) -> bool {
-        !matches!(file_type(descriptor), FileType::Socket(_)) && self.own_file(descriptor).is_none()
+        match file_type(descriptor) {
+            FileType::Socket(_) => false,
+            FileType::Regular(_) => !self.own_node().disk.contains(&host::path_of(descriptor)),
+            _ => true,
+        }
     }
 
     fn crash_if_due(&mut self, next: &Operation) {

@@ -51,7 +51,7 @@ pub(crate) fn install() {
     trap_counter(true);
 }
 
-/// Also traps these calls and shared mappings, on the calling thread and those that descend from it.
+/// Also traps these calls and shared mappings, on all threads.
 pub(crate) fn watch_disks(numbers: &[usize]) {
     const SHARED: usize = 1;
     add_filter(&filter(numbers, Flagged { number: kernel::MMAP, argument: 3, flag: SHARED, is_set: true }));
@@ -67,10 +67,12 @@ struct Flagged {
 
 fn add_filter(filter: &[u64]) {
     const SET_FILTER: usize = 1;
+    const ON_ALL_THREADS: usize = 1;
     const WITHOUT_SPECULATION_BARRIER: usize = 4;
+    let flags = ON_ALL_THREADS | WITHOUT_SPECULATION_BARRIER;
     let program = [filter.len(), input(filter)];
     // SAFETY: the program has the kernel's layout.
-    if unsafe { kernel::call(kernel::SECCOMP, [SET_FILTER, WITHOUT_SPECULATION_BARRIER, input(&program)]) } != 0 {
+    if unsafe { kernel::call(kernel::SECCOMP, [SET_FILTER, flags, input(&program)]) } != 0 {
         kernel::give_up(crate::protocol::NO_SECCOMP);
     }
 }

@@ -22,8 +22,8 @@ pub(crate) mod calls {
     }
 
     crate::kernel::constants! { usize:
-        FLOCK = 32, FTRUNCATE = 46, FALLOCATE = 47, FCHDIR = 50, GETDENTS = 61, LSEEK = 62, PREAD = 67, PWRITEV = 70,
-        SYNC = 81, SETRLIMIT = 164, MSYNC = 227, SYNCFS = 267, COPY_FILE_RANGE = 285, PWRITEV2 = 287,
+        FLOCK = 32, FTRUNCATE = 46, FALLOCATE = 47, CHDIR = 49, FCHDIR = 50, GETDENTS = 61, LSEEK = 62, PREAD = 67,
+        PWRITEV = 70, SYNC = 81, SETRLIMIT = 164, MSYNC = 227, SYNCFS = 267, COPY_FILE_RANGE = 285, PWRITEV2 = 287,
     }
 
     // The kernel lacks these, so the numbers are our own. `adapt` replaces those that the scheduler makes.

@@ -27,8 +27,8 @@ pub(crate) mod calls {
 
     // Only the machines of a scenario need these.
     crate::kernel::constants! { usize:
-        LSEEK = 8, PREAD = 17, MSYNC = 26, FLOCK = 73, FTRUNCATE = 77, FCHDIR = 81, SETRLIMIT = 160, SYNC = 162,
-        GETDENTS = 217, FALLOCATE = 285, PWRITEV = 296, SYNCFS = 306, COPY_FILE_RANGE = 326, PWRITEV2 = 328,
+        LSEEK = 8, PREAD = 17, MSYNC = 26, FLOCK = 73, FTRUNCATE = 77, CHDIR = 80, FCHDIR = 81, SETRLIMIT = 160,
+        SYNC = 162, GETDENTS = 217, FALLOCATE = 285, PWRITEV = 296, SYNCFS = 306, COPY_FILE_RANGE = 326, PWRITEV2 = 328,
     }
 }
 

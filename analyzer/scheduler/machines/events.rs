@@ -8,6 +8,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::MachineId;
+use super::disk::Gap;
 use super::undo::{Operation, Verb};
 use crate::protocol::{AT_LINE, Kind, Origin, SEPARATOR};
 use crate::queue::ThreadId;
@@ -42,11 +43,11 @@ impl Simulation {
         }
     }
 
-    pub(super) fn report_other_files(&mut self, origin: Origin) {
-        let text =
-            "tcrashes during changes to files outside a node's directory; keep each node's files in `node.dir()`";
-        if !core::mem::replace(&mut self.machines.uses_other_files, true) {
-            self.report(origin, 0, "log", &[["msg", text], ["level", "twarn"], ["topic", "tcoverage"]]);
+    /// Records each gap once.
+    pub(super) fn report_disk_gap(&mut self, origin: Origin, gap: Gap) {
+        if self.machines.disk_gaps.insert(gap) {
+            let text = format!("t{}", gap.text());
+            self.report(origin, 0, "log", &[["msg", &text], ["level", "twarn"], ["topic", "tcoverage"]]);
         }
     }
 

@@ -1,20 +1,22 @@
-//! Follows a node's system calls on its own files: each can be the moment of a crash, and each change is logged.
+//! Follows the system calls on the files of nodes: each can be the moment of a crash, and each change is logged.
+//!
+//! A call belongs to the node whose file it touches, whichever thread makes it.
 
 use alloc::vec::Vec;
 use core::ffi::CStr;
 
-use super::disk::{Disk, MAX_SAVED, Name};
-use super::host::{self, Handle};
-use super::undo::{Change, Content, Operation, Verb};
+use super::disk::{Disk, Gap, Name, Synced};
+use super::host::{self, EXCHANGES, Handle, Status};
+use super::undo::{Content, Operation, Verb};
 use crate::baton::Baton;
-use crate::files::{FileType, file_type, inode_at};
-use crate::kernel::*;
-use crate::protocol::mix;
+use crate::files::{FileType, WRITING, file_type};
+use crate::kernel::{self, *};
+use crate::protocol::{Refusal, mix};
 use crate::queue::NEVER;
 
 /// The calls that are intercepted only once there are nodes. So is `mmap` of shared memory.
 pub(crate) const WATCHED: &[usize] =
-    &[PWRITE, PWRITEV, PWRITEV2, FTRUNCATE, FALLOCATE, SYNC, SYNCFS, MSYNC, COPY_FILE_RANGE];
+    &[PWRITE, PWRITEV, PWRITEV2, FTRUNCATE, FALLOCATE, SYNC, SYNCFS, MSYNC, COPY_FILE_RANGE, CHDIR, FCHDIR];
 
 const HERE: usize = WORKING_DIRECTORY;
 const CREATES: usize = 0o100;
@@ -22,242 +24,460 @@ const TRUNCATES: usize = 0o1000;
 const APPENDS: usize = 0o2000;
 /// `O_DSYNC`, which is a part of `O_SYNC`.
 const SYNCS: usize = 0o10_000;
-/// No file has this inode, so syncing it commits only the journal.
-const NAMES: Option<u64> = Some(0);
 
 /// Makes the program's call.
 type Call<'c> = &'c mut dyn FnMut(&mut Baton) -> isize;
 /// A directory, and a path from there.
-type Entry<'p> = (usize, &'p CStr);
+type Entry<'p> = (usize, &'p [u8]);
+
+/// A regular file of a node, before a call.
+struct NodeFile {
+    node: usize,
+    path: Vec<u8>,
+    /// Leads to it even if it has lost its name.
+    target: Vec<u8>,
+    status: Status,
+}
 
 #[derive(Clone, Copy)]
 enum Edit {
-    /// Without an offset, it is at the descriptor's position. The flags add to those of the descriptor.
+    /// The result of the call says how much it has written.
     Write {
-        offset: Option<u64>,
+        offset: u64,
         length: u64,
-        flags: usize,
+    },
+    Zero {
+        offset: u64,
+        length: u64,
     },
     Resize(u64),
-    Grow,
-    /// One that cannot be taken back, such as punching a hole.
-    Durable,
+    Unknown,
 }
 
 impl Baton {
-    /// Makes a system call of a node through `call`.
+    /// Makes a system call through `call`.
     ///
     /// # Safety
     /// The arguments must be valid for the call.
     pub(super) unsafe fn use_disk(&mut self, number: usize, [a, b, c, d, e, f]: Arguments, call: Call<'_>) -> isize {
-        const EXCHANGES: usize = 2;
-        const KEEPS_SIZE: u32 = 1;
         const WRITABLE: usize = 2;
-        // SAFETY: the caller's promise.
-        let at = |from, path: usize| (from, if path == 0 { c"" } else { unsafe { CStr::from_ptr(path as _) } });
-        // SAFETY: the caller's promise.
-        let total = || unsafe { array::<[u64; 2]>(b, c as u32 as usize) }.iter().map(|[_, length]| length).sum();
-        let write = |offset, length, flags| Edit::Write { offset, length, flags };
-        match number {
-            WRITE => self.edit(a, write(None, c as u64, 0), call),
-            PWRITE => self.edit(a, write(Some(d as u64), c as u64, 0), call),
-            WRITEV => self.edit(a, write(None, total(), 0), call),
-            PWRITEV => self.edit(a, write(Some(d as u64), total(), 0), call),
-            PWRITEV2 => self.edit(a, write(u64::try_from(d as i64).ok(), total(), as_open_flags(f)), call),
-            FTRUNCATE => self.edit(a, Edit::Resize(b as u64), call),
-            TRUNCATE => self.truncate(at(HERE, a), b as u64, call),
-            FALLOCATE => self.edit(a, if b as u32 <= KEEPS_SIZE { Edit::Grow } else { Edit::Durable }, call),
-            OPEN => self.open(at(HERE, a), b, call),
-            CREAT => self.open(at(HERE, a), CREATES | TRUNCATES, call),
-            OPENAT => self.open(at(a, b), c, call),
+        const SHARED: usize = 1;
+        let at = |directory, path: usize| {
             // SAFETY: the caller's promise.
-            OPENAT2 => self.open(at(a, b), unsafe { load(c) }.unwrap_or(0), call),
-            MKDIR => self.create(at(HERE, a), call),
-            MKDIRAT => self.create(at(a, b), call),
+            let path = if path == 0 { c"" } else { unsafe { CStr::from_ptr(path as _) } };
+            (directory, path.to_bytes())
+        };
+        // SAFETY: the caller's promise.
+        let total = || unsafe { vector_length(b, c) };
+        match number {
+            WRITE => self.write_file(a, None, c as u64, 0, call),
+            PWRITE => self.write_file(a, Some(d as u64), c as u64, 0, call),
+            WRITEV => self.write_file(a, None, total(), 0, call),
+            PWRITEV => self.write_file(a, Some(d as u64), total(), 0, call),
+            PWRITEV2 => self.write_file(a, u64::try_from(d as i64).ok(), total(), as_open_flags(f), call),
+            // SAFETY: the caller's promise.
+            COPY_FILE_RANGE => self.write_file(c, unsafe { load(d) }, e as u64, 0, call),
+            FTRUNCATE => match self.node_file(a) {
+                Some(file) => self.edit(&file, Edit::Resize(b as u64), call),
+                None => call(self),
+            },
+            TRUNCATE => self.open(at(HERE, a), WRITING & !CREATES, b as u64, call),
+            FALLOCATE => self.allocate(a, b as u32, c as u64, d as u64, call),
+            OPEN => self.open(at(HERE, a), b, 0, call),
+            CREAT => self.open(at(HERE, a), WRITING, 0, call),
+            OPENAT => self.open(at(a, b), c, 0, call),
+            // SAFETY: the caller's promise.
+            OPENAT2 => self.open(at(a, b), unsafe { load(c) }.unwrap_or(0), 0, call),
+            MKDIR | MKNOD => self.create(at(HERE, a), call),
+            MKDIRAT | MKNODAT => self.create(at(a, b), call),
             LINK | SYMLINK => self.create(at(HERE, b), call),
             LINKAT => self.create(at(c, d), call),
             SYMLINKAT => self.create(at(b, c), call),
+            // SAFETY: the caller's promise.
+            BIND => self.create((HERE, socket_path(unsafe { array(b, c as u32 as usize) })), call),
             UNLINK | RMDIR => self.remove(at(HERE, a), call),
             UNLINKAT => self.remove(at(a, b), call),
-            RENAME => self.rename([at(HERE, a), at(HERE, b)], false, call),
-            RENAMEAT => self.rename([at(a, b), at(c, d)], false, call),
-            RENAMEAT2 => self.rename([at(a, b), at(c, d)], e & EXCHANGES != 0, call),
+            RENAME => self.rename(at(HERE, a), at(HERE, b), 0, call),
+            RENAMEAT => self.rename(at(a, b), at(c, d), 0, call),
+            RENAMEAT2 => self.rename(at(a, b), at(c, d), e as u32 as usize, call),
+            CHMOD => self.set_attributes(at(HERE, a), call),
+            FCHMODAT => self.set_attributes(at(a, b), call),
+            FSYNC | FDATASYNC | SYNCFS if !host::is_open(a) => EBADF,
             FSYNC | FDATASYNC => match file_type(a) {
-                FileType::Regular(inode) => self.sync(Some(inode), &host::path_of(a)),
-                FileType::Directory => self.sync(NAMES, &host::path_of(a)),
+                FileType::Regular(inode) => self.sync(Synced::File(inode), &host::path_of(a)),
+                FileType::Directory => self.sync(Synced::NoFile, &host::path_of(a)),
                 _ => call(self),
             },
-            SYNC | SYNCFS | MSYNC => self.sync(None, b""),
-            MMAP if c & WRITABLE != 0 => {
-                if let Some((inode, _)) = self.own_file(e) {
-                    self.disk().file(inode, e).into_iter().for_each(|file| file.is_mapped = true);
-                    self.disk().commit(Some(inode), NEVER);
-                }
-                call(self)
-            }
-            // Callers fall back to reads and writes.
-            COPY_FILE_RANGE => ENOSYS,
+            SYNC | SYNCFS => self.sync_all(),
+            MSYNC => self.sync_mapping(a, b, c),
+            MMAP if c & WRITABLE != 0 && d & SHARED != 0 => self.map_file(e, call),
+            CHDIR | FCHDIR => self.change_directory(call),
             _ => call(self),
         }
     }
 
-    fn disk(&mut self) -> &mut Disk {
-        &mut self.own_node().disk
+    fn disk(&mut self, node: usize) -> &mut Disk {
+        &mut self.machines.nodes[node].disk
     }
 
-    /// The inode and the path of an open file in the node's directory.
-    pub(super) fn own_file(&mut self, descriptor: usize) -> Option<(u64, Vec<u8>)> {
-        let FileType::Regular(inode) = file_type(descriptor) else { return None };
+    fn owner_of(&self, path: &[u8]) -> Option<usize> {
+        self.machines.nodes.iter().position(|node| node.disk.contains(path))
+    }
+
+    fn node_file(&self, descriptor: usize) -> Option<NodeFile> {
+        let status = Status::of(descriptor).filter(Status::is_regular)?;
         let path = host::path_of(descriptor);
-        self.disk().relative(&path).is_some().then_some((inode, path))
+        Some(NodeFile { node: self.owner_of(&path)?, path, target: host::descriptor_path(descriptor), status })
     }
 
-    fn own_path(&mut self, (directory, path): Entry<'_>) -> Option<Vec<u8>> {
-        host::resolve(directory, path.to_bytes()).filter(|path| self.disk().relative(path).is_some())
+    fn note_gap(&mut self, gap: Gap) {
+        let origin = self.site_for_user().unwrap_or_default().origin;
+        self.report_disk_gap(origin, gap);
     }
 
-    /// Lets the node crash before an operation.
-    fn begin(&mut self, verb: Verb, path: &[u8]) -> Operation {
-        let (path, site) =
-            (self.disk().relative(path).unwrap_or(b".").to_vec(), self.site_for_user().unwrap_or_default());
-        // One call of a library can change many files.
-        let letters = path.iter().rev().take_while(|byte| **byte != b'/').filter(|byte| !byte.is_ascii_digit());
-        let line = 1 + letters.fold(site.place.line, |sum, byte| mix(sum, (*byte).into())) % 1000;
-        let operation = Operation { verb, path, time: self.stamp(), origin: site.origin, line };
-        self.crash_if_due(&operation);
-        operation
-    }
-
-    fn can_lose(&self, operation: &Operation) -> bool {
-        self.machines.loss.is_some() && operation.line != self.machines.kept_line
-    }
-
-    fn edit(&mut self, descriptor: usize, edit: Edit, call: Call<'_>) -> isize {
-        let Some((inode, path)) = self.own_file(descriptor) else { return call(self) };
-        let (own_flags, position) = host::state_of(descriptor);
-        let flags = if let Edit::Write { flags, .. } = edit { Some(flags | own_flags) } else { None };
-        let has = |flag| flags.is_some_and(|flags| flags & flag != 0);
-        let operation = self.begin(if flags.is_some() { Verb::Write } else { Verb::Truncate }, &path);
-        let file = if self.can_lose(&operation) { self.disk().file(inode, descriptor) } else { None };
-        let undo = file.filter(|file| !file.is_mapped).and_then(|file| {
-            let size = file.handle.size();
-            let (offset, length) = match edit {
-                Edit::Write { offset, length, .. } if !has(APPENDS) => (offset.unwrap_or(position), length),
-                Edit::Write { .. } | Edit::Grow => (size, 0),
-                Edit::Resize(new) => (new, size),
-                Edit::Durable => return None,
-            };
-            let replaced = Some(length.min(size.saturating_sub(offset))).filter(|bytes| *bytes <= MAX_SAVED)?;
-            Some(Content { offset, length: 0, old: file.handle.read(offset.min(size), replaced), size, kept: 0 })
-        });
-        let result = call(self);
-        match (undo, edit) {
-            _ if result < 0 => return result,
-            (Some(undo), Edit::Resize(new)) if new == undo.size => {}
-            (Some(undo), _) => {
-                self.disk().add(inode, (operation, Content { length: flags.map_or(0, |_| result as u64), ..undo }))
-            }
-            (None, _) => self.disk().commit(Some(inode), NEVER),
+    /// Returns the owner of the real path that a call is about to change.
+    ///
+    /// It ends the run before a relative path changes a file of the user's. Such a path was meant for a node.
+    fn locate_change(&mut self, (directory, given): Entry<'_>, real: &[u8]) -> Option<usize> {
+        let owner = self.owner_of(real);
+        if owner.is_some() || given.starts_with(b"/") || is_trace(real) {
+            return owner;
         }
-        if has(SYNCS) {
-            self.sync(Some(inode), &path);
+        let goes_up = given.split(|byte| *byte == b'/').any(|name| name == b"..");
+        let refusal = if self.node().is_some() && goes_up {
+            Refusal::PathLeavesNode
+        } else if self.machines.shared_threads.contains(&self.running) && directory as i32 == HERE as i32 {
+            Refusal::PathWithoutNode
+        } else {
+            return None;
+        };
+        self.locate(None);
+        self.refuse(refusal, 0)
+    }
+
+    /// Makes a call that changes a path on no node's disk.
+    fn change_outside(&mut self, path: &[u8], call: Call<'_>) -> isize {
+        let result = call(self);
+        if result >= 0 && self.node().is_some() && !is_trace(path) {
+            self.note_gap(Gap::Outside);
         }
         result
     }
 
-    fn truncate(&mut self, (directory, path): Entry<'_>, size: u64, call: Call<'_>) -> isize {
-        match Handle::at(directory, path.to_bytes()) {
-            Some(file) => self.edit(file.0, Edit::Resize(size), call),
-            None => call(self),
-        }
+    /// Whether a loss of power can take a change of the node's files back. Those of a node that is down stay.
+    fn is_logged(&self, node: usize) -> bool {
+        self.machines.loss.is_some() && self.machines.is_running(node)
     }
 
-    fn open(&mut self, entry: Entry<'_>, flags: usize, call: Call<'_>) -> isize {
-        if flags & CREATES != 0 && inode_at(entry.0, entry.1).is_none() {
-            self.create(entry, call)
-        } else if flags & TRUNCATES != 0 {
-            self.truncate(entry, 0, call)
-        } else {
-            call(self)
+    /// Lets the node crash before an operation. Returns that if it must be logged.
+    fn begin(&mut self, node: usize, verb: Verb, path: &[u8]) -> Option<Operation> {
+        let is_own = self.node() == Some(node);
+        if !is_own && !self.is_logged(node) {
+            return None;
         }
+        let is_directory_of_node = path == self.disk(node).directory;
+        let name = if is_directory_of_node { b"." } else { &path[host::parent(path).len() + 1..] };
+        let site = self.site_for_user().unwrap_or_default();
+        // One call of a library can change many files.
+        let letters = name.iter().rev().filter(|byte| !byte.is_ascii_digit());
+        let line = 1 + letters.fold(site.place.line, |sum, byte| mix(sum, (*byte).into())) % 1000;
+        let operation = Operation { verb, path: name.to_vec(), time: self.stamp(), origin: site.origin, line };
+        if is_own {
+            self.crash_if_due(&operation);
+        } else {
+            // The thread would survive the crash, and continue its work on the files of the next incarnation.
+            self.note_gap(Gap::OtherTask);
+        }
+        self.is_logged(node).then_some(operation)
+    }
+
+    /// Without an offset, it is at the descriptor's position. The flags add to those of the descriptor.
+    fn write_file(
+        &mut self,
+        descriptor: usize,
+        offset: Option<u64>,
+        length: u64,
+        flags: usize,
+        call: Call<'_>,
+    ) -> isize {
+        let Some(file) = self.node_file(descriptor) else { return call(self) };
+        let (own_flags, position) = host::state_of(descriptor);
+        let flags = flags | own_flags;
+        // In Linux, `pwrite` appends too.
+        let offset = if flags & APPENDS != 0 { file.status.size } else { offset.unwrap_or(position) };
+        let result = self.edit(&file, Edit::Write { offset, length }, call);
+        if result > 0 && flags & SYNCS != 0 {
+            self.sync(Synced::File(file.status.inode), &file.path);
+        }
+        result
+    }
+
+    /// Treats `fallocate` as a truncation or as a write of zeros.
+    fn allocate(&mut self, descriptor: usize, mode: u32, offset: u64, length: u64, call: Call<'_>) -> isize {
+        const KEEPS_SIZE: u32 = 0x1;
+        const PUNCHES_HOLE: u32 = 0x2;
+        const ZEROES_RANGE: u32 = 0x10;
+        let Some(file) = self.node_file(descriptor) else { return call(self) };
+        let mut end = offset.saturating_add(length);
+        if mode & KEEPS_SIZE != 0 {
+            end = end.min(file.status.size);
+        }
+        let edit = match mode & !KEEPS_SIZE {
+            0 => Edit::Resize(end.max(file.status.size)),
+            PUNCHES_HOLE | ZEROES_RANGE if end <= offset => return call(self),
+            PUNCHES_HOLE | ZEROES_RANGE => Edit::Zero { offset, length: end - offset },
+            _ => Edit::Unknown,
+        };
+        self.edit(&file, edit, call)
+    }
+
+    fn edit(&mut self, file: &NodeFile, edit: Edit, call: Call<'_>) -> isize {
+        let Status { inode, size, .. } = file.status;
+        let (verb, offset, length) = match edit {
+            Edit::Write { offset, length } | Edit::Zero { offset, length } => (Verb::Write, offset, length),
+            Edit::Resize(new) if new == size => return call(self),
+            Edit::Resize(new) => (Verb::Truncate, new, 0),
+            Edit::Unknown => (Verb::Write, 0, 0),
+        };
+        let Some(operation) = self.begin(file.node, verb, &file.path) else { return call(self) };
+        let saved = match edit {
+            Edit::Unknown => Err(Gap::Unknown),
+            Edit::Resize(_) => self.disk(file.node).save(&file.target, &file.status, offset, size, operation.time),
+            _ => self.disk(file.node).save(&file.target, &file.status, offset, length, operation.time),
+        };
+        let result = call(self);
+        let is_write = matches!(edit, Edit::Write { .. });
+        if result < 0 || is_write && result == 0 {
+            return result;
+        }
+        let gap = saved.as_ref().err().copied();
+        let mut undo = Content { offset, length, old: saved.unwrap_or_default(), size, kept: 0 };
+        if is_write {
+            undo.shorten(result as u64);
+        }
+        if let Some(gap) = gap {
+            self.note_gap(gap);
+            self.disk(file.node).add_durable(inode, (operation, undo));
+            return result;
+        }
+        let is_kept = operation.line == self.machines.kept_line;
+        self.disk(file.node).add(inode, (operation, undo));
+        if is_kept {
+            self.disk(file.node).commit(Synced::File(inode), NEVER);
+        }
+        result
+    }
+
+    fn map_file(&mut self, descriptor: usize, call: Call<'_>) -> isize {
+        let result = call(self);
+        let Some(file) = self.node_file(descriptor) else { return result };
+        if result >= 0 && self.is_logged(file.node) {
+            self.note_gap(Gap::Mapped);
+            self.disk(file.node).note_mapping(&file.target, &file.status);
+        }
+        result
+    }
+
+    /// Is also for a truncation by path, to another `size` than 0.
+    fn open(&mut self, entry: Entry<'_>, flags: usize, size: u64, call: Call<'_>) -> isize {
+        // The standard output may lead to a regular file.
+        if flags & WRITING == 0 || entry.1.starts_with(b"/dev/std") {
+            return call(self);
+        }
+        let Some(path) = host::resolve_target(entry.0, entry.1) else { return call(self) };
+        let status = match Status::at(&path) {
+            None if flags & CREATES != 0 => return self.create_at(entry, path, call),
+            Some(status) if status.is_regular() => status,
+            _ => return call(self),
+        };
+        let Some(node) = self.locate_change(entry, &path) else { return self.change_outside(&path, call) };
+        if flags & TRUNCATES == 0 {
+            return call(self);
+        }
+        self.edit(&NodeFile { node, target: path.clone(), path, status }, Edit::Resize(size), call)
     }
 
     fn create(&mut self, entry: Entry<'_>, call: Call<'_>) -> isize {
-        if inode_at(entry.0, entry.1).is_some() {
-            return call(self);
+        match host::resolve(entry.0, entry.1) {
+            Some(path) if Status::at(&path).is_none() => self.create_at(entry, path, call),
+            _ => call(self),
         }
-        let Some(path) = self.own_path(entry) else {
-            let (result, site) = (call(self), self.site_for_user().unwrap_or_default());
-            if result >= 0 && !entry.1.to_bytes().ends_with(b".pscope") {
-                self.report_other_files(site.origin);
-            }
-            return result;
-        };
-        let operation = self.begin(Verb::Create, &path);
-        self.change_name((operation, Name::Remove(path)), call)
+    }
+
+    fn create_at(&mut self, entry: Entry<'_>, path: Vec<u8>, call: Call<'_>) -> isize {
+        let Some(node) = self.locate_change(entry, &path) else { return self.change_outside(&path, call) };
+        let Some(operation) = self.begin(node, Verb::Create, &path) else { return call(self) };
+        self.change_name(node, operation, Ok(Name::Created(path)), call)
     }
 
     fn remove(&mut self, entry: Entry<'_>, call: Call<'_>) -> isize {
-        let Some(path) = inode_at(entry.0, entry.1).and_then(|_| self.own_path(entry)) else { return call(self) };
-        let operation = self.begin(Verb::Remove, &path);
-        let undo = match self.disk().keep(&path) {
-            Some(trashed) => Name::Restore { path, trashed },
-            None if Handle::at(HERE, &[&path[..], b"/."].concat()).is_some() => Name::CreateDirectory(path),
-            None => return self.change_name_durably(call),
-        };
-        self.change_name((operation, undo), call)
-    }
-
-    fn rename(&mut self, entries: [Entry<'_>; 2], is_exchange: bool, call: Call<'_>) -> isize {
-        let (old, new) = match entries.map(|entry| self.own_path(entry)) {
-            [None, None] => return call(self),
-            [Some(old), Some(new)] if !is_exchange => (old, new),
-            _ => return self.change_name_durably(call),
-        };
-        let (operation, exists) = (self.begin(Verb::Rename, &old), inode_at(entries[1].0, entries[1].1).is_some());
-        match self.disk().keep(&new) {
-            None if exists => self.change_name_durably(call),
-            replaced => self.change_name((operation, Name::Rename { old, new, replaced }), call),
+        let Some(path) = host::resolve(entry.0, entry.1) else { return call(self) };
+        if Status::at(&path).is_none() {
+            return call(self);
         }
+        let Some(node) = self.locate_change(entry, &path) else { return self.change_outside(&path, call) };
+        let Some(operation) = self.begin(node, Verb::Remove, &path) else { return call(self) };
+        let name = self.disk(node).save_name(&path).map(|replaced| Name::Removed(path, replaced));
+        self.change_name(node, operation, name, call)
     }
 
-    fn change_name(&mut self, change: Change<Name>, call: Call<'_>) -> isize {
-        if !self.can_lose(&change.0) {
-            change.1.discard();
-            return self.change_name_durably(call);
+    fn rename(&mut self, from: Entry<'_>, to: Entry<'_>, flags: usize, call: Call<'_>) -> isize {
+        const KEEPS_EXISTING: usize = 1;
+        let Some(old) = host::resolve(from.0, from.1) else { return call(self) };
+        let Some(new) = host::resolve(to.0, to.1) else { return call(self) };
+        let Some(moved) = Status::at(&old) else { return call(self) };
+        if Status::at(&new).is_some_and(|replaced| replaced.inode == moved.inode && replaced.device == moved.device) {
+            // Both names stay.
+            return call(self);
+        }
+        let owners = [self.locate_change(from, &old), self.locate_change(to, &new)];
+        let node = match owners {
+            [Some(node), Some(other)] if node == other => node,
+            [None, None] => return self.change_outside(&new, call),
+            _ => return self.cross(owners, call),
+        };
+        let Some(operation) = self.begin(node, Verb::Rename, &old) else { return call(self) };
+        let name = if flags & !(KEEPS_EXISTING | EXCHANGES) != 0 {
+            Err(Gap::Unknown)
+        } else if flags & EXCHANGES != 0 {
+            Ok(Name::Exchanged(old, new))
+        } else {
+            self.disk(node).save_name(&new).map(|replaced| Name::Renamed { old, new, replaced })
+        };
+        self.change_name(node, operation, name, call)
+    }
+
+    /// Makes a rename into or out of a node's disk.
+    fn cross(&mut self, owners: [Option<usize>; 2], call: Call<'_>) -> isize {
+        if self.machines.loss.is_none() {
+            return if owners.contains(&None) { self.change_outside(b"", call) } else { call(self) };
         }
         let result = call(self);
-        if result < 0 {
-            change.1.discard()
-        } else {
-            self.disk().journal.push(change)
+        if result >= 0 {
+            self.note_gap(Gap::Crossing);
+            for node in owners.into_iter().flatten() {
+                self.disk(node).note_crossing();
+            }
         }
         result
     }
 
-    /// For a change that cannot be taken back within the node's directory. The journal keeps its order.
-    fn change_name_durably(&mut self, call: Call<'_>) -> isize {
+    fn change_name(&mut self, node: usize, operation: Operation, name: Result<Name, Gap>, call: Call<'_>) -> isize {
         let result = call(self);
-        if result >= 0 {
-            self.disk().commit(NAMES, NEVER);
+        match name {
+            Ok(name) if result < 0 => name.discard(),
+            Err(_) if result < 0 => {}
+            Ok(name) => {
+                let is_kept = operation.line == self.machines.kept_line;
+                self.disk(node).journal.push((operation, name));
+                if is_kept {
+                    self.disk(node).commit(Synced::NoFile, NEVER);
+                }
+            }
+            Err(gap) => {
+                self.note_gap(gap);
+                // The journal keeps its order.
+                self.disk(node).commit_names(NEVER);
+            }
+        }
+        result
+    }
+
+    /// Such a change is never lost.
+    fn set_attributes(&mut self, entry: Entry<'_>, call: Call<'_>) -> isize {
+        if let Some(path) = host::resolve_target(entry.0, entry.1) {
+            self.locate_change(entry, &path);
+        }
+        call(self)
+    }
+
+    /// The new working directory concerns only the caller's node.
+    fn change_directory(&mut self, call: Call<'_>) -> isize {
+        let result = call(self);
+        if result == 0 && self.machines.exist() {
+            let directory = Handle::at(HERE, b".").unwrap_or_else(|| give_up("it cannot open the working directory"));
+            match self.node() {
+                Some(node) => self.machines.nodes[node].directory = directory,
+                None => self.machines.home = Some(directory),
+            }
         }
         result
     }
 
     /// What other threads write during a sync is not a part of it. A crash comes at its end, so that they can act first.
-    fn sync(&mut self, inode: Option<u64>, path: &[u8]) -> isize {
+    fn sync(&mut self, synced: Synced, path: &[u8]) -> isize {
         let time = self.stamp();
-        let node = self.own_node();
-        let duration = node.random.within(1..node.sync_ns.max(2));
-        self.me().spin = Default::default();
-        self.hold_up(duration);
-        self.stop_if_killed();
-        if inode.is_none() || self.disk().relative(path).is_some() {
-            self.begin(Verb::Sync, path);
+        let caller = self.node();
+        let owner = self.owner_of(path);
+        // Another thread must not wait, because the owner could crash meanwhile.
+        if caller.is_some() && (owner == caller || owner.is_none()) {
+            let node = self.own_node();
+            let duration = node.random.within(1..node.sync_ns.max(2));
+            self.me().spin = Default::default();
+            self.hold_up(duration);
+            self.stop_if_killed();
         }
-        self.disk().commit(inode, time);
+        if let Some(node) = owner {
+            self.begin(node, Verb::Sync, path);
+            self.disk(node).commit(synced, time);
+        }
         0
     }
+
+    fn sync_all(&mut self) -> isize {
+        if let Some(node) = self.node() {
+            let directory = self.disk(node).directory.clone();
+            return self.sync(Synced::AllFiles, &directory);
+        }
+        if self.machines.shared_threads.contains(&self.running) {
+            for node in &mut self.machines.nodes {
+                node.disk.commit(Synced::AllFiles, NEVER);
+            }
+        }
+        0
+    }
+
+    fn sync_mapping(&mut self, address: usize, length: usize, flags: usize) -> isize {
+        const SCHEDULES: usize = 1;
+        const WAITS: usize = 4;
+        let waits = flags & (WAITS | SCHEDULES) == WAITS;
+        // With that flag, Linux only checks the arguments.
+        let checked = if waits { flags & !WAITS | SCHEDULES } else { flags };
+        // SAFETY: the call does not access the memory.
+        let result = unsafe { kernel::call(MSYNC, [address, length, checked]) };
+        if result < 0 || !waits {
+            return result;
+        }
+        let (path, inode) = host::mapped_file(address).unwrap_or_default();
+        self.sync(Synced::File(inode), &path)
+    }
+}
+
+/// Whether it is a file of the recorder's.
+fn is_trace(path: &[u8]) -> bool {
+    path.ends_with(b".pscope")
+}
+
+/// The path in an address, which is empty unless that names a file.
+fn socket_path(address: &[u8]) -> &[u8] {
+    const UNIX: u16 = 1;
+    let path = address.strip_prefix(&UNIX.to_ne_bytes()).unwrap_or_default();
+    path.split(|byte| *byte == 0).next().unwrap_or_default()
+}
+
+/// The number of bytes that `writev` is to write.
+///
+/// # Safety
+/// `parts` must be null, or valid for `count` elements.
+unsafe fn vector_length(parts: usize, count: usize) -> u64 {
+    /// With more, the call fails.
+    const MOST_PARTS: u32 = 1024;
+    if count as u32 > MOST_PARTS {
+        return 0;
+    }
+    // SAFETY: the caller's promise.
+    let parts = unsafe { array::<[u64; 2]>(parts, count as u32 as usize) };
+    parts.iter().fold(0, |sum, [_, length]| sum.saturating_add(*length))
 }
 
 /// Converts the flags of `pwritev2`.

@@ -28,7 +28,7 @@ impl Simulation {
             b"state" => return self.machines.get(first).map_or(State::Up, |it| it.state) as u64,
             b"is-alone" => return (!self.owners.has_several_tests()).into(),
             b"seed" => return self.seed,
-            b"add" => self.add_node(text),
+            b"add" => self.add_node(text, a == 1),
             b"boot" => return self.boot(first, b),
             b"spawn-on" => self.me().machine_of_child = Some(first),
             b"kill" | b"crash" if self.machines.is_killed(first) => {}
@@ -58,15 +58,17 @@ impl Simulation {
         0
     }
 
-    fn add_node(&mut self, directory: &[u8]) {
+    /// Older releases of the crate put the directories of all nodes into one parent.
+    fn add_node(&mut self, directory: &[u8], owns_parent: bool) {
         if !self.machines.exist() {
             host::allow_more_descriptors();
             crate::traps::watch_disks(WATCHED);
             self.machines.home = Some(open(b"."));
+            self.machines.shared_threads = self.threads.keys().copied().filter(|id| *id != self.running).collect();
         }
         let (directory, random) = (open(directory), Random(mix(self.seed, 4 + self.machines.nodes.len() as u64)));
         self.machines.nodes.push(Node {
-            disk: Disk::new(host::path_of(directory.0)),
+            disk: Disk::new(host::path_of(directory.0), owns_parent),
             directory,
             random,
             sync_ns: 0,
@@ -77,8 +79,8 @@ impl Simulation {
     fn boot(&mut self, node: usize, incarnation: u64) -> u64 {
         // The node may have removed its directory.
         let Node { directory, disk, .. } = &mut self.machines.nodes[node];
-        host::create_directory(&disk.root);
-        *directory = open(&disk.root);
+        host::create_directory(&disk.directory);
+        *directory = open(&disk.directory);
         self.forget_datagrams(node);
         self.machines.all.push(Machine { node, state: State::Up });
         let id = self.machines.all.len() as u64;

@@ -1,7 +1,8 @@
 //! The model of a node's disk: which changes are not durable yet, and which of those a loss of power takes back.
 //!
 //! Each file has a log of its writes and truncations since its last sync. One journal has all changes of names in their
-//! order, and any sync commits it, together with all truncations. A prefix of each log and of the journal survives.
+//! order, and any sync commits it, together with the sizes that truncations have set. A prefix of each log and of
+//! the journal survives.
 //! Nothing here touches a file.
 
 #![forbid(unsafe_code)]
@@ -31,7 +32,7 @@ pub(crate) enum Verb {
 #[derive(Clone)]
 pub(crate) struct Operation {
     pub(crate) verb: Verb,
-    /// Within the node's directory.
+    /// The last name of its path, or "." for the directory of the node.
     pub(crate) path: Vec<u8>,
     /// No two have the same time.
     pub(crate) time: u64,
@@ -51,9 +52,11 @@ pub(crate) enum Loss {
     Part,
 }
 
-/// Takes a write or a truncation back: put `old` at `offset`, and give the file its `size`.
+/// Takes a write or a truncation back: put `old` at `offset`, fill the rest of `length` with zeros, and give the file its
+/// `size`.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Content {
+    /// That of a truncation is the new size.
     pub(crate) offset: u64,
     /// The number of bytes written, which is 0 for a truncation.
     pub(crate) length: u64,
@@ -64,6 +67,12 @@ pub(crate) struct Content {
 }
 
 impl Content {
+    /// Limits the length of a write.
+    pub(crate) fn shorten(&mut self, length: u64) {
+        self.length = self.length.min(length);
+        self.old.truncate(self.length as usize);
+    }
+
     /// Lets some of the write's sectors survive, but never the last one.
     fn tear(&mut self, random: &mut Random) {
         let end = (self.offset + random.within(0..self.length.max(1))) / SECTOR * SECTOR;
@@ -96,10 +105,8 @@ impl<U> Log<U> {
         self.0.drain(..self.0.partition_point(|(it, _)| it.time <= time)).collect()
     }
 
-    /// The same up to the last truncation among them. A file system journals sizes, so the sync of any file does that.
-    pub(crate) fn commit_truncations(&mut self, time: u64) -> Vec<Change<U>> {
-        let last = self.0.iter().rposition(|(it, _)| it.verb == Verb::Truncate && it.time <= time);
-        self.0.drain(..last.map_or(0, |last| last + 1)).collect()
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Change<U>> {
+        self.0.iter()
     }
 
     /// Removes the changes that a loss of power at the time `now` takes back, and returns them in their order.
@@ -116,6 +123,30 @@ impl<U> Log<U> {
 }
 
 impl Log<Content> {
+    /// Makes the truncations up to `time` durable, but no data. If a write before one of them is lost, the file has the
+    /// new size, with the old bytes or zeros in place of that write.
+    pub(crate) fn commit_truncations(&mut self, time: u64) {
+        // After the last of those truncations.
+        let mut size = None;
+        // The smallest size that one of them has set after the current change.
+        let mut smallest = u64::MAX;
+        for (operation, mut undo) in core::mem::take(&mut self.0).into_iter().rev() {
+            if operation.verb == Verb::Truncate && operation.time <= time {
+                size.get_or_insert(undo.offset);
+                smallest = smallest.min(undo.offset);
+                continue;
+            }
+            if let Some(size) = size {
+                if undo.offset >= smallest {
+                    continue;
+                }
+                undo.shorten(smallest - undo.offset);
+                undo.size = size;
+            }
+            self.0.push_front((operation, undo));
+        }
+    }
+
     /// As [`Log::lose`], but a part of the first lost write may survive.
     pub(crate) fn lose_or_tear(&mut self, now: u64, loss: Loss, random: &mut Random) -> Vec<Change<Content>> {
         let mut lost = self.lose(now, loss, random);

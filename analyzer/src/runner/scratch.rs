@@ -64,7 +64,7 @@ impl Scratch {
         for directory in &std::mem::take(&mut self.directories) {
             // A killed process can still complete a system call that creates a file.
             for _ in 0..10 {
-                if fs::remove_dir_all(directory).is_ok() || !directory.exists() {
+                if remove_tree(directory).is_ok() || !directory.exists() {
                     break;
                 }
                 thread::sleep(Duration::from_millis(20));
@@ -100,9 +100,29 @@ pub(crate) fn remove_abandoned() {
             // Its owner may have removed it since, and a new run may have its name.
             && directory.metadata().is_ok_and(|it| it.nlink() > 0 && is_marked(it))
         {
-            let _ = fs::remove_dir_all(entry.path());
+            let _ = remove_tree(&entry.path());
         }
     }
+}
+
+/// Also removes the directories that a test has made read-only.
+fn remove_tree(root: &Path) -> io::Result<()> {
+    if fs::remove_dir_all(root).is_ok() {
+        return Ok(());
+    }
+    #[cfg(unix)]
+    {
+        let mut paths = vec![root.to_owned()];
+        while let Some(path) = paths.pop() {
+            // A link may lead to a directory of the user's, so none is followed.
+            let Ok(metadata) = path.symlink_metadata() else { continue };
+            if metadata.is_dir() {
+                let _ = fs::set_permissions(&path, fs::Permissions::from_mode(metadata.mode() | 0o700));
+                paths.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
+            }
+        }
+    }
+    fs::remove_dir_all(root)
 }
 
 /// The name is as short as possible, because tests create Unix sockets here, whose paths are limited to about 100 bytes.

@@ -35,6 +35,7 @@ impl File {
     /// Returns what remains, as each byte with the number of its repetitions.
     fn lose_power(mut self, now: u64, loss: Loss, seed: u64) -> Vec<(u8, usize)> {
         for (_, undo) in self.log.lose_or_tear(now, loss, &mut Random(seed << 8)).iter().rev() {
+            self.write(undo.offset as usize, &vec![0; undo.length as usize]);
             self.write(undo.offset as usize, &undo.old);
             self.bytes.resize(undo.size as usize, 0);
         }
@@ -61,12 +62,19 @@ fn a_sync_keeps_only_the_writes_before_it() {
 }
 
 #[test]
-fn a_sync_of_another_file_keeps_a_truncation_and_what_precedes_it() {
-    let mut log = Log::new();
-    for (verb, time) in [Verb::Write, Verb::Truncate, Verb::Write, Verb::Truncate].into_iter().zip(1..) {
-        log.push((Operation { verb, path: Vec::new(), time, origin: Default::default(), line: 1 }, ()));
+fn a_sync_of_another_file_keeps_a_size_but_no_data() {
+    for (size, expected) in [(3, vec![(1, 3)]), (8, vec![(1, 5), (0, 3)]), (20, vec![(1, 5), (0, 15)])] {
+        let mut file = File::after(&[(0, 5), (2, 10)]);
+        file.log.commit(1);
+        let old = file.bytes.iter().copied().skip(size).collect();
+        file.log.push((
+            Operation { verb: Verb::Truncate, path: Vec::new(), time: 3, origin: Default::default(), line: 1 },
+            Content { offset: size as u64, length: 0, old, size: 12, kept: 0 },
+        ));
+        file.bytes.resize(size, 0);
+        file.log.commit_truncations(3);
+        assert_eq!(file.lose_power(9, Loss::All, 0), expected);
     }
-    assert_eq!([1, 3, 4].map(|time| log.commit_truncations(time).len()), [0, 2, 2]);
 }
 
 #[test]

@@ -48,7 +48,7 @@ fn record_gap() {
     }
 }
 
-/// Returns a new temporary directory, and one in it for each node.
+/// Returns a new temporary directory, and one in it for each node. Each of those has a parent of its own, for `..`.
 fn create_disks(count: usize) -> io::Result<(PathBuf, Vec<PathBuf>)> {
     let (temporary, mut number) = (env::temp_dir().canonicalize()?, 0);
     let root = loop {
@@ -58,8 +58,8 @@ fn create_disks(count: usize) -> io::Result<(PathBuf, Vec<PathBuf>)> {
             result => break result.map(|()| root)?,
         }
     };
-    let directories = Vec::from_iter((0..count).map(|node| root.join(node.to_string())));
-    directories.iter().try_for_each(fs::create_dir)?;
+    let directories = Vec::from_iter((0..count).map(|node| root.join(node.to_string()).join("data")));
+    directories.iter().try_for_each(fs::create_dir_all)?;
     Ok((root, directories))
 }
 
@@ -80,7 +80,8 @@ impl World {
             Machine::TEST.emit("log", &gap.map(|(name, text)| (name, Value::Text(text))));
         }
         for directory in &self.directories {
-            request_with("add", directory.as_os_str().as_encoded_bytes(), []);
+            const OWNS_PARENT: u64 = 1;
+            request_with("add", directory.as_os_str().as_encoded_bytes(), [OWNS_PARENT]);
         }
         request("timeout", [self.system.timeout.as_nanos() as u64]);
         self.end_slowness();
