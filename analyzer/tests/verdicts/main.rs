@@ -6,6 +6,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 mod bug_list;
+mod disk;
 mod go_checks;
 mod nodes;
 mod nodes_process;
