@@ -1,9 +1,12 @@
 //! Edits a copy of a dependency by replacing pieces of its text. No line moves.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// A change that must apply at least once. Its alternatives are for different versions.
+/// The `files` of an edit that is for the whole crate.
+pub(crate) const EVERY_FILE: &[&str] = &[];
+
+/// A change of some files. Its alternatives are for different versions.
 pub(crate) struct Edit {
     files: &'static [&'static str],
     anchors: &'static [&'static str],
@@ -19,32 +22,54 @@ pub(crate) const fn edit(
     Edit { files, anchors, replacement }
 }
 
-/// Writes the edited `source` to the directory `copy`. Fails if a required edit does not fit.
-pub(crate) fn edit_copy(source: &Path, copy: &Path, required: &[Edit], optional: &[Edit]) -> io::Result<()> {
-    copy_directory(source, copy)?;
-    for edit in required {
-        if !edit.apply(copy)? {
+/// Fails if an edit does not fit the copy in `directory`.
+pub(crate) fn apply_all(edits: &[Edit], directory: &Path) -> io::Result<()> {
+    for edit in edits {
+        if !edit.apply(directory)? {
             return Err(io::Error::other(format!("no `{}`", edit.anchors[0])));
         }
     }
-    optional.iter().try_for_each(|edit| edit.apply(copy).map(drop))
+    Ok(())
+}
+
+pub(crate) fn apply_fitting(edits: &[Edit], directory: &Path) -> io::Result<()> {
+    edits.iter().try_for_each(|edit| edit.apply(directory).map(drop))
 }
 
 impl Edit {
     fn apply(&self, directory: &Path) -> io::Result<bool> {
+        let paths = match self.files {
+            EVERY_FILE => files_below(directory)?,
+            files => files.iter().map(|file| directory.join(file)).collect(),
+        };
         let mut has_applied = false;
-        for path in self.files.iter().map(|file| directory.join(file)) {
+        for path in paths {
             let Ok(old) = fs::read_to_string(&path) else { continue };
             let replace = |text: String, anchor: &&str| text.replace(anchor, &self.replacement.replace("$0", anchor));
             let new = self.anchors.iter().fold(old.clone(), replace);
-            has_applied |= new != old;
-            fs::write(path, new)?;
+            if new != old {
+                has_applied = true;
+                fs::write(path, new)?;
+            }
         }
         Ok(has_applied)
     }
 }
 
-fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
+fn files_below(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            files.extend(files_below(&path)?);
+        } else {
+            files.push(path);
+        }
+    }
+    Ok(files)
+}
+
+pub(crate) fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let (path, copy) = entry.map(|entry| (entry.path(), to.join(entry.file_name())))?;

@@ -52,5 +52,7 @@ const OPTIONAL: &[Edit] = &[edit(
 )];
 
 pub(crate) fn edit_copy(source: &Path, copy: &Path) -> io::Result<()> {
-    edits::edit_copy(source, copy, EDITS, OPTIONAL)
+    edits::copy_directory(source, copy)?;
+    edits::apply_all(EDITS, copy)?;
+    edits::apply_fitting(OPTIONAL, copy)
 }

@@ -4,10 +4,17 @@
 use std::path::Path;
 use std::{fs, io};
 
-use crate::edits::{self, Edit, edit};
+use crate::edits::{self, EVERY_FILE, Edit, edit};
 
 const CURRENT_THREAD: &str = "runtime/scheduler/current_thread/mod.rs";
 const SEMAPHORE: &[&str] = &["sync/batch_semaphore.rs"];
+
+/// The first releases of 1.53 call `trace_leaf` without the task's context, which the hook in it needs.
+const RESTORE_CONTEXT: &[Edit] = &[
+    edit(&["lib.rs"], &["fn trace_leaf()"], "fn trace_leaf(_: &mut std::task::Context<'_>)"),
+    edit(&["lib.rs"], &["poll_fn(|_cx| trace_leaf())"], "poll_fn(trace_leaf)"),
+    edit(EVERY_FILE, &["crate::trace::trace_leaf()"], "crate::trace::trace_leaf(cx)"),
+];
 
 const EDITS: &[Edit] = &[
     edit(&["runtime/task/mod.rs"], &["let raw = RawTask::new::<T, S>("], "crate::peerscope::spawn::<S, _>(&id); $0"),
@@ -113,7 +120,10 @@ const OPTIONAL: &[Edit] = &[
 
 /// Writes the edited `source` to the directory `copy`. Fails if an edit does not fit.
 pub(crate) fn edit_copy(source: &Path, copy: &Path, hooks: &Path) -> io::Result<()> {
-    edits::edit_copy(source, copy, EDITS, OPTIONAL)?;
+    edits::copy_directory(source, copy)?;
+    edits::apply_fitting(RESTORE_CONTEXT, copy)?;
+    edits::apply_all(EDITS, copy)?;
+    edits::apply_fitting(OPTIONAL, copy)?;
     let root = fs::read_to_string(copy.join("lib.rs"))?;
     fs::write(
         copy.join("lib.rs"),

@@ -1,6 +1,9 @@
 //! The tasks of an unmodified tokio, in the trace and in the search.
 
+use std::collections::BTreeSet;
 use std::fs;
+
+use peerscope_test_support::is_thorough;
 
 use super::{Done, marked, sample, shell, simulate};
 
@@ -63,25 +66,61 @@ fn the_trace_has_holds_sleeps_and_log_lines() {
     simulate("", &format!("{TESTS} -- --ignored async_locks")).expect(1, &[&cycle, "verified"]);
 }
 
+/// A package with one racy test, and with a version of tokio that can be changed.
+struct WithTokio(tempfile::TempDir);
+
+impl WithTokio {
+    fn new() -> WithTokio {
+        let directory = tempfile::tempdir().unwrap();
+        let source = fs::read_to_string(sample().join("tests/tasks.rs")).unwrap();
+        let (start, _) = source.split_once("/// Assumes that a message").unwrap();
+        fs::create_dir(directory.path().join("tests")).unwrap();
+        fs::write(directory.path().join("tests/tasks.rs"), start).unwrap();
+        WithTokio(directory)
+    }
+
+    fn run(&self, line: &str) -> Done {
+        shell(&format!("cd '{}' && {line}", self.0.path().display()), &[])
+    }
+
+    /// Selects the newest release that meets `requirement`, and returns its version.
+    fn require(&self, requirement: &str) -> String {
+        let manifest = format!(
+            "[workspace]\n[package]\nname = 'old'\nversion = '0.1.0'\nedition = '2021'\n[dependencies]\n\
+             tokio = {{ version = '{requirement}', features = ['fs', 'io-util', 'macros', 'rt', 'sync', 'time'] }}"
+        );
+        fs::write(self.0.path().join("Cargo.toml"), manifest).unwrap();
+        self.run("cargo generate-lockfile --quiet && cargo pkgid tokio").expect(0, &[]).line("tokio@").to_owned()
+    }
+
+    fn search(&self, version: &str) -> Done {
+        let search = "peerscope search -o \"$OUT\" --seed 1 -j 1 -n 60 --for 60min -- cargo test";
+        // Unlike a requirement, this also selects a release that has been yanked.
+        self.run(&format!("cargo update tokio --precise {version} && {search}"))
+    }
+}
+
+/// With `PEERSCOPE_TEST_THOROUGH`, it tries the first and the last patch of each minor release, up to the newest in the
+/// registry. A patch may undo a change that our edit does not fit.
 #[test]
 #[ignore = "slow; .ci/long runs it"]
 fn older_versions_of_tokio_are_searched_or_reported() {
-    let source = fs::read_to_string(sample().join("tests/tasks.rs")).unwrap();
-    let (start, _) = source.split_once("/// Assumes that a message").unwrap();
-    let newest = if std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some() { 55 } else { 32 };
-    let race = race();
-    let supported = (32..=newest).map(|minor| (minor, 1, &*race));
-    for (minor, status, part) in supported.chain([(28, 0, "on tokio 1.28.2, which this release does not support")]) {
-        let directory = tempfile::tempdir().unwrap();
-        let tokio =
-            format!("tokio = {{ version = '~1.{minor}', features = ['io-util', 'macros', 'rt', 'sync', 'time'] }}");
-        let manifest = format!(
-            "[workspace]\n[package]\nname = 'old'\nversion = '0.1.0'\nedition = '2021'\n[dependencies]\n{tokio}"
-        );
-        fs::create_dir(directory.path().join("tests")).unwrap();
-        fs::write(directory.path().join("Cargo.toml"), manifest).unwrap();
-        fs::write(directory.path().join("tests/tasks.rs"), start).unwrap();
-        let search = "peerscope search -o \"$OUT\" --seed 1 -j 1 -n 60 --for 60min -- cargo test";
-        shell(&format!("cd '{}' && {search}", directory.path().display()), &[]).expect(status, &[part]);
+    const OLDEST_MINOR: u32 = 32;
+    let package = WithTokio::new();
+    let newest = package.require("1");
+    let mut versions = BTreeSet::from([format!("1.{OLDEST_MINOR}.0"), "1.53.1".into(), newest.clone()]);
+    if is_thorough() {
+        let newest_minor = newest.split('.').nth(1).unwrap().parse().unwrap();
+        for minor in OLDEST_MINOR..=newest_minor {
+            versions.extend([format!("1.{minor}.0"), package.require(&format!("~1.{minor}"))]);
+        }
+    }
+    package.require("1");
+    for version in &versions {
+        println!("tokio {version}");
+        package.search(version).expect(1, &[&race()]);
+    }
+    for _ in ["compiled", "reused"] {
+        package.search("1.28.2").expect(0, &["on tokio 1.28.2, which this release does not support"]);
     }
 }
