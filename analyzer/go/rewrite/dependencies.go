@@ -122,7 +122,8 @@ func (r *rewriter) addPointsTo(dependencies []*listing) error {
 			}
 		}
 		if result.Problem != "" {
-			fmt.Fprintf(os.Stderr, "package %s has no preemption points, because its rewritten form does not compile (%s)\n", pkg.ImportPath, result.Problem)
+			const gap = "preemptions inside package %s, because its rewritten form does not compile (%s); report it as a Peerscope bug"
+			r.gaps = append(r.gaps, fmt.Sprintf(gap, pkg.ImportPath, result.Problem))
 		}
 		for path, content := range result.Files {
 			r.files[path] = content

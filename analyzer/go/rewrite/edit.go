@@ -17,20 +17,21 @@ import (
 
 // Package is a type-checked package with its in-package test files.
 type Package struct {
-	inNodes         bool // The nodes of a scenario link it.
-	Path, Name, Dir string
-	Fset            *token.FileSet
-	Files           []*File
-	Types           *types.Package
-	Info            *types.Info
-	Map             map[string]string // The -map options.
-	Quiet           bool              // Instrument only go statements, tests and exits.
-	Simulated       bool
-	rpcValues       bool // Record the contents of net/rpc and HTTP calls.
-	constants       *constantUses
-	testPositions   map[string]int
-	mapping         []string
-	hasScenarios    bool
+	inNodes          bool // The nodes of a scenario link it.
+	Path, Name, Dir  string
+	Fset             *token.FileSet
+	Files            []*File
+	Types            *types.Package
+	Info             *types.Info
+	Map              map[string]string // The -map options.
+	Quiet            bool              // Instrument only go statements, tests and exits.
+	Simulated        bool
+	rpcValues        bool // Record the contents of net/rpc and HTTP calls.
+	constants        *constantUses
+	testPositions    map[string]int
+	mapping          []string
+	hasScenarios     bool
+	isUnknownNetwork bool
 }
 
 // packageHook edits each package before the general instrumentation, dependencies first.

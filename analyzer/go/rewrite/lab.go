@@ -266,6 +266,7 @@ func instrumentNetwork(p *Package) {
 	payloads, handler := requestPayloads(p, call), handlerCall(p, dispatch)
 	if len(payloads) == 0 || handler == nil {
 		p.Gap(p.Files[0].AST.Pos(), "RPCs are not recorded: this labrpc is not recognized; restore the course's labrpc.go")
+		p.isUnknownNetwork = true
 		return
 	}
 	call.prepend("defer _ps.CallRPC(%s, %s).Return(&%s)",

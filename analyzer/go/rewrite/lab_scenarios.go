@@ -7,9 +7,51 @@ import (
 	"go/ast"
 	"go/types"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 )
+
+// courseInterfaces has the packages on which a search runs scenarios, by their names, and what the driver needs of each.
+var courseInterfaces = map[string]string{
+	"raft":    "`Raft`, `GetState`, `Make` and `ApplyMsg`",
+	"kvraft":  "`StartKVServer` and `MakeClerk`",
+	"raftkv":  "`StartKVServer` and `MakeClerk`",
+	"shardkv": "constructors of servers, clerks and the controller",
+}
+
+// reportMissingScenarios makes the tests of a lab record why its scenarios cannot run. It adds a test file, so that the
+// packages that import this one do not record that too.
+func (r *rewriter) reportMissingScenarios() {
+	const file = "package %s\n\nimport _ps %q\n\nfunc init() { _ps.Unchecked(nil, \"scenarios\", %q) }\n"
+	for _, pkg := range r.packages {
+		if !r.simulated || !isTestedLabPart(pkg) {
+			continue
+		}
+		if gap := r.scenarioGap(pkg); gap != "" {
+			r.files[filepath.Join(pkg.Dir, "peerscope_no_scenarios_test.go")] = fmt.Appendf(nil, file, pkg.Name, runtimePath, gap)
+		}
+	}
+}
+
+func isTestedLabPart(pkg *listing) bool {
+	isOfCourse := func(imported string) bool { return listed("labrpc tester1", path.Base(imported)) }
+	usesCourse := slices.ContainsFunc(concat(pkg.Imports, pkg.TestImports), isOfCourse)
+	hasTests := len(pkg.TestGoFiles)+len(pkg.XTestGoFiles) > 0
+	return courseInterfaces[pkg.Name] != "" && usesCourse && hasTests
+}
+
+func (r *rewriter) scenarioGap(pkg *listing) string {
+	const remedy = ", or pass `--scenarios never`"
+	switch {
+	case !slices.Contains(r.withScenarios, pkg):
+		const gap = "scenarios for package %s, because its interface is not recognized; keep the course's %s"
+		return fmt.Sprintf(gap, pkg.ImportPath, courseInterfaces[pkg.Name]) + remedy
+	case r.hasUnknownNetwork:
+		return "the faults of single messages in scenarios, because labrpc is not recognized; restore the course's labrpc.go" + remedy
+	}
+	return ""
+}
 
 // offerScenarios does nothing unless the constructor is the course's Make.
 func offerScenarios(p *Package, constructor *labFunc) {

@@ -92,6 +92,7 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 	stamp, _ := os.ReadFile(stampPath)
 	var last overlayStamp
 	if json.Unmarshal(stamp, &last) == nil && last.Project == fingerprint && last.Dependencies == hashSources(last.Replaced) {
+		last.printGaps()
 		return p.environment(), last.Mapping, nil
 	}
 	os.Remove(stampPath)
@@ -123,6 +124,8 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 		}
 	}
 	next.Mapping = strings.Join(r.mapping, "\n")
+	next.Gaps = r.gaps
+	next.printGaps()
 	stamp, _ = json.Marshal(next)
 	return p.environment(), next.Mapping, writeIfChanged(stampPath, stamp)
 }
@@ -132,6 +135,13 @@ type overlayStamp struct {
 	Project, Dependencies string   // Hashes.
 	Replaced              []string // The directories of those dependencies.
 	Mapping               string
+	Gaps                  []string // They belong to the overlay, so they also apply when it is reused.
+}
+
+func (stamp overlayStamp) printGaps() {
+	for _, gap := range stamp.Gaps {
+		fmt.Fprintln(os.Stderr, "not checked:", gap)
+	}
 }
 
 // fingerprint hashes everything that the overlay depends on, except for dependencies outside the project.

@@ -8,7 +8,6 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -30,6 +29,8 @@ type rewriter struct {
 	sharedFiles         map[string]bool
 	statements          statementTable
 	enumerations        *enumerations
+	hasUnknownNetwork   bool
+	gaps                []string // Those that no trace has. The stamp keeps them.
 }
 
 func rewriteAll(l *loader) *rewriter {
@@ -45,6 +46,7 @@ func rewriteAll(l *loader) *rewriter {
 	}
 	r.nameConstants()
 	r.addDaemons()
+	r.reportMissingScenarios()
 	return r
 }
 
@@ -121,6 +123,7 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 	} {
 		if err = r.attempt(p, u, rewritten, edit); err == nil {
 			r.mapping = append(r.mapping, p.mapping...)
+			r.hasUnknownNetwork = r.hasUnknownNetwork || p.isUnknownNetwork
 			if p.hasScenarios {
 				r.withScenarios = append(r.withScenarios, u.pkg)
 			}
@@ -137,8 +140,9 @@ const maxLeftOut = 16
 // attemptValues makes a package record its statements and values, after the other edits. Without that, a story ends
 // where it enters the package. A function whose detailed form does not compile is therefore left out alone.
 func (r *rewriter) attemptValues(p *Package, u unit, rewritten *view, edit func()) bool {
-	const notice = "the values of %s are not recorded, because its rewritten form does not compile (%v)\n"
-	known, leftOut, notices := r.statements, map[*ast.FuncDecl]bool{}, ""
+	const notice = "the values of %s are not recorded, because its rewritten form does not compile (%v)"
+	known, leftOut := r.statements, map[*ast.FuncDecl]bool{}
+	var notices []string
 	for {
 		err := r.attempt(p, u, rewritten, func() {
 			if edit(); !p.Quiet {
@@ -146,16 +150,17 @@ func (r *rewriter) attemptValues(p *Package, u unit, rewritten *view, edit func(
 			}
 		})
 		if err == nil {
-			fmt.Fprint(os.Stderr, notices)
+			r.gaps = append(r.gaps, notices...)
 			return true
 		}
 		r.statements = known
 		fn := functionAt(p, err)
 		if fn == nil || leftOut[fn] || len(leftOut) == maxLeftOut {
-			fmt.Fprintf(os.Stderr, notice, "package "+p.Path, err)
+			r.gaps = append(r.gaps, fmt.Sprintf(notice, "package "+p.Path, err))
 			return false
 		}
-		leftOut[fn], notices = true, notices+fmt.Sprintf(notice, "function "+fn.Name.Name, err)
+		leftOut[fn] = true
+		notices = append(notices, fmt.Sprintf(notice, "function "+fn.Name.Name, err))
 	}
 }
 

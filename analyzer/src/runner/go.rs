@@ -337,10 +337,15 @@ pub(crate) struct Overlay {
 impl Overlay {
     /// Returns the directories of the project's packages, and of the dependencies that the user can edit.
     pub(super) fn source_directories(&self) -> Vec<PathBuf> {
+        let replaced = self.stamped("Replaced").into_iter().map(PathBuf::from);
+        Packages::read(&self.directory, None).directories().map(Path::to_owned).chain(replaced).collect()
+    }
+
+    /// A list in the file in which the rewriter describes the overlay.
+    fn stamped(&self, key: &str) -> Vec<String> {
         let stamp = fs::read(self.directory.join("stamp")).unwrap_or_default();
-        let stamp: serde_json::Value = serde_json::from_slice(&stamp).unwrap_or_default();
-        let replaced = stamp["Replaced"].as_array().into_iter().flatten().filter_map(|it| it.as_str()).map(Path::new);
-        Packages::read(&self.directory, None).directories().chain(replaced).map(Path::to_owned).collect()
+        let mut stamp: serde_json::Map<_, _> = serde_json::from_slice(&stamp).unwrap_or_default();
+        stamp.remove(key).and_then(|list| serde_json::from_value(list).ok()).unwrap_or_default()
     }
 
     /// The table of statements that [`Project::instrument_values`] has written.

@@ -1,15 +1,18 @@
-//! Says which of Go's own checks a search does not make.
+//! Says which of Go's own checks a search does not make, and what its overlay lacks.
 
 use std::ffi::OsString;
 
 use super::{Overlay, flags};
 
-/// Returns the coverage gaps of a command, unless it is a script, whose flags are unknown.
+/// Returns the coverage gaps of a command. The flags of a script are unknown.
 pub(in crate::runner) fn of(command: &[OsString], overlay: &Overlay) -> Vec<String> {
-    match overlay.variables.get("GOFLAGS") {
-        Some(goflags) if super::program_name(command) == "go" => gaps(command, goflags),
-        _ => Vec::new(),
+    let mut all = overlay.stamped("Gaps");
+    if let Some(goflags) = overlay.variables.get("GOFLAGS")
+        && super::program_name(command) == "go"
+    {
+        all.extend(gaps(command, goflags));
     }
+    all
 }
 
 /// `goflags` is the overlay's `GOFLAGS`, which begins with the user's.
