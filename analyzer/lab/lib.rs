@@ -24,7 +24,7 @@ mod state;
 mod tasks;
 
 pub use self::clients::{Delivery, Operation, decides_on_snapshot, delivers, offers_snapshot};
-pub use self::notes::follow_clock;
+pub use self::notes::{follow_clock, gap};
 pub use self::protocol::Key;
 pub use self::reader::{Probe, Reader, content, peek};
 pub use self::sites::{after, at};

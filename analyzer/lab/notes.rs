@@ -37,6 +37,16 @@ pub(crate) fn phase(text: &str, step: Option<(&str, [u64; 4])>) {
     }
 }
 
+/// Records once that something is not checked.
+pub fn gap(text: &'static str) {
+    static RECORDED: Mutex<Vec<&str>> = Mutex::new(Vec::new());
+    let mut recorded = lock(&RECORDED);
+    if !recorded.contains(&text) {
+        recorded.push(text);
+        note(Kind::Gap, &[], &[text]);
+    }
+}
+
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

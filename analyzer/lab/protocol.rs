@@ -127,6 +127,8 @@ numbered! {
         Phase,
         /// The site and the reason for which the test is stopped.
         Abort,
+        /// What is not recorded.
+        Gap,
     }
 }
 

@@ -3,9 +3,11 @@
 //! Every line keeps its number. The copy calls the crate in `analyzer/lab`, and `docs/design/rust-labs.md` explains the
 //! design. Nothing here touches a file.
 
+mod conditions;
 mod course;
 mod declared;
 mod effects;
+mod limits;
 mod mapping;
 mod probes;
 #[path = "../lab/protocol.rs"]
@@ -21,6 +23,7 @@ mod watches;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+pub(crate) use self::limits::raise_recursion_limit;
 use self::mapping::Mapping;
 use self::source::File;
 use self::types::Types;
@@ -40,6 +43,8 @@ pub(crate) struct Rewritten {
     pub(crate) sources: Sources,
     /// What is not recorded, each with its remedy.
     pub(crate) gaps: Vec<String>,
+    /// Why no scenario can run on its Raft, with the remedy.
+    pub(crate) scenario_gap: Option<String>,
     /// The state mapping, as lines of `peerscope.toml`.
     pub(crate) mapping: Vec<String>,
 }
@@ -62,8 +67,17 @@ pub(crate) fn solution(sources: &Sources, course: Course, overrides: &[(String, 
     let mapping = Mapping::infer(&types, &overrides);
     let probed = probes::generate(&types, &mapping);
     solution::instrument(&files, &effects::Names::of(&files, &types, course), &probed, folder);
-    let gaps = [course::hook_solution(&files, course, glue, &probed), mapping.gaps.clone()].concat();
-    Rewritten { gaps, mapping: mapping.lines(), sources: File::edited(&files) }
+    course::hook_solution(&files, course);
+    let mut gaps = mapping.gaps.clone();
+    if !probed.has_apply_message {
+        gaps.push(format!("applied entries, because {}", course::UNKNOWN_APPLY_MESSAGE));
+    }
+    let scenario_gap = match course {
+        Course::TalentPlan => course::add_scenarios(&files, glue, &probed).err(),
+        Course::MadRaft => None,
+    };
+    let scenario_gap = scenario_gap.map(|why| format!("scenarios, because {why}"));
+    Rewritten { gaps, scenario_gap, mapping: mapping.lines(), sources: File::edited(&files) }
 }
 
 /// Edits talent-plan's network.

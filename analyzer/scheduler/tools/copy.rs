@@ -9,11 +9,13 @@ use std::process::{Output, Stdio};
 use std::{env, fs};
 
 use crate::call::{Call, variable};
+use crate::gaps::{self, Gap};
 
 pub(crate) const LAB: &str = "PEERSCOPE_LAB";
-/// The parts that a solution's copy can do without, and what is then missing.
-const SCENARIOS: [(&str, &str); 2] =
-    [("raft_scenario", "scenarios for Raft"), ("store_scenario", "scenarios for the key/value service")];
+/// The parts that a solution's copy can do without.
+const SCENARIOS: [&str; 2] = ["raft_scenario", "store_scenario"];
+/// The lints that a crate denies or forbids are not meant for our edits.
+const NO_LINTS: &str = "--cap-lints=allow";
 
 /// Compiles a dependency after `edit` has written its copy. Returns `None`, and prints nothing, if that does not work.
 pub(crate) fn compile_dependency(original: &Call, edit: impl Fn(&Path, &Path) -> io::Result<()>) -> Option<()> {
@@ -22,9 +24,11 @@ pub(crate) fn compile_dependency(original: &Call, edit: impl Fn(&Path, &Path) ->
     let mut call = Call(original.0.clone());
     call.0[root] = copy.join("lib.rs").into();
     call.0.push(format!("--remap-path-prefix={}={}", copy.display(), source.display()).into());
+    call.0.push(NO_LINTS.into());
     let done = edit(source, &copy).and_then(|()| run(&call));
     let _ = fs::remove_dir_all(&copy);
     let done = done.ok().filter(|done| done.status.success())?;
+    gaps::save(original, &[]).ok()?;
     let is_of_lab = call.texts().any(|word| word.starts_with("--extern=peerscope_lab="));
     let runtime = if is_of_lab { format!("\n# env-dep:{LAB}={}\n", variable(LAB)) } else { String::new() };
     finish(&call, &done, |list| list.replace(&escaped(&copy), &escaped(source)) + &runtime).ok()
@@ -43,7 +47,7 @@ pub(crate) fn compile_member(original: &Call) -> Option<io::Result<()>> {
     }
     let (copy, mut call) = (Path::new(directory).join("source/"), Call(original.0.clone()));
     call.0[root] = copy.join(&original.0[root]).into();
-    call.0.push("--cap-lints=allow".into());
+    call.0.push(NO_LINTS.into());
     // The lines of the network then stay those of a dependency, at which a search injects nothing.
     if kind != "network" {
         call.0.push(format!("--remap-path-prefix={}=", copy.display()).into());
@@ -53,35 +57,32 @@ pub(crate) fn compile_member(original: &Call) -> Option<io::Result<()>> {
             link_lab(&mut call)?;
         }
         let (done, failures) = first_that_compiles(call, original, kind)?;
-        fs::write(Path::new(directory).join("failures"), failures)?;
+        gaps::save(original, &failures)?;
         finish(original, &done, |list| format!("{}\n# env-dep:{name}={value}\n", list.replace(&escaped(&copy), "")))
     };
     Some(compile())
 }
 
-/// Also returns a line for each part that had to be left out.
-fn first_that_compiles(mut call: Call, original: &Call, kind: &str) -> io::Result<(Output, String)> {
-    let (mut scenarios, mut failures) = (Vec::new(), String::new());
+/// Also returns the parts that had to be left out.
+fn first_that_compiles(mut call: Call, original: &Call, kind: &str) -> io::Result<(Output, Vec<Gap>)> {
+    let (mut scenarios, mut failures) = (Vec::new(), Vec::new());
     if kind == "solution" {
         scenarios.extend(SCENARIOS);
         // The state is read while the solution has exclusive references to it.
         call.0.push("-Copt-level=0".into());
     }
     loop {
-        let options = scenarios.iter().map(|(name, _)| format!("--cfg=peerscope_{name}").into());
+        let options = scenarios.iter().map(|name| format!("--cfg=peerscope_{name}").into());
         let done = run(&Call(call.0.iter().cloned().chain(options).collect()))?;
         if done.status.success() {
             return Ok((done, failures));
         }
         let messages = String::from_utf8_lossy(&done.stderr);
         let error = messages.lines().find(|line| line.contains(r#""level":"error""#)).unwrap_or_default();
-        let because = format!("because Peerscope's edited copy does not compile ({})", describe(error));
-        match scenarios.iter().position(|(name, _)| error.contains(name)) {
-            Some(position) => failures += &format!("{}, {because}\n", scenarios.remove(position).1),
-            None if kind == "declared" => {
-                return Ok((run(original)?, format!("the lines of assignments, {because}\n")));
-            }
-            None => return Ok((run(original)?, format!("Raft's state, messages and scenarios, {because}\n"))),
+        let detail = describe(error);
+        match scenarios.iter().position(|name| error.contains(name)) {
+            Some(position) => failures.push(Gap { edit: scenarios.remove(position).into(), detail }),
+            None => return Ok((run(original)?, vec![Gap { edit: kind.into(), detail }])),
         }
     }
 }

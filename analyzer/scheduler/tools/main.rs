@@ -6,6 +6,7 @@
 mod call;
 mod copy;
 mod edits;
+mod gaps;
 mod madsim;
 mod runner;
 mod tokio;

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use crate::call::{Call, variable};
+use crate::gaps::{self, Gap};
 use crate::{copy, madsim, tokio};
 
 const FLAGS: [&str; 5] =
@@ -30,6 +31,7 @@ const LAB_NETWORK: [&str; 8] = [
 pub(crate) fn compile(directory: &Path, words: Vec<OsString>) -> io::Result<()> {
     let mut call = Call(words);
     if !call.texts().any(|word| word == "--target" || word.starts_with("--target=")) {
+        add_host_flags(&mut call);
         return Err(call.command().exec());
     }
     let unused = format!("PEERSCOPE_UNUSED_{}", variable("CARGO_PKG_NAME").replace('-', "_"));
@@ -40,33 +42,54 @@ pub(crate) fn compile(directory: &Path, words: Vec<OsString>) -> io::Result<()> 
         return ["rmeta", "rlib"].iter().try_for_each(|kind| fs::write(out.join(format!("lib{name}.{kind}")), ""));
     }
     add_flags(&mut call, directory)?;
+    let mut unedited = Vec::new();
+    let gap = |edit: &str| Gap { edit: edit.into(), detail: variable("CARGO_PKG_VERSION") };
     let is_tokio = variable("CARGO_CRATE_NAME") == "tokio" && call.has("feature=\"rt\"") && !call.has("loom");
-    if let Some((out, _)) = call.output().filter(|_| is_tokio) {
-        // The scheduler notices if tokio is not edited. This file lets the report name its version.
-        let note = out.join(format!("unedited-tokio-{}", variable("CARGO_PKG_VERSION")));
+    if is_tokio {
         let hooks = directory.join("tools/tokio/hooks.rs");
         if copy::compile_dependency(&call, |source, copy| tokio::edit_copy(source, copy, &hooks)).is_some() {
-            let _ = fs::remove_file(note);
             return Ok(());
         }
-        fs::write(note, "")?;
+        unedited.push(gap("tokio"));
     }
     if variable("CARGO_CRATE_NAME") == "madsim" && env::var_os(copy::LAB).is_some() && is_library {
         copy::link_lab(&mut call)?;
         if copy::compile_dependency(&call, madsim::edit_copy).is_some() {
             return Ok(());
         }
+        unedited.push(gap("madsim"));
     }
-    copy::compile_member(&call).unwrap_or_else(|| Err(call.command().exec()))
+    if let Some(result) = copy::compile_member(&call) {
+        return result;
+    }
+    gaps::save(&call, &unedited)?;
+    Err(call.command().exec())
 }
 
-/// Two flags of the user are undone: a static binary cannot load the scheduler, and remapped paths hide the user's lines.
-fn add_flags(call: &mut Call, directory: &Path) -> io::Result<()> {
+/// Gives a build script, a procedural macro or one of their dependencies the user's rustflags, which Cargo withholds
+/// because of our `--target`.
+fn add_host_flags(call: &mut Call) {
+    // Cargo and build scripts also call the compiler to ask about it.
+    let is_crate = call.values("--crate-name").any(|name| name == variable("CARGO_CRATE_NAME"));
+    if is_crate {
+        let flags = variable("PEERSCOPE_HOST_RUSTFLAGS");
+        call.0.extend(flags.split_terminator('\x1f').map(OsString::from));
+        link_dynamically(call);
+    }
+}
+
+/// A static binary cannot load the scheduler, and a procedural macro cannot be static.
+fn link_dynamically(call: &mut Call) {
     for word in &mut call.0 {
         if let Some(text) = word.to_str().filter(|text| text.contains("target-feature=")) {
             *word = text.replace("+crt-static", "-crt-static").into();
         }
     }
+}
+
+/// Two flags of the user are undone: static linking, and remapped paths, which hide the user's lines.
+fn add_flags(call: &mut Call, directory: &Path) -> io::Result<()> {
+    link_dynamically(call);
     let mut flags = Vec::from(FLAGS.map(String::from));
     flags.push(format!("-Lnative={}", directory.display()));
     if !["debuginfo=2", "-Cdebuginfo=2", "-g"].iter().any(|flag| call.has(flag)) {

@@ -9,6 +9,7 @@ pub(crate) mod copies;
 mod event;
 mod events;
 mod functions;
+mod gaps;
 mod lab;
 mod nextest;
 mod output;
@@ -16,6 +17,7 @@ pub(crate) mod process;
 #[path = "../../scheduler/protocol.rs"]
 #[rustfmt::skip]
 mod protocol;
+mod rustflags;
 mod source;
 pub(crate) mod suite;
 mod symbols;

@@ -32,6 +32,14 @@ pub(crate) enum JobState {
     Exited,
 }
 
+/// Creates a symbolic link at `path`.
+pub(crate) fn link(target: &std::path::Path, path: &std::path::Path) -> std::io::Result<()> {
+    cfg_select! {
+        unix => std::os::unix::fs::symlink(target, path),
+        _ => std::os::windows::fs::symlink_file(target, path),
+    }
+}
+
 /// Makes glibc return large blocks to the system when they are freed. By default it raises that threshold up to 32 MiB,
 /// and each thread's arena then keeps the temporary tables of earlier analysis stages. Also disables fast bins, whose
 /// deferred merging misses the CPU cache when there are many findings.

@@ -9,6 +9,9 @@ use super::Course;
 use super::probes::Probed;
 use super::source::{File, Function, range, words};
 
+pub(super) const UNKNOWN_APPLY_MESSAGE: &str =
+    "`ApplyMsg` has no `index` and no bytes of a command; give it the fields that it has in the course";
+
 /// The folder of the Raft, if `path` is its tester.
 pub(super) fn raft_folder(path: &str) -> Option<&str> {
     let folder = path.strip_suffix("/config.rs").or(path.strip_suffix("/tester.rs"))?;
@@ -45,22 +48,23 @@ fn append(files: &[File<'_>], path_end: &str, code: &str) {
     files.iter().filter(|file| file.path.ends_with(path_end)).for_each(|file| file.append(code));
 }
 
-/// Returns what is not recorded.
-pub(super) fn hook_solution(files: &[File<'_>], course: Course, glue: &Path, probed: &Probed) -> Vec<String> {
+pub(super) fn hook_solution(files: &[File<'_>], course: Course) {
     // Any module can add functions to this type, and call those of another.
     append(files, "src/lib.rs", " pub(crate) struct PeerscopeLab;");
-    let mut gaps = Vec::new();
     for file in files {
         file.functions().iter().for_each(|function| hook(file, function, course));
     }
     hook_install(files);
+}
+
+/// The error says why no scenario can run on the Raft, and has the remedy.
+pub(super) fn add_scenarios(files: &[File<'_>], glue: &Path, probed: &Probed) -> Result<(), String> {
     if !probed.has_apply_message {
-        gaps.push("applied entries and scenarios, because `ApplyMsg` has no `index` and no bytes of a command".into());
-    } else if course == Course::TalentPlan {
-        gaps.extend(add_raft_scenario(files, glue));
-        add_scenario(files, ("kvraft", "store_scenario"), "", glue);
+        return Err(UNKNOWN_APPLY_MESSAGE.into());
     }
-    gaps
+    add_scenario(files, ("kvraft", "store_scenario"), "", glue);
+    add_raft_scenario(files, glue)
+        .map_err(|why| format!("{why}; restore the course's tester, or pass `--scenarios never`"))
 }
 
 fn hook(file: &File<'_>, function: &Function<'_>, course: Course) {
@@ -128,16 +132,23 @@ fn wrap_body(file: &File<'_>, function: &Function<'_>, before: &str, returned: &
     file.end_block(function.body, &format!("{closing}; {after}; result"));
 }
 
-/// Returns what the scenarios leave out.
-fn add_raft_scenario(files: &[File<'_>], glue: &Path) -> Option<String> {
-    let tester = files.iter().find(|file| raft_folder(file.path).is_some())?;
+fn add_raft_scenario(files: &[File<'_>], glue: &Path) -> Result<(), String> {
+    let find = |name: &str| {
+        let file = files.iter().find(|file| file.path.ends_with(name));
+        file.ok_or_else(|| format!("{name} is missing or cannot be parsed"))
+    };
+    let tester = find("src/raft/config.rs")?;
+    find("src/raft/tests.rs")?;
+    let lacks = |what: &str| format!("{} has no {what}", tester.path);
     let functions = tester.functions();
-    let constructor = functions.iter().find(|it| it.owner == "Config" && it.name == "new")?;
+    let constructor = functions.iter().find(|it| it.owner == "Config" && it.name == "new");
+    let constructor = constructor.ok_or_else(|| lacks("`Config::new`"))?;
+    let start = functions.iter().find(|it| tester.text_of(it.body).contains("add_server"));
+    let start = start.ok_or_else(|| lacks("call of `add_server`"))?;
     let mut channel = ApplyChannel(None);
-    let start = functions.iter().find(|it| tester.text_of(it.body).contains("add_server"))?;
     channel.visit_block(start.body);
     let (Some(receiver), Some(peer)) = (channel.0, start.parameters().into_iter().next()) else {
-        return Some(format!("scenarios, because {} does not read the apply channel with `for_each`", tester.path));
+        return Err(format!("{} does not read the apply channel with `for_each`", tester.path));
     };
     let name = tester.text_of(receiver);
     let divert =
@@ -162,7 +173,7 @@ fn add_raft_scenario(files: &[File<'_>], glue: &Path) -> Option<String> {
         macro_rules! with_snapshots {{ ($code:expr) => {{ {snapshots} }} }}"
     );
     add_scenario(files, ("raft", "raft_scenario"), &macros, glue);
-    None
+    Ok(())
 }
 
 /// The wrapper of `rustc` sets the `cfg` of a scenario, unless that does not compile.

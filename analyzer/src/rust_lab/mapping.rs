@@ -214,7 +214,8 @@ fn is_role(types: &Types<'_>, path: &Path) -> bool {
         }
         Leaf::Type(index) => {
             let variants = &types.all[index].variants;
-            variants.iter().any(|it| rank("leader", it).is_some()) && variants.iter().any(|it| is_follower(it))
+            variants.iter().any(|it| rank("leader", &it.name).is_some())
+                && variants.iter().any(|it| is_follower(&it.name))
         }
         leaf => matches!(leaf, Leaf::Flag | Leaf::Number),
     }

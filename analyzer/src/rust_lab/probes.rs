@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::mapping::{Mapping, is_follower, rank};
 use super::protocol::{Key, role};
-use super::types::{Leaf, Path, Step, Types};
+use super::types::{Leaf, Path, Step, Types, Variant};
 
 const READER: &str = "r: &mut ::peerscope_lab::Reader";
 
@@ -62,15 +62,15 @@ struct Generator<'a> {
 
 impl Generator<'_> {
     fn add_item(&self, beside: usize, code: &str) {
-        self.types.all[beside].home.inspect(|(file, offset)| file.insert(*offset, code));
+        let definition = &self.types.all[beside];
+        if let Some((file, offset)) = definition.home {
+            file.insert(offset, &format!(" {}{code}", definition.condition.attribute()));
+        }
     }
 
     fn implement(&self, index: usize, code: &str) {
         let method = format!("fn read(&self, {READER}) {{ let x = self; {code} }}");
-        self.add_item(
-            index,
-            &format!(" impl ::peerscope_lab::Probe for {} {{ {method} }}", self.types.all[index].name),
-        );
+        self.add_item(index, &format!("impl ::peerscope_lab::Probe for {} {{ {method} }}", self.types.all[index].name));
     }
 
     fn value(&mut self, key: Key, path: &Path) -> String {
@@ -106,13 +106,16 @@ impl Generator<'_> {
                 self.methods += 1;
                 let (owner, name) = (&self.types.all[*index].name, format!("peerscope_{}", self.methods));
                 let method = format!("pub(crate) fn {name}(&self, {READER}, i: usize) {{ let x = self; {rest} }}");
-                self.add_item(*index, &format!(" impl {owner} {{ {method} }}"));
-                format!("x.{name}(r, {i});")
+                self.add_item(*index, &format!("impl {owner} {{ {method} }}"));
+                self.types.all[*index].condition.guard(owner, format!("x.{name}(r, {i});"))
             }
             Step::Type(_) => rest,
-            Step::Field { variant: None, name } => format!("{{ let x = &x.{name}; {rest} }}"),
-            Step::Field { variant: Some(variant), name } => {
-                format!("if let Self::{variant} {{ {name}: x, .. }} = x {{ {rest} }} else {{ {absent} }}")
+            Step::Field { variant: None, name, condition } => {
+                condition.guard(name, format!("{{ let x = &x.{name}; {rest} }}"))
+            }
+            Step::Field { variant: Some(variant), name, condition } => {
+                let code = format!("if let Self::{variant} {{ {name}: x, .. }} = x {{ {rest} }} else {{ {absent} }}");
+                condition.guard(&format!("{variant}.{name}"), code)
             }
             Step::Arc if can_change && !is_in_collection => format!("r.shared(x, |x, r| {{ {rest} }});"),
             Step::Arc | Step::Pointer => format!("{{ let x = &**x; {rest} }}"),
@@ -154,7 +157,7 @@ impl Generator<'_> {
         self.implement(index, &code);
         self.add_item(
             index,
-            " impl crate::PeerscopeLab { pub(crate) fn sends<T>(value: T) -> T {
+            "impl crate::PeerscopeLab { pub(crate) fn sends<T>(value: T) -> T {
                 if ::std::any::type_name::<T>() == ::std::any::type_name::<ApplyMsg>() {
                     ::peerscope_lab::delivers(unsafe { &*(&value as *const T as *const ApplyMsg) });
                 }
@@ -166,20 +169,21 @@ impl Generator<'_> {
 }
 
 /// An expression for the role in `x`. A struct is the state of a leader.
-fn role_of(variants: &[String]) -> String {
+fn role_of(variants: &[Variant]) -> String {
     if variants.is_empty() {
         return role::LEADER.to_string();
     }
-    let best = |key| variants.iter().filter_map(|it| Some((rank(key, it)?, it))).min_by_key(|it| it.0).map(|it| it.1);
+    let names = || variants.iter().map(|variant| &variant.name);
+    let best = |key| names().filter_map(|it| Some((rank(key, it)?, it))).min_by_key(|it| it.0).map(|it| it.1);
     let follower = if best("candidate").is_some() { role::FOLLOWER } else { role::NOT_LEADER };
-    let arm = |variant: &String| {
-        let value = match Some(variant) {
+    let arm = |Variant { name, condition }: &Variant| {
+        let value = match Some(name) {
             own if own == best("leader") => role::LEADER,
             own if own == best("candidate") => role::CANDIDATE,
-            _ if is_follower(variant) => follower,
+            _ if is_follower(name) => follower,
             _ => role::OTHER,
         };
-        format!("Self::{variant} {{ .. }} => {value},")
+        format!("{}Self::{name} {{ .. }} => {value},", condition.attribute())
     };
     format!("match x {{ {} }}", String::from_iter(variants.iter().map(arm)))
 }

@@ -70,6 +70,43 @@ fn what_is_missing_or_invalid_has_a_remedy() {
 }
 
 #[test]
+fn scenarios_that_cannot_be_added_have_a_reason() {
+    const CONSTRUCTOR: &str = "impl Config { fn new(n: usize) {} }";
+    let gap = |code: &str, tester: &str, tests: &str| {
+        let files = [(PATH, code), ("src/raft/config.rs", tester), (tests, "")];
+        let sources = Sources::from(files.map(|(path, text)| (path.into(), text.into())));
+        solution(&sources, Course::TalentPlan, &[], Path::new("glue")).scenario_gap.unwrap_or_default()
+    };
+    let with_start = |body: &str| format!("{CONSTRUCTOR} fn start1(i: usize) {{ net.add_server(s); {body} }}");
+    let (whole, tests) = (with_start("rx.for_each(apply);"), "src/raft/tests.rs");
+    assert_eq!(gap(STATE, &whole, tests), "");
+    assert!(gap("struct ApplyMsg;", &whole, tests).contains("`ApplyMsg` has no `index`"));
+    assert!(gap(STATE, &whole, "src/raft/checks.rs").contains("src/raft/tests.rs is missing"));
+    assert!(gap(STATE, "", tests).contains("has no `Config::new`; restore"));
+    assert!(gap(STATE, CONSTRUCTOR, tests).contains("has no call of `add_server`"));
+    assert!(gap(STATE, &with_start(""), tests).contains("with `for_each`"));
+}
+
+#[test]
+fn a_field_of_every_build_is_preferred() {
+    let code = "struct Raft { #[cfg(debug)] commit: u64, term: u64, hard: Hard } struct Hard { commit: u64 }";
+    assert!(rewrite(code, "", &[]).mapping.contains(&"commit = \"hard.commit\"".into()));
+}
+
+#[test]
+fn the_recursion_limit_is_raised_tenfold() {
+    for (original, expected) in [
+        ("\u{feff}//! A lab.", r#"#![recursion_limit = "1280"] //! A lab."#),
+        (r#"#![recursion_limit = "256"]"#, r#"#![recursion_limit = "2560"]"#),
+        (r#"#![cfg_attr(test, recursion_limit = "300")]"#, r#"#![cfg_attr(test, recursion_limit = "3000")]"#),
+    ] {
+        let mut text = original.to_owned();
+        raise_recursion_limit(&mut text);
+        assert_eq!(text, expected);
+    }
+}
+
+#[test]
 fn a_setter_relays_and_a_decision_does_not() {
     let text = edited("fn set(&mut self, t: u64) { self.term = t; }\nfn step(&mut self) { if x { self.term = 0 } }");
     assert!(text.contains("after(at(\"10\", 7), self.term = t)"), "{text}");

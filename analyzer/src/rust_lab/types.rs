@@ -4,6 +4,7 @@ use regex::Regex;
 use syn::{GenericArgument, Item, PathArguments, Type};
 
 use super::Sources;
+use super::conditions::Condition;
 use super::source::{File, range};
 use crate::course::is_tester_file;
 
@@ -11,15 +12,49 @@ use crate::course::is_tester_file;
 const MAX_STEPS: usize = 12;
 const MAX_PATHS: usize = 2000;
 
+#[derive(Default)]
 pub(super) struct Definition<'f> {
     pub(super) name: String,
     /// Where code that uses its private fields can go. A type of prost has no such fields.
     pub(super) home: Option<(&'f File<'f>, usize)>,
     /// Whether it is in the folder of Raft.
     pub(super) is_of_raft: bool,
-    pub(super) variants: Vec<String>,
-    /// The variant, name and type of each field.
-    fields: Vec<(Option<String>, String, Type)>,
+    pub(super) condition: Condition,
+    pub(super) variants: Vec<Variant>,
+    fields: Vec<Field>,
+}
+
+pub(super) struct Variant {
+    pub(super) name: String,
+    pub(super) condition: Condition,
+}
+
+struct Field {
+    variant: Option<String>,
+    name: String,
+    /// It includes that of the variant.
+    condition: Condition,
+    content: Type,
+}
+
+impl Definition<'_> {
+    fn add_fields(&mut self, variant: Option<&Variant>, fields: &syn::Fields) {
+        for (position, field) in fields.iter().enumerate() {
+            let own = Condition::of(&field.attrs);
+            let condition = variant.map_or(own.clone(), |variant| variant.condition.and(&own));
+            let name = field.ident.as_ref().map_or(position.to_string(), ToString::to_string);
+            let variant = variant.map(|variant| variant.name.clone());
+            match self.fields.iter_mut().find(|other| other.variant == variant && other.name == name) {
+                // The same field, for other builds.
+                Some(other) => other.condition = other.condition.or(&condition),
+                None => self.fields.push(Field { variant, name, condition, content: field.ty.clone() }),
+            }
+            // The numbers of the later fields depend on the build.
+            if field.ident.is_none() && !own.is_always_true() {
+                break;
+            }
+        }
+    }
 }
 
 /// One step from a value to a part of it.
@@ -30,6 +65,7 @@ pub(super) enum Step {
     Field {
         variant: Option<String>,
         name: String,
+        condition: Condition,
     },
     Pointer,
     Arc,
@@ -68,10 +104,14 @@ impl Path {
     /// Its variants and fields, as in `role.Leader.next_index`.
     pub(super) fn name(&self) -> String {
         let names = self.steps.iter().flat_map(|step| match step {
-            Step::Field { variant, name } => [variant.as_deref(), Some(name.as_str())],
+            Step::Field { variant, name, .. } => [variant.as_deref(), Some(name.as_str())],
             _ => [None; 2],
         });
         Vec::from_iter(names.flatten()).join(".")
+    }
+
+    fn is_conditional(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step, Step::Field { condition, .. } if !condition.is_always_true()))
     }
 
     pub(super) fn collections(&self) -> usize {
@@ -97,28 +137,32 @@ impl<'f> Types<'f> {
     }
 
     fn add(&mut self, file: &'f File<'f>, item: &'f Item, is_of_raft: bool) {
-        let (name, generics, groups) = match item {
-            Item::Struct(it) => (&it.ident, &it.generics, vec![(None, &it.fields)]),
-            Item::Enum(it) => {
-                let variants = it.variants.iter().map(|variant| (Some(variant.ident.to_string()), &variant.fields));
-                (&it.ident, &it.generics, variants.collect())
-            }
+        let (name, generics, attributes) = match item {
+            Item::Struct(it) => (&it.ident, &it.generics, &it.attrs),
+            Item::Enum(it) => (&it.ident, &it.generics, &it.attrs),
             Item::Type(alias) => return self.aliases.push((alias.ident.to_string(), &alias.ty)),
             _ => return,
         };
         if !generics.params.is_empty() {
             return;
         }
-        let mut fields = Vec::new();
-        for (variant, group) in &groups {
-            for (position, field) in group.iter().enumerate() {
-                let name = field.ident.as_ref().map_or(position.to_string(), ToString::to_string);
-                fields.push((variant.clone(), name, field.ty.clone()));
+        let mut definition = Definition {
+            name: name.to_string(),
+            home: Some((file, range(item).end)),
+            is_of_raft,
+            condition: Condition::of(attributes),
+            ..Definition::default()
+        };
+        if let Item::Struct(it) = item {
+            definition.add_fields(None, &it.fields);
+        } else if let Item::Enum(it) = item {
+            for syntax in &it.variants {
+                let variant = Variant { name: syntax.ident.to_string(), condition: Condition::of(&syntax.attrs) };
+                definition.add_fields(Some(&variant), &syntax.fields);
+                definition.variants.push(variant);
             }
         }
-        let variants = groups.into_iter().filter_map(|(variant, _)| variant).collect();
-        let home = Some((file, range(item).end));
-        self.all.push(Definition { name: name.to_string(), home, is_of_raft, variants, fields });
+        self.all.push(definition);
     }
 
     /// Adds the structs that prost generates from a `.proto` file.
@@ -130,7 +174,12 @@ impl<'f> Types<'f> {
             match (part(1), part(2), open.last()) {
                 ("", "", _) if part(0) == "}" => _ = open.pop(),
                 ("", "", Some(&Some(message))) if !part(5).is_empty() => {
-                    let field = prost_type(part(3), part(4)).map(|rust| (None, snake_case(part(5)), rust));
+                    let field = prost_type(part(3), part(4)).map(|content| Field {
+                        variant: None,
+                        name: snake_case(part(5)),
+                        condition: Condition::default(),
+                        content,
+                    });
                     let message: &mut Definition<'_> = &mut self.all[message];
                     message.fields.extend(field);
                 }
@@ -139,8 +188,7 @@ impl<'f> Types<'f> {
                 ("", _, _) => open.push(None),
                 (_, name, _) => {
                     open.push(Some(self.all.len()));
-                    let (variants, fields) = Default::default();
-                    self.all.push(Definition { name: name.into(), home: None, is_of_raft, variants, fields });
+                    self.all.push(Definition { name: name.into(), is_of_raft, ..Definition::default() });
                 }
             }
         }
@@ -155,11 +203,13 @@ impl<'f> Types<'f> {
         (0..self.all.len()).filter(|index| self.all[*index].name == name).min_by_key(distance)
     }
 
-    /// The paths from a definition, with the fewest fields first. The very first ends at the definition itself.
+    /// The paths from a definition, with the fewest fields first. The very first ends at the definition itself. Those that
+    /// only some builds have come last.
     pub(super) fn paths(&self, root: usize) -> Vec<Path> {
         let mut paths = Vec::new();
         self.enter(root, &[], &mut paths);
-        paths.sort_by_key(|path| path.steps.iter().filter(|step| matches!(step, Step::Field { .. })).count());
+        let fields = |path: &Path| path.steps.iter().filter(|step| matches!(step, Step::Field { .. })).count();
+        paths.sort_by_key(|path| (path.is_conditional(), fields(path)));
         paths
     }
 
@@ -169,9 +219,9 @@ impl<'f> Types<'f> {
         }
         let steps = [outer, &[Step::Type(index)]].concat();
         paths.push(Path { steps: steps.clone(), leaf: Leaf::Type(index) });
-        for (variant, name, inner) in &self.all[index].fields {
-            let field = Step::Field { variant: variant.clone(), name: name.clone() };
-            self.follow(inner, index, &[&steps[..], &[field]].concat(), paths);
+        for Field { variant, name, condition, content } in &self.all[index].fields {
+            let field = Step::Field { variant: variant.clone(), name: name.clone(), condition: condition.clone() };
+            self.follow(content, index, &[&steps[..], &[field]].concat(), paths);
         }
     }
 
@@ -189,7 +239,9 @@ impl<'f> Types<'f> {
         let (name, argument) = match inner {
             Type::Tuple(tuple) => {
                 for (position, part) in tuple.elems.iter().enumerate() {
-                    self.follow(part, user, &with(Step::Field { variant: None, name: position.to_string() }), paths);
+                    let field =
+                        Step::Field { variant: None, name: position.to_string(), condition: Condition::default() };
+                    self.follow(part, user, &with(field), paths);
                 }
                 return;
             }

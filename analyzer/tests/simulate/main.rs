@@ -5,6 +5,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 mod adapters;
+mod builds;
 mod nodes;
 mod panics;
 mod protocols;

@@ -11,6 +11,7 @@ use std::{fs, io};
 use super::redirect;
 use crate::cli::Failure;
 use crate::runner::cache::{self, CARGO_BOUNDARY};
+use crate::runner::os::link;
 
 /// A larger file is data and not source, so it is linked.
 const MAX_FILE: u64 = 16 << 20;
@@ -166,11 +167,4 @@ impl ProjectCopy {
 /// Where the absolute `path` is in the mirror at `base`.
 pub(super) fn mirrored(base: &Path, path: &Path) -> PathBuf {
     base.join(PathBuf::from_iter(path.components().filter(|part| matches!(part, Component::Normal(_)))))
-}
-
-fn link(target: &Path, path: &Path) -> io::Result<()> {
-    cfg_select! {
-        unix => std::os::unix::fs::symlink(target, path),
-        _ => std::os::windows::fs::symlink_file(target, path),
-    }
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::toolchain::TARGET;
+use crate::runner::cache;
 
 /// The flags of our wrapper with which a directory was built, and the manifest of each package in it. Several projects
 /// can share the directory.
@@ -14,15 +15,22 @@ pub(super) fn inside(target: &Path) -> io::Result<PathBuf> {
     std::path::absolute(target.join("peerscope-simulate"))
 }
 
-/// Returns the directory in `target` for a workspace with these `members`, each with its manifest. A lab is compiled
-/// with other flags, so it has a directory of its own.
+/// Returns the directory in `target` for a workspace with these `members`, each with its manifest. Builds that differ in
+/// ways that Cargo does not see each have a directory of their own: that of a lab, and those with `host_flags`.
 pub(super) fn prepare<'m>(
     target: &Path,
     is_lab: bool,
+    host_flags: &str,
     flags: String,
     members: impl Iterator<Item = (&'m str, &'m Path)>,
 ) -> io::Result<PathBuf> {
-    let directory = if is_lab { inside(target)?.join("lab-build") } else { inside(target)? };
+    let mut directory = inside(target)?;
+    if is_lab {
+        directory.push("lab-build");
+    }
+    if !host_flags.is_empty() {
+        directory.push(format!("rustflags-{}", cache::key(host_flags)));
+    }
     let path = directory.join("flags");
     let old_text = fs::read(&path).unwrap_or_default();
     let (old_flags, mut manifests): Stamp = serde_json::from_slice(&old_text).unwrap_or_default();
@@ -106,7 +114,7 @@ mod tests {
     fn a_copy_starts_with_the_builds_of_dependencies_only() {
         let [original, copy] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let files = |target: &Path, manifest: &str| {
-            let directory = prepare(target, false, "1".into(), [("own", Path::new(manifest))].into_iter()).unwrap();
+            let directory = prepare(target, false, "", "1".into(), [("own", Path::new(manifest))].into_iter()).unwrap();
             ["own", "other"]
                 .map(|package| directory.join(TARGET).join(format!("debug/.fingerprint/{package}-12ab/lib")))
         };
@@ -125,7 +133,7 @@ mod tests {
         let target = tempfile::tempdir().unwrap();
         let kept = |(flags, name, manifest): (&str, &str, &str)| {
             let directory =
-                prepare(target.path(), false, flags.into(), [(name, Path::new(manifest))].into_iter()).unwrap();
+                prepare(target.path(), false, "", flags.into(), [(name, Path::new(manifest))].into_iter()).unwrap();
             ["a", "a-b"].map(|package| {
                 let unit = directory.join(TARGET).join(format!("debug/.fingerprint/{package}-12ab"));
                 let is_kept = unit.exists();
@@ -135,7 +143,7 @@ mod tests {
         };
         let builds = [("1", "a", "/a"), ("1", "a-b", "/b"), ("1", "a", "/a"), ("1", "a", "/new"), ("2", "a", "/new")];
         assert_eq!(builds.map(kept), [[false; 2], [true; 2], [true; 2], [false, true], [false; 2]]);
-        prepare(target.path(), true, "3".into(), std::iter::empty()).unwrap();
+        prepare(target.path(), true, "", "3".into(), std::iter::empty()).unwrap();
         assert_eq!(kept(("2", "a", "/new")), [true; 2], "a lab leaves the builds of other projects alone");
     }
 }

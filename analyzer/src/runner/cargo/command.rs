@@ -2,6 +2,7 @@
 
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
+use std::process::{Command, Stdio};
 
 /// Cargo's options before the subcommand that take a value.
 const GLOBAL_OPTIONS: [&str; 4] = ["--color", "--config", "-C", "-Z"];
@@ -33,6 +34,19 @@ pub(crate) fn runs_binaries(command: &[OsString]) -> bool {
 /// The name after `cargo +`.
 pub(super) fn toolchain(command: &[OsString]) -> Option<&str> {
     command.get(1)?.to_str()?.strip_prefix('+')
+}
+
+/// Another subcommand of the same Cargo and toolchain, with the values that `command` has for these `options`.
+pub(super) fn with_subcommand(command: &[OsString], subcommand: &str, options: &[&str]) -> Command {
+    let mut cargo = Command::new(&command[0]);
+    cargo.args(toolchain(command).map(|name| format!("+{name}")));
+    cargo.arg(subcommand).stdin(Stdio::null());
+    for option in options {
+        for value in without_option(command, option).1 {
+            cargo.arg(option).arg(value);
+        }
+    }
+    cargo
 }
 
 /// Whether the command passes `flag` to Cargo, and not to the program.

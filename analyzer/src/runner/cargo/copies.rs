@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use super::gaps::Gap;
 use super::toolchain::{OLDEST_FOR_LABS, Toolchain};
 use super::workspace::{Package, Workspace};
-use crate::runner::{Error, Observer, cache};
+use crate::runner::{Error, Observer, cache, os};
 use crate::rust_lab::{self, Course, Rewritten, Sources};
 use crate::settings::Settings;
 
@@ -17,10 +19,12 @@ const MAX_FILE_BYTES: u64 = 1 << 20;
 #[derive(Default)]
 pub(super) struct Copies {
     directory: PathBuf,
+    /// That of the workspace.
+    root: PathBuf,
     /// `scheduler/tools/copy.rs` describes them.
     pub(super) variables: Vec<(String, OsString)>,
-    /// What is not recorded, by the directory and the name of each edited package.
-    gaps: BTreeMap<(PathBuf, String), Vec<String>>,
+    /// What is not recorded, by the directory of each edited package. The build may add more.
+    pub(super) gaps: BTreeMap<PathBuf, Vec<Gap>>,
     pub(super) course: Option<Course>,
 }
 
@@ -53,8 +57,9 @@ pub(crate) fn mapping(command: &[OsString], settings: &Settings) -> Result<Vec<S
         let why = "found no solution of talent-plan or MadRaft that is without an adapter";
         return Err(Error::Other(format!("{why}; declare the state of any other Raft with `peerscope::raft_state!`")));
     };
-    let Rewritten { mapping, gaps, .. } = rust_lab::solution(&sources, course, settings.rust_mapping(), Path::new(""));
-    Ok(mapping.into_iter().chain(gaps.iter().map(|gap| format!("# {gap}"))).collect())
+    let rewritten = rust_lab::solution(&sources, course, settings.rust_mapping(), Path::new(""));
+    let gaps = rewritten.scenario_gap.iter().chain(&rewritten.gaps).map(|gap| format!("# {gap}"));
+    Ok(rewritten.mapping.into_iter().chain(gaps).collect())
 }
 
 impl Copies {
@@ -66,7 +71,7 @@ impl Copies {
         observer: &dyn Observer,
     ) -> Result<Copies, Error> {
         let directory = builds.join("copies").join(cache::key(&workspace.root));
-        let mut copies = Copies { directory, ..Copies::default() };
+        let mut copies = Copies { directory, root: workspace.root.clone(), ..Copies::default() };
         let Some((package, sources, course)) = find_solution(workspace) else {
             for package in workspace.packages.iter().filter(|package| depends_on(package, "peerscope")) {
                 let sources = read(workspace, package);
@@ -77,9 +82,8 @@ impl Copies {
             return Ok(copies);
         };
         let Some(runtime) = toolchain.lab_runtime(observer)? else {
-            let gap =
-                format!("Raft's state and scenarios, which need Rust 1.{OLDEST_FOR_LABS}; use `cargo +stable test`");
-            copies.gaps.insert(key_of(package), vec![gap]);
+            let why = format!("they need Rust 1.{OLDEST_FOR_LABS}; use `cargo +stable test`");
+            copies.gaps.insert(directory_of(package), vec![Gap::of_unedited_lab(course, &why)]);
             return Ok(copies);
         };
         let glue = runtime.with_file_name("glue");
@@ -100,47 +104,68 @@ impl Copies {
 
     fn add(&mut self, package: &Package, kind: &str, rewritten: Rewritten, mut sources: Sources) -> Result<(), Error> {
         sources.extend(rewritten.sources);
+        let crate_roots = package.targets.iter().filter_map(|target| target.src_path.strip_prefix(&self.root).ok());
+        for path in crate_roots {
+            if let Some(text) = sources.get_mut(&path.display().to_string()) {
+                rust_lab::raise_recursion_limit(text);
+            }
+        }
         let directory = self.directory.join(&package.name);
         let (stamp, value) = (
             directory.join("key"),
             format!("{kind} {} {}", cache::key((&sources, &self.variables)), directory.display()),
         );
-        let write = || -> io::Result<()> {
-            // A module that the user has deleted must be missing here too.
-            let _ = fs::remove_dir_all(directory.join("source"));
-            for (path, text) in &sources {
-                let path = directory.join("source").join(path);
-                fs::create_dir_all(path.parent().unwrap_or(&directory)).and_then(|()| fs::write(path, text))?;
-            }
-            fs::write(&stamp, &value)
-        };
+        fs::create_dir_all(&directory).map_err(Error::at(&directory))?;
+        let _lock = cache::lock(&directory)?;
+        let copy = directory.join("source");
         if fs::read_to_string(&stamp).ok().as_ref() != Some(&value) {
-            write().map_err(Error::at(&directory))?;
+            write(&sources, &copy).and_then(|()| fs::write(&stamp, &value)).map_err(Error::at(&directory))?;
         }
+        link_the_rest(&self.root, &copy).map_err(Error::at(&directory))?;
         self.variables.push((format!("PEERSCOPE_COPY_{}", package.name.replace('-', "_")), value.into()));
-        self.gaps.insert(key_of(package), rewritten.gaps);
+        let scenario_gap = rewritten.scenario_gap.map(Gap::of_scenarios);
+        let gaps = scenario_gap.into_iter().chain(rewritten.gaps.into_iter().map(Gap::lesser));
+        self.gaps.insert(directory_of(package), gaps.collect());
         Ok(())
-    }
-
-    /// What is not recorded, by the directory of a package. Call it after the build, in which a copy may have failed.
-    pub(super) fn gaps(&self, observer: &dyn Observer) -> BTreeMap<PathBuf, Vec<String>> {
-        let of_package = |((directory, name), gaps): (&(PathBuf, String), &Vec<String>)| {
-            let failures = fs::read_to_string(self.directory.join(name).join("failures")).unwrap_or_default();
-            let all = Vec::from_iter(failures.lines().map(String::from).chain(gaps.iter().cloned()));
-            all.iter().for_each(|gap| observer.note(&format!("not checked: {gap}")));
-            (directory.clone(), all)
-        };
-        self.gaps.iter().map(of_package).collect()
     }
 }
 
-fn key_of(package: &Package) -> (PathBuf, String) {
-    (package.manifest_path.with_file_name(""), package.name.clone())
+fn directory_of(package: &Package) -> PathBuf {
+    package.manifest_path.with_file_name("")
+}
+
+fn write(sources: &Sources, copy: &Path) -> io::Result<()> {
+    // A module that the user has deleted must be missing here too, and no old link may lead a write to the user's files.
+    if copy.exists() {
+        fs::remove_dir_all(copy)?;
+    }
+    for (path, text) in sources {
+        let path = copy.join(path);
+        fs::create_dir_all(path.parent().unwrap_or(copy))?;
+        fs::File::create_new(path)?.write_all(text.as_bytes())?;
+    }
+    Ok(())
+}
+
+/// Links all that `copy` lacks to the `original`. The code can name any file, with `include_bytes!` or `#[path]`.
+fn link_the_rest(original: &Path, copy: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(original)? {
+        let entry = entry?;
+        let counterpart = copy.join(entry.file_name());
+        match counterpart.symlink_metadata() {
+            Ok(found) if found.is_dir() => link_the_rest(&entry.path(), &counterpart)?,
+            Ok(_) => {}
+            // A link to the build directory would form a cycle.
+            Err(_) if copy.starts_with(entry.path()) => {}
+            Err(_) => os::link(&entry.path(), &counterpart)?,
+        }
+    }
+    Ok(())
 }
 
 /// Reads the text files that a package's code may consist of or include.
 fn read(workspace: &Workspace, package: &Package) -> Sources {
-    let (mut sources, root) = (Sources::new(), package.manifest_path.with_file_name(""));
+    let (mut sources, root) = (Sources::new(), directory_of(package));
     let mut folders = vec![root.clone()];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
@@ -160,4 +185,27 @@ fn read(workspace: &Workspace, package: &Package) -> Sources {
         }
     }
     sources
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_was_linked_is_later_copied_without_a_write_to_the_original() {
+        let root = tempfile::tempdir().unwrap();
+        let copy = root.path().join("target/copy");
+        fs::create_dir(root.path().join("src")).unwrap();
+        for name in ["src/lib.rs", "src/data.rs"] {
+            fs::write(root.path().join(name), "original").unwrap();
+        }
+        let prepare = |names: &[&str]| {
+            let sources = names.iter().map(|name| (name.to_string(), "edited".to_owned())).collect();
+            write(&sources, &copy).and_then(|()| link_the_rest(root.path(), &copy)).unwrap();
+            [&copy, root.path()].map(|folder| fs::read_to_string(folder.join("src/data.rs")).unwrap())
+        };
+        assert_eq!(prepare(&["src/lib.rs"]), ["original", "original"]);
+        assert_eq!(prepare(&["src/lib.rs", "src/data.rs"]), ["edited", "original"]);
+        assert!(!copy.join("target").exists());
+    }
 }

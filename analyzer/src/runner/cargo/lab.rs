@@ -199,6 +199,7 @@ impl Lab {
                     texts.chain(["who", "amount", "for", "rule"].into_iter().zip(numbers)).collect(),
                 );
             }
+            Kind::Gap => self.events.push(warning(actor.ts, note.text(0))),
             Kind::Abort => {
                 let src = site.split(ITEM_SEPARATOR).next().map(Into::into);
                 self.abort.get_or_insert(Abort { ts: actor.ts, why: note.text(1).into(), src });

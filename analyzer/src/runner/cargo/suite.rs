@@ -3,6 +3,7 @@
 //! The command itself runs, unchanged, with a runner that only saves each call. So Cargo and nextest decide which
 //! binaries and tests there are, and with which arguments, directory and environment.
 
+use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
@@ -10,10 +11,11 @@ use std::sync::Arc;
 use std::{env, fs};
 
 use super::copies::Copies;
+use super::gaps::{Gap, MissingEdits};
 use super::symbols::Symbols;
 use super::toolchain::{self, TARGET, Toolchain};
 use super::workspace::Workspace;
-use super::{build_directory, command, nextest, unused};
+use super::{build_directory, command, nextest, rustflags, unused};
 use crate::report::verdicts::Verdict;
 use crate::runner::build_graph::BuildGraph;
 use crate::runner::captured::{OUTPUT, Tail};
@@ -33,19 +35,12 @@ pub(crate) struct Binary {
     pub(super) path: PathBuf,
     pub(super) symbols: Arc<Symbols>,
     directory: PathBuf,
-    /// What the edited copy of its package does not record.
-    pub(super) gaps: Vec<String>,
+    pub(super) gaps: Vec<Gap>,
+    /// The version of its tokio, if our edits did not fit that.
+    pub(super) unedited_tokio: Option<String>,
 }
 
 impl Binary {
-    /// Returns the version of tokio in the workspace at `root`, if our edits did not fit that.
-    pub(super) fn unsupported_tokio(&self, root: &Path) -> Option<String> {
-        // Other projects may build in the same directory.
-        let lock = std::fs::read_to_string(root.join("Cargo.lock")).ok()?;
-        let mut versions = lock.split("name = \"tokio\"").skip(1).filter_map(|rest| rest.split('"').nth(1));
-        versions.find(|it| self.path.with_file_name(format!("unedited-tokio-{it}")).exists()).map(str::to_owned)
-    }
-
     /// Returns a key that changes whenever Cargo builds it again.
     pub(crate) fn key(&self) -> Option<String> {
         Some(cache::key((&self.path, self.path.metadata().ok()?.modified().ok()?)))
@@ -112,10 +107,7 @@ impl Suite {
             return Err(toolchain::unsupported(&other.to_string_lossy()));
         }
         let toolchain = Toolchain::prepare(command::toolchain(command), observer)?;
-        if !toolchain.has_atomics {
-            observer
-                .note("atomic operations are not instrumented, so a search is much weaker, and locks are not recorded");
-        }
+        let toolchain_gap = toolchain.gap();
         let (command, own_directory) = command::without_option(command, "--target-dir");
         let workspace = match Workspace::of(&command).map_err(Error::at(command[0].as_ref()))? {
             Ok(workspace) => workspace,
@@ -134,13 +126,14 @@ impl Suite {
         let mut copies = Copies::prepare(&workspace, (&toolchain, &builds), settings, observer)?;
         let flags = cache::key((&toolchain.directory, toolchain.has_atomics));
         let members = workspace.packages.iter().map(|it| (&*it.name, &*it.manifest_path));
-        let directory =
-            build_directory::prepare(&target, copies.course.is_some(), flags, members).map_err(Error::at(&target))?;
+        let host_flags = rustflags::of_host(&command, &toolchain)?;
+        let directory = build_directory::prepare(&target, copies.course.is_some(), &host_flags, flags, members)
+            .map_err(Error::at(&target))?;
         let variables = std::mem::take(&mut copies.variables);
         let call = move |words: &[OsString], calls: &Path, unused: &[String]| {
             let mut cargo = Command::new(&words[0]);
             cargo.args(&words[1..]).env("CARGO_TARGET_DIR", &directory).env("CARGO_BUILD_BUILD_DIR", &directory);
-            cargo.envs(variables.iter().cloned());
+            cargo.envs(variables.iter().cloned()).env("PEERSCOPE_HOST_RUSTFLAGS", &host_flags);
             toolchain.apply(cargo.env("CARGO_TERM_COLOR", "never"), calls, unused);
             cargo
         };
@@ -179,8 +172,17 @@ impl Suite {
         // Nextest makes its calls in parallel.
         all.sort_by_cached_key(|call| call.words.clone());
         all.into_iter().try_for_each(|call| suite.add(call, &command, &target))?;
-        let gaps = copies.gaps(observer);
-        suite.binaries.iter_mut().for_each(|it| it.gaps = gaps.get(&it.directory).cloned().unwrap_or_default());
+        for binary in &mut suite.binaries {
+            let missing = MissingEdits::of(&binary.path);
+            binary.unedited_tokio = missing.tokio();
+            binary.gaps = missing.gaps(copies.course);
+            binary.gaps.extend(copies.gaps.get(&binary.directory).into_iter().flatten().cloned());
+            binary.gaps.extend(toolchain_gap.clone());
+        }
+        // The traces have them too, but a gap may be the reason why there is nothing to run.
+        for gap in BTreeSet::from_iter(suite.binaries.iter().flat_map(|binary| &binary.gaps)) {
+            observer.note(&format!("not checked: {}", gap.text));
+        }
         Ok(suite)
     }
 
@@ -189,7 +191,7 @@ impl Suite {
         let (path, arguments) = (directory.join(&words[0]), &words[1..]);
         if self.binaries.last().is_none_or(|last| last.path != path) {
             let symbols = Arc::new(Symbols::new(&path, &self.root, target));
-            self.binaries.push(Binary { path, symbols, directory, gaps: Vec::new() });
+            self.binaries.push(Binary { path, symbols, directory, gaps: Vec::new(), unedited_tokio: None });
         }
         let binary = self.binaries.len() - 1;
         let test_threads = test_threads([arguments, command], &variables).filter(|_| command::is_test(command));

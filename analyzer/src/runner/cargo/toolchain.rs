@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
+use super::gaps::Gap;
 use crate::runner::{Error, Observer, cache, captured, private};
 
 /// The files of `analyzer/scheduler`, by relative path.
@@ -44,7 +45,7 @@ pub(super) struct Toolchain {
     has_expansion: bool,
     /// As rustup knows it, and as `rustc -vV` describes it.
     name: Option<String>,
-    version: String,
+    pub(super) version: String,
 }
 
 fn compiler(name: Option<&str>) -> Command {
@@ -92,6 +93,15 @@ impl Toolchain {
         let has_atomics = is_wanted && works("atomics", "swap", &[]);
         let has_expansion = has_atomics && works("expansion", "fetch_max", &[EXPANSION]);
         Ok(Toolchain { directory, has_atomics, has_expansion, name: name.map(String::from), version })
+    }
+
+    /// What a build with this compiler cannot check.
+    pub(super) fn gap(&self) -> Option<Gap> {
+        let text = format!(
+            "locks and atomic operations, so a search is much weaker, because they are not instrumented; use a current \
+             stable Rust, without {ATOMICS_VARIABLE}=off"
+        );
+        (!self.has_atomics).then(|| Gap::lesser(text))
     }
 
     /// Builds the library that the copy of a lab calls, beside its source. Returns `None` if this Rust is too old for it.

@@ -3,7 +3,6 @@
 use std::ffi::OsString;
 use std::io;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
 
 use serde::Deserialize;
 
@@ -75,13 +74,8 @@ impl Workspace {
 
     /// The workspace of `command`, or Cargo's messages.
     pub(super) fn of(command: &[OsString]) -> io::Result<Result<Workspace, String>> {
-        let mut cargo = Command::new(&command[0]);
-        cargo.args(command::toolchain(command).map(|name| format!("+{name}")));
-        cargo.args(["metadata", "--no-deps", "--format-version=1"]);
-        for option in ["--manifest-path", "--config"] {
-            command::without_option(command, option).1.iter().for_each(|value| _ = cargo.arg(option).arg(value));
-        }
-        let done = cargo.stdin(Stdio::null()).output()?;
+        let mut cargo = command::with_subcommand(command, "metadata", &["--manifest-path", "--config"]);
+        let done = cargo.args(["--no-deps", "--format-version=1"]).output()?;
         Ok(serde_json::from_slice(&done.stdout).map_err(|_| String::from_utf8_lossy(&done.stderr).into_owned()))
     }
 }

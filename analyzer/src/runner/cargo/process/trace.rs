@@ -18,6 +18,7 @@ use crate::read;
 use crate::report::instrumentation::{SCHEDULER_ONLY, UNORDERED_TASKS};
 use crate::runner::cargo::event::{Event, warning};
 use crate::runner::cargo::events::{Blame, Nodes, Translator};
+use crate::runner::cargo::gaps::Gap;
 use crate::runner::cargo::lab::Abort;
 use crate::runner::cargo::output::Output;
 use crate::runner::cargo::protocol::{self, Hang, Unordered};
@@ -73,12 +74,10 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     }
     let unordered = match log.unordered {
         Unordered::None => None,
-        Unordered::Executor => {
-            Some(match process.suite.binaries[process.unit.binary].unsupported_tokio(&process.suite.root) {
-                Some(version) => format!("on tokio {version}, which this release does not support"),
-                None => "on an executor other than tokio 1.32 or later".into(),
-            })
-        }
+        Unordered::Executor => Some(match &binary.unedited_tokio {
+            Some(version) => format!("on tokio {version}, which this release does not support"),
+            None => "on an executor other than tokio 1.32 or later".into(),
+        }),
         Unordered::PausedClock => Some("in tests that pause tokio's clock".into()),
     };
     header.meta.extend(unordered.map(|why| (UNORDERED_TASKS.into(), why.into())));
@@ -106,7 +105,7 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
             fields,
         ));
     }
-    events.extend(binary.gaps.iter().map(|gap| warning(0, gap)));
+    events.extend(binary.gaps.iter().map(Gap::event));
     let nodes = &translator.nodes;
     let peers = if nodes.exist { nodes.contexts() } else { translator.lab.finish(&mut events) };
     events.sort_by_key(|event| event.ts);
