@@ -98,6 +98,9 @@ func (in *instrumenter) visit(node ast.Node) bool {
 	if in.pkg.Simulated {
 		in.simulate(node)
 	}
+	if !in.pkg.Quiet {
+		in.slogUse(node)
+	}
 	if !in.pkg.Quiet && !in.inDebug {
 		in.provocationPoints(node)
 	}

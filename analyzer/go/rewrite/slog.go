@@ -1,9 +1,11 @@
-// Adds hooks to package log/slog, so that the trace gets its lines with their attributes. The calls stay as they are:
-// handlers see the same stack, and calls through an interface or a method value are recorded too.
+// Adds hooks to package log/slog, so that the trace gets its lines with their attributes. The calls of a Logger stay as
+// they are: handlers see the same stack, and calls through an interface or a method value are recorded too. Any type
+// can be a handler, so the program's own calls of a handler are rewritten instead.
 
 package main
 
 import (
+	"go/ast"
 	"go/types"
 	"os"
 	"path/filepath"
@@ -11,91 +13,216 @@ import (
 	"strings"
 )
 
-// slogEdits are pairs of an anchor and the text that follows it. The lines keep their numbers.
-var slogEdits = [][2]string{
-	{`^package slog\b`, `; import _ "unsafe"`},
-	{`^type Logger struct \{`, ` peerscope *peerscopeAttrs;`},
-	{`^func \(l \*Logger\) With\(args \.\.\.any\)(?s:.*?)c := l\.clone\(\)`, `; c.peerscope = l.peerscope.with("", args, nil)`},
-	{`^func \(l \*Logger\) WithGroup\(name string\)(?s:.*?)c := l\.clone\(\)`, `; c.peerscope = l.peerscope.with(name+".", nil, nil)`},
-	{`^func \(l \*Logger\) log\(.*level Level, msg string, args \.\.\.any\) \{`, ` l.peerscope.record(level, msg, args, nil);`},
-	{`^func \(l \*Logger\) logAttrs\(.*level Level, msg string, attrs \.\.\.Attr\) \{`, ` l.peerscope.record(level, msg, nil, attrs);`},
+// slogEdits has, for each file, pairs of an anchor and its replacement. The lines keep their numbers.
+var slogEdits = map[string][][2]string{
+	"logger.go": {
+		{`^package slog\b`, `$0; import _ "unsafe"`},
+		{`^type Logger struct \{`, `$0 peerscope any;`},
+		{`return &Logger\{handler: h`, `$0, peerscope: peerscopeNew(h)`},
+		{`c\.handler = l\.handler\.WithAttrs\(.*\)`, `$0; c.peerscopeWith(l, "", args)`},
+		{`c\.handler = l\.handler\.WithGroup\(name\)`, `$0; c.peerscopeWith(l, name, nil)`},
+		{`^func \(l \*Logger\) log\(.*level Level, msg string, args \.\.\.any\) \{`, `$0 defer peerscopeEnd(l.peerscopeBegin(level, msg, args, nil));`},
+		{`^func \(l \*Logger\) logAttrs\(.*level Level, msg string, attrs \.\.\.Attr\) \{`, `$0 defer peerscopeEnd(l.peerscopeBegin(level, msg, nil, attrs));`},
+		{`^func \(w \*handlerWriter\) Write\(buf \[\]byte\).* \{`, `$0 defer peerscopeEnd(w.peerscopeBegin(buf));`},
+		{`^func \(l \*Logger\) Handler\(\) Handler \{`, `$0 l.peerscopeHandler();`},
+		// Only the handlers that a logger gives out need to be remembered.
+		{`l\.Handler\(\)\.(Enabled|Handle)\(`, `l.handler.${1}(`},
+		{`\z`, slogHooks},
+	},
+	"record.go": {
+		{`^type Record struct \{`, `$0 peerscope *struct{};`},
+		{`^func NewRecord\(.*pc uintptr\) Record \{\s*return Record\{`, `$0 peerscope: peerscopeMark(pc),`},
+	},
 }
 
+// slogHooks is the counterpart of slog.go in the runtime, which explains each method.
 const slogHooks = `
 //go:linkname peerscopeHooks peerscope.slog
 var peerscopeHooks any
 
+//go:linkname peerscopeInstalled peerscope.slogExports
+var peerscopeInstalled any
+
+func init() { peerscopeInstalled = peerscopeExports{} }
+
 type peerscopeRecorder interface {
-	Site(pc uintptr) any
-	Value(value any, isLogValuer bool) any
-	Line(site any, level int, msg string, pairs []any)
+	New(handler any) any
+	With(attrs, from, to any, group string, pairs []any) any
+	Handler(handler, attrs any)
+	Hidden(valuer any) any
+	Begin(pc uintptr, attrs any, level int, message string, pairs []any) any
+	BeginBridged(handler any, message string) any
+	End(line any)
+	Mark(pc uintptr) *struct{}
 }
 
-// peerscopeAttrs has alternating keys and values. The key of an attribute in a group is "group.key".
-type peerscopeAttrs struct {
-	prefix string
-	pairs  []any
+type peerscopeExports struct{}
+
+func (peerscopeExports) Pairs(attrs any) []any { return peerscopePairs(nil, "", attrs.([]Attr)) }
+
+func (peerscopeExports) Open(record any) (*struct{}, uintptr, int, string, []any) {
+	r := record.(Record)
+	pairs := peerscopePairs(nil, "", r.front[:r.nFront])
+	return r.peerscope, r.PC, int(r.Level), r.Message, peerscopePairs(pairs, "", r.back)
 }
 
-func (p *peerscopeAttrs) with(prefix string, args []any, attrs []Attr) *peerscopeAttrs {
-	if peerscopeHooks == nil {
-		return nil
-	}
-	next := &peerscopeAttrs{prefix: prefix}
-	if p != nil {
-		next.prefix, next.pairs = p.prefix+prefix, append(next.pairs, p.pairs...)
-	}
-	next.add(next.prefix, argsToAttrSlice(args))
-	next.add(next.prefix, attrs)
-	return next
-}
-
-func (p *peerscopeAttrs) add(prefix string, attrs []Attr) {
+func peerscopePairs(pairs []any, prefix string, attrs []Attr) []any {
 	for _, a := range attrs {
 		switch kind := a.Value.Kind(); {
 		case kind == KindGroup && a.Key == "":
-			p.add(prefix, a.Value.Group())
+			pairs = peerscopePairs(pairs, prefix, a.Value.Group())
 		case kind == KindGroup:
-			p.add(prefix+a.Key+".", a.Value.Group())
-		case a.Key != "":
-			p.set(prefix+a.Key, peerscopeHooks.(peerscopeRecorder).Value(a.Value.Any(), kind == KindLogValuer))
+			pairs = peerscopePairs(pairs, prefix+a.Key+".", a.Value.Group())
+		case a.Key == "":
+		case kind == KindLogValuer:
+			pairs = append(pairs, prefix+a.Key, peerscopeHooks.(peerscopeRecorder).Hidden(a.Value.Any()))
+		default:
+			pairs = append(pairs, prefix+a.Key, a.Value.Any())
 		}
 	}
+	return pairs
 }
 
-func (p *peerscopeAttrs) set(key string, value any) {
-	for i := 0; i < len(p.pairs); i += 2 {
-		if p.pairs[i] == key {
-			p.pairs[i+1] = value
-			return
-		}
-	}
-	p.pairs = append(p.pairs, key, value)
-}
-
-func (p *peerscopeAttrs) record(level Level, msg string, args []any, attrs []Attr) {
+func peerscopeNew(h Handler) any {
 	if hooks, ok := peerscopeHooks.(peerscopeRecorder); ok {
-		var pc [1]uintptr
-		runtime.Callers(4, pc[:])
-		if site := hooks.Site(pc[0]); site != nil {
-			hooks.Line(site, int(level), msg, p.with("", args, attrs).pairs)
-		}
+		return hooks.New(h)
 	}
+	return nil
+}
+
+func (l *Logger) peerscopeWith(parent *Logger, group string, args []any) {
+	if hooks, ok := peerscopeHooks.(peerscopeRecorder); ok {
+		pairs := peerscopePairs(nil, "", argsToAttrSlice(args))
+		l.peerscope = hooks.With(parent.peerscope, parent.handler, l.handler, group, pairs)
+	}
+}
+
+func (l *Logger) peerscopeHandler() {
+	if hooks, ok := peerscopeHooks.(peerscopeRecorder); ok {
+		hooks.Handler(l.handler, l.peerscope)
+	}
+}
+
+func (l *Logger) peerscopeBegin(level Level, msg string, args []any, attrs []Attr) any {
+	hooks, ok := peerscopeHooks.(peerscopeRecorder)
+	if !ok {
+		return nil
+	}
+	var pc [1]uintptr
+	runtime.Callers(4, pc[:])
+	pairs := peerscopePairs(nil, "", argsToAttrSlice(args))
+	return hooks.Begin(pc[0], l.peerscope, int(level), msg, peerscopePairs(pairs, "", attrs))
+}
+
+func (w *handlerWriter) peerscopeBegin(text []byte) any {
+	if hooks, ok := peerscopeHooks.(peerscopeRecorder); ok {
+		return hooks.BeginBridged(w.h, string(text))
+	}
+	return nil
+}
+
+func (w *handlerWriter) PeerscopeHandler() any { return w.h }
+
+func peerscopeEnd(line any) {
+	if line != nil {
+		peerscopeHooks.(peerscopeRecorder).End(line)
+	}
+}
+
+func peerscopeMark(pc uintptr) *struct{} {
+	if hooks, ok := peerscopeHooks.(peerscopeRecorder); ok {
+		return hooks.Mark(pc)
+	}
+	return nil
 }
 `
 
-// hookSlog adds the file that declares slog.Logger, with the hooks, to files.
+// hookSlog adds the edited files of log/slog to files. It adds none if an anchor is missing, which UsesSlog reports.
 func hookSlog(goroot string, files map[string][]byte) {
-	path := filepath.Join(goroot, "src/log/slog/logger.go")
-	source, _ := os.ReadFile(path)
-	for _, edit := range slogEdits {
-		anchor := regexp.MustCompile("(?m)" + edit[0])
-		if !anchor.Match(source) {
+	edited := map[string][]byte{}
+	for name, edits := range slogEdits {
+		path := filepath.Join(goroot, "src/log/slog", name)
+		source, _ := os.ReadFile(path)
+		for _, edit := range edits {
+			anchor := regexp.MustCompile("(?m)" + edit[0])
+			if !anchor.Match(source) {
+				return
+			}
+			source = anchor.ReplaceAll(source, []byte(edit[1]))
+		}
+		edited[path] = source
+	}
+	for path, source := range edited {
+		files[path] = source
+	}
+}
+
+// slogUse rewrites what the hooks cannot see.
+func (in *instrumenter) slogUse(node ast.Node) {
+	switch n := node.(type) {
+	case *ast.ImportSpec:
+		if n.Path.Value == `"log/slog"` {
+			in.Append("func init() { _ps.UsesSlog() }")
+		}
+	case *ast.SelectorExpr:
+		in.handlerMethod(n)
+	case *ast.CallExpr:
+		in.enabledCall(n)
+	}
+}
+
+// handlerMethod wraps the receiver of a method of slog.Handler in its stand-in.
+func (in *instrumenter) handlerMethod(e *ast.SelectorExpr) {
+	name := e.Sel.Name
+	selection := in.pkg.Info.Selections[e]
+	if selection == nil || selection.Kind() != types.MethodVal || !listed("Handle WithAttrs WithGroup", name) {
+		return
+	}
+	// A handler that derives another only passes on what its own caller has added.
+	if name != "Handle" && listed("WithAttrs WithGroup", in.function) {
+		return
+	}
+	address := ""
+	if !isSlogHandler(selection.Recv()) {
+		if !in.pkg.Info.Types[e.X].Addressable() || !isSlogHandler(types.NewPointer(selection.Recv())) {
 			return
 		}
-		source = anchor.ReplaceAll(source, []byte("${0}"+edit[1]))
+		address = "&"
 	}
-	files[path] = append(source, slogHooks...)
+	in.Wrap(e.X, "_ps.SlogHandler("+in.Site(e.Pos())+", "+address, ")")
+}
+
+func isSlogHandler(t types.Type) bool {
+	withAttrs, _, _ := types.LookupFieldOrMethod(t, false, nil, "WithAttrs")
+	method, ok := withAttrs.(*types.Func)
+	if !ok {
+		return false
+	}
+	results := method.Type().(*types.Signature).Results()
+	if results.Len() != 1 || results.At(0).Type().String() != "log/slog.Handler" {
+		return false
+	}
+	handler, ok := results.At(0).Type().Underlying().(*types.Interface)
+	return ok && types.Implements(t, handler)
+}
+
+// enabledCall passes the result of a logger's or a handler's method Enabled to the runtime.
+func (in *instrumenter) enabledCall(call *ast.CallExpr) {
+	method, ok := in.callee(call).(*types.Func)
+	// A handler asks the one that it wraps about a line that is already recorded.
+	if !ok || method.Name() != "Enabled" || listed("Enabled Handle", in.function) {
+		return
+	}
+	signature := method.Type().(*types.Signature)
+	takesLevel := signature.Params().Len() == 2 && signature.Params().At(1).Type().String() == "log/slog.Level"
+	returnsBool := signature.Results().Len() == 1 && signature.Results().At(0).Type() == types.Typ[types.Bool]
+	switch in.stack[len(in.stack)-1].(type) {
+	case *ast.GoStmt, *ast.DeferStmt:
+		return
+	}
+	if takesLevel && returnsBool {
+		in.Wrap(call, "_ps.SlogEnabled(", ")")
+	}
 }
 
 // isSlogLine reports whether a function or method of package log/slog writes a line.

@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
 
 func TestSlogLinesKeepTheirAttributes(t *testing.T) {
 	f := newFixture(t, "testdata/slogged")
@@ -8,7 +12,7 @@ func TestSlogLinesKeepTheirAttributes(t *testing.T) {
 	lines := map[string]traceEvent{
 		`"deferred`: {"level": "warn", "topic": "log"},
 		`"plain`:    {"msg": "plain {{n}}", "args": `n:-1,ok:true,err:no,data:a\xff`, "context": "//"},
-		`"disabled`: {"level": "debug", "args": "key:<main.secret>,ballot:{2 1}"},
+		`"disabled`: {"level": "debug", "args": "key:<main.secret>[... not read],ballot:ballot{round:2 by:1}"},
 		`"grouped`:  {"level": "error", "topic": "decide", "args": "peer:1,txn.id:7,txn.by.peer:2", "context": "//1"},
 		`"reserved`: {"topic": "app.panic", "args": "peer:1"},
 		`"indirect`: {"args": "peer:b", "context": "//b"},
@@ -18,4 +22,48 @@ func TestSlogLinesKeepTheirAttributes(t *testing.T) {
 		expectEvents(t, events, 1, line)
 	}
 	expectEvents(t, events, len(lines), traceEvent{"kind": "log"})
+}
+
+func TestSlogLinesPassAnyHandlerOnce(t *testing.T) {
+	f := newFixture(t, "testdata/handlers")
+	events := f.sameOutput()
+	lines := map[string]traceEvent{
+		`"wrapped"`:       {"topic": "own", "args": "n:1"},
+		`"derived"`:       {"topic": "attrs", "args": "g.n:2"},
+		`"by value"`:      {"topic": "value"},
+		`"through"`:       {"topic": "attrs"},
+		`"rebuilt"`:       {"topic": "log"},
+		`"queued"`:        {"topic": "log"},
+		`"forwarded"`:     {"topic": "log"},
+		`"extended"`:      {"topic": "log"},
+		`"printed"`:       {"topic": "log"},
+		`"bridged"`:       {"topic": "attrs"},
+		`"default"`:       {"topic": "own"},
+		`"given out"`:     {"topic": "own"},
+		`Handle(ctx, two`: {"msg": "fanned out"},
+	}
+	for code, line := range lines {
+		line["src"] = f.lineOf("main.go", code)
+		expectEvents(t, events, 1, line)
+	}
+	expectEvents(t, events, len(lines), traceEvent{"kind": "log"})
+}
+
+func TestUnseenSlogLinesAreNoted(t *testing.T) {
+	f := newFixture(t, "testdata/handlers")
+	path := filepath.Join(t.TempDir(), "trace.pscope")
+	t.Log(f.output(append(f.env, "PEERSCOPE_TRACE="+path), "run", "."))
+	_, meta := readTrace(t, path)
+	for key, reason := range map[string]string{
+		"unseen_lines":        "Enabled returns false",
+		"unseen_field.tenant": "a handler adds it",
+		"unseen_field.lost":   "returns itself",
+	} {
+		if !strings.Contains(meta[key], reason) {
+			t.Errorf("%s is %q", key, meta[key])
+		}
+	}
+	if text := meta["unseen_field.topic"]; text != "" {
+		t.Errorf("each topic is recorded, but the trace notes %s", text)
+	}
 }

@@ -73,7 +73,7 @@ func privateCopy(text string) string {
 
 func (e *encoder) text(text string) {
 	if len(text) > maxText {
-		text = privateCopy(text[:maxText]) + "..."
+		text = shortened(text, maxText)
 	}
 	for _, r := range text {
 		if r == utf8.RuneError {

@@ -30,11 +30,48 @@ func (l TracedLogger) discards() bool {
 }
 
 func logLine(site *Site, level, text string) {
-	Current().Emit(site, "log", "msg", strings.TrimRight(text, "\n"), "level", level)
+	if g := Current(); !g.repeatsLine(text) {
+		g.Emit(site, "log", "msg", strings.TrimRight(text, "\n"), "level", level)
+	}
+}
+
+var writerField, hasWriterField = reflect.TypeOf((*log.Logger)(nil)).Elem().FieldByName("out")
+
+// slogBridge is the writer of a logger from slog.NewLogLogger, or of the default one after slog.SetDefault.
+type slogBridge interface{ PeerscopeHandler() interface{} }
+
+// handlerAttrs returns the attributes of the handler of log/slog that the logger writes to, if any.
+func (l TracedLogger) handlerAttrs() *slogAttrs {
+	if !hasWriterField {
+		return nil
+	}
+	// Without the logger's lock, only the type of the writer is safe to use.
+	if _, ok := interfaceAt(writerField.Type, unsafe.Add(unsafe.Pointer(l.logger), writerField.Offset)).(slogBridge); !ok {
+		return nil
+	}
+	bridge, ok := l.logger.Writer().(slogBridge)
+	if !ok {
+		return nil
+	}
+	return attrsOfHandler(bridge.PeerscopeHandler(), 0)
+}
+
+// recordPrinted records a line that the logger is about to print.
+func (l TracedLogger) recordPrinted(level, text string) {
+	g := Current()
+	if g.repeatsLine(text) {
+		return
+	}
+	if attrs := l.handlerAttrs(); attrs != nil {
+		recordLine(g, l.site, level, strings.TrimRight(text, "\n"), attrs)
+	} else {
+		logLine(l.site, level, text)
+	}
+	awaitEcho(g, text)
 }
 
 func (l TracedLogger) output(level, text string) string {
-	logLine(l.site, level, text)
+	l.recordPrinted(level, text)
 	l.logger.Output(3, text)
 	return text
 }
@@ -54,7 +91,7 @@ type LineLogger TracedLogger
 func (l TracedLogger) Line() LineLogger { return LineLogger(l) }
 
 func (l LineLogger) record(text string) (*Logger, int, string) {
-	logLine(l.site, "info", text)
+	TracedLogger(l).recordPrinted("info", text)
 	return l.logger, 1, text
 }
 

@@ -6,11 +6,23 @@ package rt
 
 import "strings"
 
+// maxOutput is how much of a write the simulator passes on.
+const maxOutput = 400
+
 func recordOutput(text string) {
-	// The line of a logger that is recorded anyway has just preceded its output.
-	if g := Current(); latestLog != eventCount {
-		g.Emit(userSite(g), "log", "msg", strings.TrimSpace(text), "topic", "output")
+	g := Current()
+	// A debug function formats its line in another way than the recorder, so only the order connects the two.
+	followsLine := latestLog == eventCount
+	latestLog = -1
+	isCut := len(text) >= maxOutput && !strings.HasSuffix(text, "\n")
+	text = strings.TrimSpace(withoutEchoes(g, text))
+	if followsLine || g.line != nil || text == "" {
+		return
 	}
+	if isCut {
+		text += notRead
+	}
+	g.Emit(userSite(g), "log", "msg", text, "topic", "output")
 	latestLog = -1
 }
 

@@ -71,6 +71,7 @@ func newRecorder(pattern string) *recorder {
 	r.open = true
 	r.meta("program", filepath.Base(os.Args[0]))
 	r.meta("language", "go")
+	r.meta("marks_values", true) // See notRead.
 	if isSimulated {
 		r.meta("simulated", true)
 		r.meta("seed", os.Getenv("PEERSCOPE_SEED"))

@@ -1,5 +1,8 @@
-// Records the program's calls of package log/slog, at every level. The attributes `topic` and `peer` give a line its
+// Records the program's lines of package log/slog, at every level. The attributes `topic` and `peer` give a line its
 // topic and its peer.
+//
+// A line is recorded where it enters: at a method of Logger, or at a call of a handler. It then stays the current line
+// of its goroutine while the handlers run, so that what they do with it is not recorded again.
 
 package rt
 
@@ -7,17 +10,25 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
-	"strconv"
 	"strings"
-	"time"
 	"unsafe"
 )
 
 // slogHooks has the methods that the overlay of log/slog calls. Importing slog would link it into every program.
 type slogHooks struct{}
 
+// slogExports has the methods that the overlay provides. Pairs are alternating keys and values, in which the key of an
+// attribute in a group is "group.key".
+type slogExports interface {
+	Pairs(attrs interface{}) []interface{}
+	Open(record interface{}) (mark *struct{}, pc uintptr, level int, message string, pairs []interface{})
+}
+
 //go:linkname installedSlogHooks peerscope.slog
 var installedSlogHooks interface{}
+
+//go:linkname installedSlogExports peerscope.slogExports
+var installedSlogExports interface{}
 
 func init() {
 	if Enabled() {
@@ -25,15 +36,135 @@ func init() {
 	}
 }
 
-var slogSites table[*Site] // By return address.
+// slogPackage returns nil if log/slog has no overlay, or if nothing is recorded.
+func slogPackage() slogExports {
+	if !Enabled() {
+		return nil
+	}
+	exports, _ := installedSlogExports.(slogExports)
+	return exports
+}
 
-// Site returns the line of a call, or nil if it is in a dependency.
-func (slogHooks) Site(pc uintptr) interface{} {
+// slogLine is a recorded line that one goroutine is handling.
+type slogLine struct {
+	g       *G
+	outer   *slogLine
+	message string
+	attrs   *slogAttrs
+	// isEnabled means that a record was made, so the line may be printed. Its echo is then awaited.
+	isEnabled bool
+}
+
+// recordOrigin is shared by the copies of a slog.Record.
+type recordOrigin struct{ line *slogLine }
+
+func currentLine() *slogLine {
 	rec.Lock()
-	site := slogSites.get(uint64(pc))
-	if g := knownTask(); g != nil && g.deferredAt != nil {
+	defer rec.Unlock()
+	if g := knownTask(); g != nil {
+		return g.line
+	}
+	return nil
+}
+
+func enterLine(g *G, message string, attrs *slogAttrs, isEnabled bool) *slogLine {
+	g.line = &slogLine{g: g, outer: g.line, message: message, attrs: attrs, isEnabled: isEnabled}
+	return g.line
+}
+
+func (line *slogLine) end() {
+	if line != nil {
+		line.g.line = line.outer
+	}
+}
+
+// expectEcho is called once the line is known to be enabled.
+func (line *slogLine) expectEcho() {
+	if line != nil && !line.isEnabled {
+		line.isEnabled = true
+		awaitEcho(line.g, line.message)
+	}
+}
+
+// With is called when a logger with these attributes and the handler from has made one with the handler to.
+func (slogHooks) With(attrs, from, to interface{}, group string, pairs []interface{}) interface{} {
+	return asSlogAttrs(attrs).derive(from, to, group, pairs)
+}
+
+// New returns the attributes of a new logger.
+func (slogHooks) New(handler interface{}) interface{} {
+	if attrs := attrsOfHandler(handler, 0); attrs != nil {
+		return attrs
+	}
+	return nil
+}
+
+// Handler is called when a logger gives out its handler.
+func (slogHooks) Handler(handler, attrs interface{}) { rememberHandler(handler, asSlogAttrs(attrs)) }
+
+func asSlogAttrs(attrs interface{}) *slogAttrs {
+	typed, _ := attrs.(*slogAttrs)
+	return typed
+}
+
+// Hidden stands for the value of a LogValuer. Its method may be there to hide a secret.
+func (slogHooks) Hidden(valuer interface{}) interface{} {
+	return "<" + reflect.TypeOf(valuer).String() + ">" + notRead
+}
+
+// Begin is called by each method of Logger that logs. End gets its result after the handler has returned.
+func (slogHooks) Begin(pc uintptr, attrs interface{}, level int, message string, pairs []interface{}) interface{} {
+	rec.Lock()
+	g := knownTask()
+	rec.Unlock()
+	if g != nil && g.line != nil && g.line.message == message {
+		// A handler passes its line on to another logger.
+		return nil
+	}
+	site := slogSite(pc)
+	if g != nil && g.deferredAt != nil {
 		site = g.deferredAt
 	}
+	return beginLine(site, asSlogAttrs(attrs), level, message, pairs)
+}
+
+// BeginBridged is called when a log.Logger passes a line to a handler. That is recorded as a line of package log.
+func (slogHooks) BeginBridged(handler interface{}, message string) interface{} {
+	rec.Lock()
+	g := knownTask()
+	rec.Unlock()
+	if g == nil {
+		return nil
+	}
+	return enterLine(g, strings.TrimSuffix(message, "\n"), attrsOfHandler(handler, 0), true)
+}
+
+func (slogHooks) End(line interface{}) {
+	typed, _ := line.(*slogLine)
+	typed.end()
+}
+
+// Mark is called by NewRecord. The result is a *recordOrigin, in a type that reflect.DeepEqual does not look into.
+func (slogHooks) Mark(pc uintptr) *struct{} {
+	line := currentLine()
+	line.expectEcho()
+	if line == nil && pc != 0 && slogSite(pc) != nil {
+		const framesToCaller = 4 // Callers, Mark, the overlay's function and NewRecord.
+		var caller [1]uintptr
+		runtime.Callers(framesToCaller, caller[:])
+		if slogSite(caller[0]) == nil {
+			noteUnseen("unseen_lines", "the lines that a dependency passes to a handler of log/slog, because its code is not recorded; log through the methods of slog.Logger")
+		}
+	}
+	return (*struct{})(unsafe.Pointer(&recordOrigin{line}))
+}
+
+var slogSites table[*Site] // By return address.
+
+// slogSite returns the line of a call, or nil if it is in a dependency.
+func slogSite(pc uintptr) *Site {
+	rec.Lock()
+	site := slogSites.get(uint64(pc))
 	rec.Unlock()
 	if site == nil {
 		site = &unknownSite
@@ -51,61 +182,47 @@ func (slogHooks) Site(pc uintptr) interface{} {
 	return site
 }
 
-// Value converts the value of an attribute. It calls no method of the program, which could deadlock or have effects.
-func (slogHooks) Value(value interface{}, isLogValuer bool) interface{} {
-	if t, ok := value.(time.Time); ok {
-		return t.UTC().Format(time.RFC3339Nano)
+// beginLine records a line, and makes it the current one. The site of a dependency's line is nil. Such a line is only
+// recorded if it has a topic, as when the dependency logs for the program.
+func beginLine(site *Site, inherited *slogAttrs, level int, message string, pairs []interface{}) *slogLine {
+	if site == nil {
+		if !hasTopic(inherited, pairs) {
+			return nil
+		}
+		site = innermostUserSite()
 	}
-	switch v := reflect.ValueOf(value); {
-	case value == nil:
-		return nil
-	case isLogValuer: // Its method may be there to hide a secret.
-		return "<" + v.Type().String() + ">"
-	case v.CanInt():
-		return v.Int()
-	case v.CanUint():
-		return v.Uint()
-	case v.CanFloat():
-		return v.Float()
-	case v.Kind() == reflect.Bool:
-		return v.Bool()
-	case v.Kind() == reflect.String:
-		return v.String()
-	case isEncoded(v):
-		return bytesAsText(unsafe.String((*byte)(v.UnsafePointer()), v.Len()))
-	case isPlainError(v):
-		return value.(error).Error()
-	case isSimulated && !raceEnabled:
-		return string(contentsOf(v))
-	default:
-		return string(describe(nil, v))
-	}
+	g := Current()
+	attrs := inherited.with("", pairs)
+	recordLine(g, site, slogLevel(level), message, attrs)
+	// The level may be disabled, so what the goroutine prints next need not be this line.
+	latestLog = -1
+	return enterLine(g, message, attrs, false)
 }
 
-// bytesAsText escapes what is not printable, so that different bytes stay different.
-func bytesAsText(bytes string) string {
-	if len(bytes) > maxText {
-		bytes = bytes[:maxText+1]
-	}
-	quoted := strconv.Quote(privateCopy(bytes))
-	return quoted[1 : len(quoted)-1]
-}
-
-// isPlainError reports whether v comes from errors.New or fmt.Errorf, and so only holds its text.
-func isPlainError(v reflect.Value) bool {
-	switch v.Type().String() {
-	case "*errors.errorString", "*fmt.wrapError", "*fmt.wrapErrors":
-		return !strings.Contains(v.Type().Elem().PkgPath(), "/")
-	}
-	return false
-}
-
-// Line records a line with alternating keys and values.
-func (slogHooks) Line(site interface{}, level int, msg string, pairs []interface{}) {
-	var peer interface{}
-	topic, args := "log", make(Fields, 0, len(pairs))
+func hasTopic(inherited *slogAttrs, pairs []interface{}) bool {
 	for i := 0; i < len(pairs); i += 2 {
-		key, value := pairs[i], pairs[i+1]
+		if pairs[i] == "topic" {
+			return true
+		}
+	}
+	return inherited.index("topic") >= 0
+}
+
+func innermostUserSite() *Site {
+	for _, frame := range callStack() {
+		if isUserFrame(frame) {
+			return frameSite(frame)
+		}
+	}
+	return &unknownSite
+}
+
+func recordLine(g *G, site *Site, level, message string, attrs *slogAttrs) {
+	var peer interface{}
+	topic := "log"
+	args := make(Fields, 0, len(attrs.pairs))
+	for i := 0; i < len(attrs.pairs); i += 2 {
+		key, value := attrs.pairs[i], attrs.pairs[i+1]
 		if text, _ := value.(string); key == "topic" && text != "" {
 			topic = userTopic(text)
 			continue
@@ -115,9 +232,8 @@ func (slogHooks) Line(site interface{}, level int, msg string, pairs []interface
 		}
 		args = append(args, key, value)
 	}
-	template := strings.ReplaceAll(strings.ReplaceAll(msg, "{", "{{"), "}", "}}")
-	g := Current()
-	emitIn(g, g.scopeOfLine(peer), site.(*Site), "log", "msg", template, "args", args, "level", slogLevel(level), "topic", topic)
+	template := strings.ReplaceAll(strings.ReplaceAll(message, "{", "{{"), "}", "}}")
+	emitIn(g, g.scopeOfLine(peer), site, "log", "msg", template, "args", args, "level", level, "topic", topic)
 }
 
 // userTopic keeps the program's lines apart from the notes that the analyzer recognizes by their topic.

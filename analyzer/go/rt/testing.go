@@ -334,7 +334,9 @@ func (t TracedTest) note(level, text string) string {
 	}
 	rec.Lock()
 	defer rec.Unlock()
-	g.emit(site, "log", "msg", text, "level", level, "topic", "test")
+	if level == "error" || !g.repeatsLine(text) {
+		g.emit(site, "log", "msg", text, "level", level, "topic", "test")
+	}
 	if level == "error" {
 		g.noteFailure(site, text)
 	}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"sync"
 	"testing"
 )
 
@@ -30,4 +31,14 @@ func TestListenerFirst(t *testing.T) { serveOnce(t) }
 func TestLineFirst(t *testing.T) {
 	slog.Debug("starting", "peer", 5)
 	serveOnce(t)
+}
+
+type table struct {
+	mu   sync.Mutex
+	data map[int][]string
+}
+
+func TestMaps(t *testing.T) {
+	slog.Debug("holds", "state", &table{data: map[int][]string{9: nil, 10: {"a", "b"}, 11: nil}})
+	slog.Debug("holds", "state", &table{data: map[int][]string{11: nil, 10: {"a", "b"}, 9: {}}})
 }

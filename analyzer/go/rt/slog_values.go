@@ -1,0 +1,397 @@
+// Converts the value of an attribute of log/slog to what the trace records. Equal values get the same text, wherever
+// they are in memory, and different values get different texts. A value that cannot be read ends with notRead.
+//
+// No method of the program is called, which could deadlock or have effects. Memory is read through unsafe pointers,
+// because the race detector would see the reads of package reflect, and the program may never read a disabled line.
+
+package rt
+
+import (
+	"reflect"
+	"runtime/debug"
+	"sort"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+	"unsafe"
+)
+
+// The limits for one value, beyond which it is not read.
+const (
+	maxValueText  = 1 << 20
+	maxValueDepth = 200
+)
+
+var timeType = reflect.TypeOf(time.Time{})
+
+// attributeValue returns nil, a number, a boolean or a text.
+func attributeValue(value interface{}) interface{} {
+	if t, ok := value.(time.Time); ok {
+		return t.UTC().Format(time.RFC3339Nano)
+	}
+	switch v := reflect.ValueOf(value); {
+	case value == nil, v.Kind() == reflect.Pointer && v.IsNil():
+		return nil
+	case v.CanInt():
+		return v.Int()
+	case v.CanUint():
+		return v.Uint()
+	case v.CanFloat():
+		return v.Float()
+	case v.Kind() == reflect.Bool:
+		return v.Bool()
+	case v.Kind() == reflect.String:
+		return stringAsText(v.String())
+	case isPlainError(v):
+		return stringAsText(value.(error).Error())
+	}
+	return compositeAsText(value)
+}
+
+// isPlainError reports whether v comes from errors.New or fmt.Errorf, and so only holds its text.
+func isPlainError(v reflect.Value) bool {
+	switch v.Type().String() {
+	case "*errors.errorString", "*fmt.wrapError", "*fmt.wrapErrors":
+		return !strings.Contains(v.Type().Elem().PkgPath(), "/")
+	}
+	return false
+}
+
+func stringAsText(text string) string {
+	if short := shortened(text, maxText); utf8.ValidString(short) {
+		return short
+	}
+	return bytesAsText(text)
+}
+
+// bytesAsText escapes what is not printable, so that different bytes stay different.
+func bytesAsText(bytes string) string {
+	quoted := strconv.Quote(shortened(bytes, maxText))
+	escaped := quoted[1 : len(quoted)-1]
+	if len(bytes) > maxDigested {
+		// The escapes could push the mark beyond the limit, where a digest would replace it.
+		return incomplete(escaped, maxContentBytes)
+	}
+	return escaped
+}
+
+func compositeAsText(value interface{}) (text string) {
+	t, at := unbox(value)
+	if bytes, ok := bytesAt(t, at); ok {
+		return bytesAsText(bytes)
+	}
+	// In real time, a racing write can leave half of a slice or an interface behind.
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if recover() != nil {
+			text = "<" + t.String() + ">" + notRead
+		}
+	}()
+	var r valueReader
+	r.typed(t, at)
+	if r.isIncomplete {
+		return incomplete(string(r.text), maxContentBytes)
+	}
+	return shortened(string(r.text), maxContentBytes)
+}
+
+// unbox returns the type and the address of what a non-nil interface holds.
+func unbox(value interface{}) (reflect.Type, unsafe.Pointer) {
+	t, word := reflect.TypeOf(value), dataWord(value)
+	// An interface holds a pointer, or a value of the same shape, in its own word.
+	isDirect := t.Size() == unsafe.Sizeof(word) && dataWord(reflect.Zero(t).Interface()) == nil
+	if isDirect {
+		return t, unsafe.Pointer(&word)
+	}
+	return t, word
+}
+
+// interfaceAt reads a variable of the interface type t.
+func interfaceAt(t reflect.Type, at unsafe.Pointer) interface{} {
+	if t.NumMethod() == 0 {
+		return *(*interface{})(at)
+	}
+	// All interfaces with methods have the same layout.
+	return *(*interface{ method() })(at)
+}
+
+// elementsAt returns the address and the number of the elements of a slice or an array.
+func elementsAt(t reflect.Type, at unsafe.Pointer) (unsafe.Pointer, int) {
+	if t.Kind() == reflect.Array {
+		return at, t.Len()
+	}
+	slice := *(*[]byte)(at)
+	return unsafe.Pointer(unsafe.SliceData(slice)), len(slice)
+}
+
+// bytesAt returns the contents of a slice or an array of bytes. They are not copied.
+func bytesAt(t reflect.Type, at unsafe.Pointer) (string, bool) {
+	isList := t.Kind() == reflect.Slice || t.Kind() == reflect.Array
+	if !isList || t.Elem().Kind() != reflect.Uint8 {
+		return "", false
+	}
+	first, count := elementsAt(t, at)
+	return unsafe.String((*byte)(first), count), true
+}
+
+// valueReader writes a value much like fmt's %+v.
+type valueReader struct {
+	text         []byte
+	digested     int // The total size of the strings so far.
+	depth        int
+	open         []openPointer // The pointers that lead to the current value.
+	isIncomplete bool
+}
+
+type openPointer struct {
+	t      reflect.Type
+	target unsafe.Pointer
+}
+
+func (r *valueReader) put(text string) { r.text = append(r.text, text...) }
+
+func (r *valueReader) giveUp(t reflect.Type) {
+	r.put("<" + t.String() + ">")
+	r.isIncomplete = true
+}
+
+// shouldStop is asked before each element. Only the start of an incomplete value is recorded.
+func (r *valueReader) shouldStop() bool {
+	if len(r.text) > maxValueText {
+		r.isIncomplete = true
+	}
+	return r.isIncomplete && len(r.text) >= maxContentBytes
+}
+
+// typed writes the contents of an interface. A struct gets its name, because Commit{} and Abort{} differ.
+func (r *valueReader) typed(t reflect.Type, at unsafe.Pointer) {
+	named := t
+	if t.Kind() == reflect.Pointer && *(*unsafe.Pointer)(at) != nil {
+		named = t.Elem()
+	}
+	if named.Kind() == reflect.Struct && !named.ConvertibleTo(timeType) {
+		r.put(named.Name())
+	}
+	r.value(t, at)
+}
+
+func (r *valueReader) value(t reflect.Type, at unsafe.Pointer) {
+	if r.depth == maxValueDepth {
+		r.giveUp(t)
+		return
+	}
+	if bytes, ok := bytesAt(t, at); ok {
+		r.string(bytes)
+		return
+	}
+	r.depth++
+	switch t.Kind() {
+	case reflect.String:
+		r.string(*(*string)(at))
+	case reflect.Interface:
+		if held := interfaceAt(t, at); held != nil {
+			r.typed(unbox(held))
+		} else {
+			r.put("<nil>")
+		}
+	case reflect.Pointer:
+		r.pointer(t, *(*unsafe.Pointer)(at))
+	case reflect.Slice, reflect.Array:
+		r.list(t, at)
+	case reflect.Map:
+		r.entries(t, at)
+	case reflect.Struct:
+		r.fields(t, at)
+	case reflect.Chan, reflect.Func, reflect.UnsafePointer:
+		r.opaque(t, at)
+	default:
+		r.text = appendScalar(r.text, t.Kind(), at)
+	}
+	r.depth--
+}
+
+func appendScalar(text []byte, kind reflect.Kind, at unsafe.Pointer) []byte {
+	switch kind {
+	case reflect.Bool:
+		return strconv.AppendBool(text, *(*bool)(at))
+	case reflect.Int8:
+		return strconv.AppendInt(text, int64(*(*int8)(at)), 10)
+	case reflect.Int16:
+		return strconv.AppendInt(text, int64(*(*int16)(at)), 10)
+	case reflect.Int32:
+		return strconv.AppendInt(text, int64(*(*int32)(at)), 10)
+	case reflect.Int, reflect.Int64:
+		return strconv.AppendInt(text, *(*int64)(at), 10)
+	case reflect.Uint8:
+		return strconv.AppendUint(text, uint64(*(*uint8)(at)), 10)
+	case reflect.Uint16:
+		return strconv.AppendUint(text, uint64(*(*uint16)(at)), 10)
+	case reflect.Uint32:
+		return strconv.AppendUint(text, uint64(*(*uint32)(at)), 10)
+	case reflect.Float32:
+		return strconv.AppendFloat(text, float64(*(*float32)(at)), 'g', -1, 32)
+	case reflect.Float64:
+		return strconv.AppendFloat(text, *(*float64)(at), 'g', -1, 64)
+	case reflect.Complex64:
+		return append(text, strconv.FormatComplex(complex128(*(*complex64)(at)), 'g', -1, 64)...)
+	case reflect.Complex128:
+		return append(text, strconv.FormatComplex(*(*complex128)(at), 'g', -1, 128)...)
+	}
+	// The recorder only runs on 64-bit machines.
+	return strconv.AppendUint(text, *(*uint64)(at), 10)
+}
+
+// string quotes all but a plain word, because ["a b"] and ["a", "b"] differ.
+func (r *valueReader) string(text string) {
+	r.digested += len(text)
+	if r.digested > maxDigested {
+		r.isIncomplete = true
+		text = startOf(text, maxTail)
+	}
+	short := shortened(text, maxTail)
+	if short != "" && strings.IndexFunc(short, needsQuotes) < 0 {
+		r.put(short)
+	} else {
+		r.text = strconv.AppendQuote(r.text, short)
+	}
+}
+
+func needsQuotes(letter rune) bool {
+	return letter <= ' ' || letter > '~' || strings.ContainsRune(`"\:<>[]{}`, letter)
+}
+
+// opaque writes a pointer, a channel or a function without reading what it refers to.
+func (r *valueReader) opaque(t reflect.Type, at unsafe.Pointer) {
+	if *(*unsafe.Pointer)(at) == nil {
+		r.put("<nil>")
+	} else {
+		r.giveUp(t)
+	}
+}
+
+// pointer writes only the target, so a value equals a pointer to it.
+func (r *valueReader) pointer(t reflect.Type, target unsafe.Pointer) {
+	if target == nil {
+		r.put("<nil>")
+		return
+	}
+	for _, open := range r.open {
+		if open.t == t && open.target == target {
+			// A cycle.
+			r.giveUp(t)
+			return
+		}
+	}
+	r.open = push(r.open, openPointer{t, target})
+	r.value(t.Elem(), target)
+	pop(&r.open)
+}
+
+func (r *valueReader) list(t reflect.Type, at unsafe.Pointer) {
+	first, count := elementsAt(t, at)
+	r.put("[")
+	for i := 0; i < count && !r.shouldStop(); i++ {
+		if i > 0 {
+			r.put(" ")
+		}
+		r.value(t.Elem(), unsafe.Add(first, uintptr(i)*t.Elem().Size()))
+	}
+	r.put("]")
+}
+
+// entries writes a map in the order of its entries' texts.
+func (r *valueReader) entries(t reflect.Type, at unsafe.Pointer) {
+	if *(*unsafe.Pointer)(at) == nil {
+		r.put("map[]")
+		return
+	}
+	// In real time, a concurrent write would end the process. The race detector sees every iteration.
+	if !isSimulated || raceEnabled {
+		r.giveUp(t)
+		return
+	}
+	var texts []string
+	r.put("map[")
+	start := len(r.text)
+	withoutChoices(func() {
+		entries := reflect.NewAt(t, at).Elem().MapRange()
+		key := reflect.New(t.Key())
+		value := reflect.New(t.Elem())
+		for !r.shouldStop() && entries.Next() {
+			key.Elem().SetIterKey(entries)
+			value.Elem().SetIterValue(entries)
+			before := len(r.text)
+			r.value(t.Key(), key.UnsafePointer())
+			r.put(":")
+			r.value(t.Elem(), value.UnsafePointer())
+			texts = append(texts, string(r.text[before:]))
+		}
+	})
+	hasNumberKeys := t.Key().Kind() <= reflect.Uint64
+	sort.Slice(texts, func(i, j int) bool {
+		one := strings.IndexByte(texts[i], ':')
+		other := strings.IndexByte(texts[j], ':')
+		if hasNumberKeys && one != other {
+			return one < other // 9 comes before 10.
+		}
+		return texts[i] < texts[j]
+	})
+	r.text = r.text[:start]
+	r.put(strings.Join(texts, " ") + "]")
+}
+
+func (r *valueReader) fields(t reflect.Type, at unsafe.Pointer) {
+	if t.ConvertibleTo(timeType) {
+		r.put((*(*time.Time)(at)).UTC().Format(time.RFC3339Nano))
+		return
+	}
+	// A struct with a lock is shared, and only a simulation keeps the other goroutines out.
+	isGuarded := !isSimulated && hasLock(t)
+	if isGuarded || isPlumbing(t) && t.Size() > 0 {
+		r.giveUp(t)
+		return
+	}
+	r.put("{")
+	separator := ""
+	for i := 0; i < t.NumField() && !r.shouldStop(); i++ {
+		field := t.Field(i)
+		if isBookkeeping(field) {
+			continue
+		}
+		r.put(separator + field.Name + ":")
+		separator = " "
+		// No handler follows such a pointer, so other goroutines may be writing to its target.
+		isPrivatePointer := field.Type.Kind() == reflect.Pointer && !field.IsExported()
+		if isPrivatePointer && !isSimulated {
+			r.opaque(field.Type, unsafe.Add(at, field.Offset))
+		} else {
+			r.value(field.Type, unsafe.Add(at, field.Offset))
+		}
+	}
+	r.put("}")
+}
+
+func hasLock(t reflect.Type) bool {
+	for i := 0; i < t.NumField(); i++ {
+		if isLock(t.Field(i).Type) {
+			return true
+		}
+	}
+	return false
+}
+
+// isLock reports whether t is a type of package sync that holds no data, or a pointer to one.
+func isLock(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t.PkgPath() == "sync" && t.Name() != "Map"
+}
+
+// isBookkeeping reports whether a field is no part of its struct's value.
+func isBookkeeping(field reflect.StructField) bool {
+	// A message of Protocol Buffers changes these when it is encoded.
+	isOfProtobuf := field.Name == "sizeCache" || field.Name == "XXX_sizecache" || field.Type.Name() == "MessageState" && strings.Contains(field.Type.PkgPath(), "protobuf")
+	return field.Name == "_" || isLock(field.Type) || isOfProtobuf
+}
