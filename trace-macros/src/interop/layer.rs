@@ -5,6 +5,7 @@
 //! filter can therefore remove foreign events, but never a Peerscope event such as a vote. Only the `PEERSCOPE` filter
 //! can do that.
 
+pub(crate) mod levels;
 mod network;
 mod numbers;
 mod peers;
@@ -26,6 +27,7 @@ use tracing_subscriber::filter::Filtered;
 use tracing_subscriber::layer::{Context, Filter, Layer};
 use tracing_subscriber::registry::{LookupSpan, Registry};
 
+use self::levels::Levels;
 use self::network::Network;
 pub use self::network::SimulatedNetwork;
 use self::numbers::Numbers;
@@ -40,7 +42,8 @@ use crate::recording::globals::LAYER_EXISTS;
 use crate::recording::recorder::{Form, Recorder, append, append_if, recorder, started};
 use crate::recording::site::Pinning;
 
-/// Returns a layer that records `tracing` events up to `DEBUG` and attributes them to the current task's peer. See
+/// Returns a layer that records `tracing` events and attributes them to the current task's peer. It records the
+/// program's own events at every level, and spans and the events of dependencies up to `DEBUG`. See
 /// [`PeerscopeLayer::builder`] for options.
 ///
 /// ```
@@ -83,15 +86,16 @@ pub(crate) fn subscriber() -> impl Subscriber + Send + Sync {
 /// Configures which events a layer records, and which peer they belong to.
 #[derive(Clone, Debug)]
 pub struct LayerBuilder {
-    level: LevelFilter,
+    levels: Levels,
     peer_field: Option<&'static str>,
     network: Option<SimulatedNetwork>,
 }
 
 impl LayerBuilder {
-    /// Records `tracing` events and spans up to `level`. The default is `DEBUG`.
+    /// Records `tracing` events and spans up to `level`. The default is `TRACE` for the program's own events, and
+    /// `DEBUG` for the rest.
     pub fn up_to(self, level: LevelFilter) -> Self {
-        LayerBuilder { level, ..self }
+        LayerBuilder { levels: Levels { own: level, other: level }, ..self }
     }
 
     /// Takes an event's peer id from this field of the innermost span that has it, wherever that span was entered.
@@ -146,9 +150,9 @@ impl LayerBuilder {
         // Start recording now if it is enabled. The filter must not, because it runs with `tracing`'s locks held.
         crate::is_recording();
         LAYER_EXISTS.store(true, Ordering::SeqCst);
-        let LayerBuilder { level, peer_field, network } = self;
-        let layer = PeerscopeLayer { level, peer_field, network: network.map(Network::new), filter: None };
-        (layer, ForeignEvents { level, peer_field, network, is_only_layer: false })
+        let LayerBuilder { levels, peer_field, network } = self;
+        let layer = PeerscopeLayer { levels, peer_field, network: network.map(Network::new), filter: None };
+        (layer, ForeignEvents { levels, peer_field, network, is_only_layer: false })
     }
 }
 
@@ -156,7 +160,7 @@ impl LayerBuilder {
 /// unaffected.
 #[derive(Clone, Debug)]
 pub struct ForeignEvents {
-    level: LevelFilter,
+    levels: Levels,
     peer_field: Option<&'static str>,
     network: Option<SimulatedNetwork>,
     is_only_layer: bool,
@@ -166,7 +170,7 @@ impl ForeignEvents {
     fn wants(&self, metadata: &Metadata<'_>) -> bool {
         let is_of_network = self.network.is_some_and(|network| network.wants(metadata));
         // A recorder that starts later rebuilds the interest cache, so this is evaluated again.
-        (*metadata.level() <= self.level || is_of_network)
+        (self.levels.include(metadata) || is_of_network)
             && !metadata.target().starts_with("peerscope::")
             && started().is_some_and(|recorder| {
                 self.names_peer(metadata)
@@ -192,7 +196,7 @@ impl<S> Filter<S> for ForeignEvents {
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
-        let level = if self.network.is_some() { LevelFilter::TRACE } else { self.level };
+        let level = if self.network.is_some() { LevelFilter::TRACE } else { self.levels.own };
         // `and_then` applies one layer's hint to the other too.
         self.is_only_layer.then_some(if started().is_some() { level } else { LevelFilter::OFF })
     }
@@ -221,7 +225,7 @@ fn has_log_bridge() -> bool {
 /// See [`layer`].
 #[derive(Debug)]
 pub struct PeerscopeLayer {
-    level: LevelFilter,
+    levels: Levels,
     peer_field: Option<&'static str>,
     network: Option<Network>,
     /// The filter, if the subscriber cannot apply it.
@@ -231,7 +235,7 @@ pub struct PeerscopeLayer {
 impl PeerscopeLayer {
     /// Returns a builder for a layer with more options than [`layer`] has.
     pub fn builder() -> LayerBuilder {
-        LayerBuilder { level: LevelFilter::DEBUG, peer_field: None, network: None }
+        LayerBuilder { levels: Levels::DEFAULT, peer_field: None, network: None }
     }
 
     fn ignores<'m>(&self, metadata: impl FnOnce() -> Option<&'m Metadata<'m>>) -> bool {
@@ -241,7 +245,7 @@ impl PeerscopeLayer {
     /// Whether a network event that is not a message or a fault should be recorded as a log line.
     fn is_line(&self, recorder: &Recorder, metadata: &Metadata<'_>) -> bool {
         let wanted = recorder.filter().wanted(metadata.target(), level(metadata.level()));
-        *metadata.level() <= self.level && wanted != Wanted::Never
+        *metadata.level() <= self.levels.other && wanted != Wanted::Never
     }
 
     /// Whether it is a span of the simulated network. Those are entered on every step of a host, and are too noisy to
@@ -265,6 +269,7 @@ where
 {
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
         let Some(recorder) = recorder() else { return };
+        levels::note_unseen(self.levels.own);
         // Check this here and not in the filter, which `tracing-log` calls with the record's own target.
         if has_log_bridge() && is_from_log(event.metadata()) || self.ignores(|| Some(event.metadata())) {
             return;

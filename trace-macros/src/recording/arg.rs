@@ -7,6 +7,7 @@
 mod named;
 mod prepared;
 pub(crate) mod role;
+pub(crate) mod shorten;
 mod text_id;
 
 use peerscope_format::shape::{Encoding, Field};
@@ -17,7 +18,7 @@ pub use self::named::{FormattedArg, Named, Typed, TypedArg};
 pub use self::prepared::{EntryList, Formatted, Shown, Values, in_pieces};
 pub use self::text_id::TextId;
 
-/// The maximum length of a string, in bytes. A longer one is truncated and gets a marker at its end.
+/// The maximum length of a string, in bytes. A longer one is truncated, and ends with a digest of the whole.
 pub const MAX_TEXT: usize = 4 << 10;
 
 /// How an argument is written: an [`Encoding`] that can be used in a constant.
@@ -190,18 +191,22 @@ impl Arg for str {
     const LAYOUT: Layout = Layout::Text;
     #[inline]
     fn max_len(&self) -> usize {
-        self.len().min(MAX_TEXT) + CUT_LEN + varint::MAX_LEN
+        self.len().min(MAX_TEXT) + varint::MAX_LEN
     }
     #[inline]
     fn put(&self, sink: &mut impl Sink) {
         // The sink is passed only to inlined functions, so that its write position stays in a register.
-        let (kept, end) = if self.len() <= MAX_TEXT { (self, "") } else { cut(self) };
-        put_u64(sink, (kept.len() + end.len()) as u64);
-        if !kept.is_empty() {
+        if self.len() > MAX_TEXT {
+            let (kept, mark) = shorten::cut(self);
+            let mark = mark.as_str();
+            put_u64(sink, (kept.len() + mark.len()) as u64);
             sink.put_slice(kept.as_bytes());
+            sink.put_slice(mark.as_bytes());
+            return;
         }
-        if !end.is_empty() {
-            sink.put_slice(end.as_bytes());
+        put_u64(sink, self.len() as u64);
+        if !self.is_empty() {
+            sink.put_slice(self.as_bytes());
         }
     }
 }
@@ -216,16 +221,6 @@ impl Arg for String {
     fn put(&self, sink: &mut impl Sink) {
         self.as_str().put(sink);
     }
-}
-
-/// The marker at the end of a truncated string.
-const CUT: &str = "[... cut]";
-const CUT_LEN: usize = CUT.len();
-
-#[cold]
-#[inline(never)]
-pub(crate) fn cut(text: &str) -> (&str, &'static str) {
-    (&text[..text.floor_char_boundary(MAX_TEXT)], CUT)
 }
 
 impl<T: Arg> Arg for Option<T> {

@@ -31,6 +31,11 @@ pub(crate) fn process_end(how: String) {
     use crate::recording::context::{peer, task};
     use crate::recording::emit;
     static SITE: Site = Site::primitive(Kind::ProcessEnd, &["how"]);
+    // The layer may not have got a single event.
+    #[cfg(feature = "tracing")]
+    if crate::recording::globals::LAYER_EXISTS.load(std::sync::atomic::Ordering::SeqCst) {
+        crate::interop::layer::levels::note_unseen(tracing::level_filters::LevelFilter::TRACE);
+    }
     task::become_task(task::NO_TASK);
     emit::emit(&SITE, &peer::Current, (how,));
 }

@@ -58,7 +58,8 @@ pub(crate) use self::writer::append_if;
 pub(crate) use self::writer::{Form, append, append_at, append_here, append_hold, busy, introduce, thread_ends};
 pub(crate) use self::writer::{Packed, try_acquire, try_release};
 use crate::recording::apart::Apart;
-use crate::recording::arg::{Layout, MAX_TEXT, TextId, cut};
+use crate::recording::arg::shorten::cut;
+use crate::recording::arg::{Layout, MAX_TEXT, TextId};
 use crate::recording::site::Site;
 
 /// The default of [`Builder::size_limit`], in bytes.
@@ -441,8 +442,8 @@ impl Recorder {
         if text.len() <= MAX_TEXT {
             return id(text);
         }
-        let (kept, end) = cut(text);
-        id(&[kept, end].concat())
+        let (kept, mark) = cut(text);
+        id(&[kept, mark.as_str()].concat())
     }
 
     /// Whether the trace is a ring buffer, which keeps only its latest events.

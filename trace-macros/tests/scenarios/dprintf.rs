@@ -163,21 +163,29 @@ fn a_generic_function_records_each_type_in_its_own_shape() {
 }
 
 #[test]
-fn a_long_text_is_truncated_with_a_marker() {
+fn a_long_text_is_truncated_with_a_digest_of_the_whole() {
+    struct InPieces<'a>(&'a str);
+    impl std::fmt::Display for InPieces<'_> {
+        fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            self.0.chars().try_for_each(|letter| write!(out, "{letter}"))
+        }
+    }
     let trace = recorded(|| {
         let long = "x".repeat(20_000);
-        // Each crab takes four bytes. The leading dash makes the length limit fall inside a character.
-        let crabs = format!("-{}", "\u{1f980}".repeat(5_000));
+        // Each crab takes four bytes. The leading dashes make the length limit fall inside a character.
+        let crabs = format!("--{}", "\u{1f980}".repeat(5_000));
         dprintf!("{long} {crabs} {:?} {just}", Some(&long), just = "y".repeat(4 << 10));
+        dprintf!("{other} {pieces}", other = long.clone() + "y", pieces = InPieces(&crabs));
     });
-    let event = trace.of_topic("log")[0];
-    let text = |name: &str| match event.arg(name) {
+    let text = |name: &str| match trace.of_topic("log").iter().find_map(|event| event.arg(name)) {
         Some(Value::Text(text)) => text,
         other => panic!("{name} is {other:?}"),
     };
-    assert_eq!(text("long"), format!("{}[... cut]", "x".repeat(4 << 10)));
-    assert_eq!(text("crabs"), format!("-{}[... cut]", "\u{1f980}".repeat(1023)));
-    assert!(text("0").starts_with("Some(\"xxx") && text("0").ends_with("x[... cut]"));
+    assert!(text("long").starts_with(&format!("{}[... #", "x".repeat(4073))) && text("long").len() == 4 << 10);
+    assert_ne!(text("long"), text("other"));
+    assert!(text("crabs").starts_with(&format!("--{}[... #", "\u{1f980}".repeat(1017))));
+    assert_eq!(text("pieces"), text("crabs"));
+    assert!(text("0").starts_with("Some(\"xxx") && text("0").contains("x[... #"));
     assert_eq!(text("just"), "y".repeat(4 << 10), "what fits is not cut");
 }
 
@@ -231,7 +239,7 @@ fn a_display_that_unwraps_is_truncated_without_a_panic() {
     }
     let trace = recorded(|| dprintf!("{long}", long = Long));
     let text = trace.of_topic("log")[0].arg("long");
-    assert!(matches!(text, Some(Value::Text(text)) if text.starts_with("0 1 2 ") && text.ends_with("[... cut]")));
+    assert!(matches!(text, Some(Value::Text(text)) if text.starts_with("0 1 2 ") && text.contains("[... #")));
 }
 
 #[test]

@@ -33,10 +33,11 @@ fn foreign_events_keep_the_types_of_their_fields() {
         tracing::warn!(target: "net::tcp", bytes = 7_u64, lag = -3, ahead = 3_i64, ok = true, ratio = 0.5, who = "x", ?address, "sent {}", 1); // line: sent
         tracing::info!(error = &failure as &dyn std::error::Error, shown = %failure);
         tracing::debug!("only text");
-        tracing::trace!("below the level");
+        tracing::trace!("the lowest level");
     });
     let events = trace.of_topic("log");
-    assert_eq!(events.len(), 3);
+    assert_eq!(events.len(), 4);
+    assert_eq!(trace.image.header.meta("unseen_lines"), None);
     let (sent, failed) = (events[0], events[1]);
     assert_eq!(sent.field("msg"), Some("sent 1"));
     let expected = [
@@ -159,13 +160,15 @@ fn an_oversized_foreign_event_is_truncated_and_not_lost() {
     let trace = recorded(|| {
         tracing_subscriber::registry().with(peerscope::layer()).init();
         let long = "x".repeat(20_000);
-        tracing::info!(a = long, b = long, c = ?long, d = long, e = long, f = long, last = 1, "{long}");
+        tracing::info!(a = long, b = long.clone() + "y", c = ?long, d = long, e = long, f = long, last = 1, "{long}");
     });
     let event = trace.the(Kind::Log);
-    assert_eq!(event.arg("a"), Some(Value::Text(format!("{}[... cut]", "x".repeat(4 << 10)))));
+    let shortened = Value::from(event.field::<&str>("msg").unwrap());
+    assert_eq!(event.arg("a"), Some(shortened), "a formatted text is shortened like any other");
+    assert_ne!(event.arg("a"), event.arg("b"));
     assert_eq!(event.arg("f"), Some(Value::from("[cut: the event is too large]")));
     assert_eq!(event.arg("last"), Some(Value::U64(1)));
-    assert!(event.field::<&str>("msg").is_some_and(|msg| msg.ends_with("x[... cut]")));
+    assert!(event.field::<&str>("msg").is_some_and(|msg| msg.contains("x[... #")));
     assert_eq!(trace.image.lost_events, 0);
 }
 
@@ -312,6 +315,7 @@ fn our_layer_does_not_filter_events_for_other_layers() {
         assert!(quiet.contains("an information") && quiet.lines().count() == 1, "{quiet}");
     });
     assert_eq!(trace.lines_of("log"), ["log msg=a warning args={}", "log msg=our own line"]);
+    assert!(unseen_lines(&trace).contains("`warn`, because Peerscope's layer has that limit"));
 }
 
 #[test]
@@ -327,6 +331,34 @@ fn a_global_filter_holds_for_foreign_events() {
         trace.lines_of("log"),
         ["log msg=a warning args={}", "log msg=a detail args={}", "log msg=our own line"]
     );
+    assert!(unseen_lines(&trace).contains("`debug`, because the subscriber's global filter"));
+}
+
+fn unseen_lines(trace: &Trace) -> &str {
+    match trace.image.header.meta("unseen_lines") {
+        Some(Value::Text(text)) => text,
+        other => panic!("the note is {other:?}"),
+    }
+}
+
+#[test]
+fn a_filter_that_hides_every_event_is_noted() {
+    let trace = recorded(|| {
+        tracing_subscriber::fmt().finish().with(peerscope::boxed_layer()).init();
+        tracing::debug!("hidden");
+    });
+    assert!(unseen_lines(&trace).contains("`info`, because the subscriber's global filter"));
+}
+
+#[test]
+fn the_filter_of_another_layer_hides_nothing() {
+    let trace = recorded(|| {
+        let printer = tracing_subscriber::fmt::layer().with_filter(LevelFilter::WARN);
+        tracing_subscriber::registry().with(printer).with(peerscope::layer()).init();
+        tracing::trace!("seen");
+    });
+    assert_eq!(trace.lines_of("log"), ["log msg=seen args={}"]);
+    assert_eq!(trace.image.header.meta("unseen_lines"), None);
 }
 
 /// Polls a future once, and returns whether it is ready.

@@ -30,13 +30,13 @@ macro_rules! combinations {
             let stage = Stage::new(|| {
                 $subscriber.init();
                 let _spans = (tracing::trace_span!("too verbose").entered(), tracing::info_span!("kept").entered());
-                tracing::trace!("too verbose");
+                tracing::trace!("verbose");
                 tracing::error!("foreign");
                 peerscope::dprintf!("own");
                 assert_eq!(SEEN.load(Relaxed), 3);
             });
             let trace = stage.record();
-            assert_eq!((trace.count(Kind::Log), trace.count(Kind::SpanEnter)), (2, 1));
+            assert_eq!((trace.count(Kind::Log), trace.count(Kind::SpanEnter)), (3, 1));
             stage.untraced().run_ok();
         }
     )* };

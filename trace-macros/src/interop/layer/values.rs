@@ -12,6 +12,7 @@ use peerscope_format::value::put_text;
 use peerscope_format::varint::{self, Sink, put_u64, zigzag};
 use tracing::field::{Field, Visit};
 
+use crate::recording::arg::shorten::{Digest, KEPT};
 use crate::recording::arg::{Arg, Layout, MAX_TEXT};
 
 /// Values beyond this many bytes would not fit in a chunk, and are replaced by a marker.
@@ -156,7 +157,7 @@ impl Visit for Values {
     }
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         if field.name() == "message" {
-            let _ = write!(Limited(&mut self.message), "{value:?}");
+            write_shortened(&mut self.message, value);
             return;
         }
         self.with_text(value, |values, text| values.text(field, text));
@@ -168,7 +169,7 @@ impl Values {
     fn with_text(&mut self, value: &dyn fmt::Debug, run: impl FnOnce(&mut Values, &str)) {
         let mut text = std::mem::take(&mut self.text);
         text.clear();
-        let _ = write!(Limited(&mut text), "{value:?}");
+        write_shortened(&mut text, value);
         run(self, &text);
         self.text = text;
     }
@@ -240,15 +241,33 @@ impl Visit for Described {
     }
 }
 
-/// Discards the output of a `Debug` beyond the length at which it would be truncated anyway.
-struct Limited<'a>(&'a mut String);
+/// Appends `value`. If `text` gets too long, it is shortened as the recorder would, but is never held whole.
+fn write_shortened(text: &mut String, value: &dyn fmt::Debug) {
+    let mut limited = Limited { text, digest: None };
+    let _ = write!(limited, "{value:?}");
+    if let Some(digest) = limited.digest {
+        text.truncate(text.floor_char_boundary(KEPT));
+        text.push_str(digest.mark().as_str());
+    }
+}
+
+struct Limited<'a> {
+    text: &'a mut String,
+    /// That of the whole text, once it is too long.
+    digest: Option<Digest>,
+}
 
 impl fmt::Write for Limited<'_> {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        if self.0.len() > MAX_TEXT {
+    fn write_str(&mut self, piece: &str) -> fmt::Result {
+        if let Some(digest) = &mut self.digest {
+            digest.add(piece.as_bytes());
             return Ok(());
         }
-        self.0.push_str(text);
+        let room = MAX_TEXT.saturating_sub(self.text.len());
+        if piece.len() > room {
+            self.digest.insert(Digest::of(self.text.as_bytes())).add(piece.as_bytes());
+        }
+        self.text.push_str(&piece[..piece.floor_char_boundary(room)]);
         Ok(())
     }
 }

@@ -9,7 +9,8 @@ use std::fmt::{self, Write as _};
 use peerscope_format::value::Id;
 use peerscope_format::varint::{self, Sink, put_u64};
 
-use super::{Arg, CUT_LEN, Layout, LogEntry, MAX_TEXT};
+use super::shorten::{Digest, KEPT};
+use super::{Arg, Layout, LogEntry, MAX_TEXT};
 use crate::recording::context::belongings::{self, Belongings};
 use crate::recording::context::peer::TermArg;
 
@@ -86,7 +87,9 @@ impl Formatted {
     pub fn new(arguments: fmt::Arguments<'_>) -> Self {
         let mut text = Prepared::begin();
         // If the user's `Display` fails, the partial text is kept. If it panics, dropping `text` frees the range.
-        let _ = Append { start: text.start }.write_fmt(arguments);
+        let mut append = Append { start: text.start, digest: None };
+        let _ = append.write_fmt(arguments);
+        append.finish();
         text.end = Prepared::len();
         Formatted(text)
     }
@@ -100,7 +103,7 @@ impl Formatted {
 impl Arg for Formatted {
     const LAYOUT: Layout = Layout::Formatted;
     fn max_len(&self) -> usize {
-        (self.0.end - self.0.start).min(MAX_TEXT) + CUT_LEN + varint::MAX_LEN
+        (self.0.end - self.0.start).min(MAX_TEXT) + varint::MAX_LEN
     }
     fn put(&self, sink: &mut impl Sink) {
         self.with(|text| text.put(sink));
@@ -166,17 +169,40 @@ impl<const N: usize> Arg for Values<N> {
 /// time.
 struct Append {
     start: usize,
+    /// That of the whole text, once it is too long.
+    digest: Option<Digest>,
 }
 
 impl fmt::Write for Append {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        // Allow one byte over the limit, so that the text is later truncated and marked.
-        let room = (self.start + MAX_TEXT + 1).saturating_sub(Prepared::len());
-        let kept = &text[..text.floor_char_boundary(room)];
-        Prepared::extend(|buffer| buffer.extend_from_slice(kept.as_bytes()));
+        if let Some(digest) = &mut self.digest {
+            digest.add(text.as_bytes());
+            return Ok(());
+        }
+        Prepared::extend(|buffer| {
+            let written = buffer.get(self.start..).unwrap_or_default();
+            let room = MAX_TEXT.saturating_sub(written.len());
+            if text.len() > room {
+                self.digest.insert(Digest::of(written)).add(text.as_bytes());
+            }
+            buffer.extend_from_slice(&text.as_bytes()[..text.floor_char_boundary(room)]);
+        });
         // Never return an error. A `Display` implementation may unwrap the result, because writing to a `String` cannot
         // fail.
         Ok(())
+    }
+}
+
+impl Append {
+    /// Shortens the text as if it had come in one piece.
+    fn finish(self) {
+        let Some(digest) = self.digest else { return };
+        Prepared::extend(|buffer| {
+            let written = buffer.get(self.start..).unwrap_or_default();
+            let kept = std::str::from_utf8(written).map_or(0, |text| text.floor_char_boundary(KEPT));
+            buffer.truncate(self.start + kept);
+            buffer.extend_from_slice(digest.mark().as_str().as_bytes());
+        });
     }
 }
 
