@@ -313,7 +313,10 @@ impl<'a> SemaphorePermit<'a> {
         })
     }
 
-    /// As [`SemaphorePermit::semaphore`](::tokio::sync::SemaphorePermit::semaphore).
+    /// As [`SemaphorePermit::semaphore`](::tokio::sync::SemaphorePermit::semaphore). Without the feature `record`, a call
+    /// needs tokio 1.54, which added the original.
+    // Inline, so that it is compiled only where it is called.
+    #[inline]
     pub fn semaphore(&self) -> &'a Semaphore {
         #[cfg(feature = "record")]
         return self.semaphore;
@@ -332,6 +335,18 @@ impl<'a> SemaphorePermit<'a> {
 }
 
 crate::forward::debug!(SemaphorePermit<'_> => inner);
+
+/// Stands in for a method that older versions of tokio lack, so that only a program that calls it needs a newer one.
+#[cfg(not(feature = "record"))]
+#[allow(dead_code, reason = "since tokio 1.54, the permit's own method takes precedence")]
+trait BeforeTokio1_54 {
+    fn semaphore(&self) -> &::tokio::sync::Semaphore {
+        const { panic!("`SemaphorePermit::semaphore` needs tokio 1.54; run `cargo update -p tokio`") }
+    }
+}
+
+#[cfg(not(feature = "record"))]
+impl BeforeTokio1_54 for ::tokio::sync::SemaphorePermit<'_> {}
 
 /// As [`tokio::sync::OwnedSemaphorePermit`](::tokio::sync::OwnedSemaphorePermit); see [`SemaphorePermit`].
 #[derive(Debug)]
