@@ -12,6 +12,8 @@ pub(crate) mod comparison;
 #[cfg(test)]
 pub(crate) mod fake;
 mod history;
+pub(crate) mod identity;
+mod independent;
 mod job;
 pub(crate) mod judge;
 mod profile;

@@ -13,6 +13,7 @@ pub(crate) mod live;
 mod observer;
 pub(crate) mod os;
 pub(crate) mod outcome;
+pub(crate) mod paths;
 pub(crate) mod place;
 pub(crate) mod private;
 mod processes;

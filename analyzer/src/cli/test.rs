@@ -21,6 +21,7 @@ use super::args::ReportFormat;
 use super::args::selection::Selection;
 use super::results::Results;
 use super::{Exit, Failure, args, output, progress};
+use crate::engine::identity::{self, Owner};
 use crate::engine::rerun;
 use crate::engine::{causes, saved, schedules};
 use crate::runner::captured::Tail;
@@ -234,6 +235,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
     // A saved failure names its tests.
     if let Some(failure) = schedule.as_ref().and_then(|(_, it)| it.failure()) {
         (run.test, run.others, run.shuffle) = (failure.test.as_deref(), &failure.others, failure.shuffle);
+        run.binary = identity::binary_of(failure, launcher.target());
     }
     let remove_if_empty = |_: &Error| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let detailed;
@@ -249,9 +251,10 @@ fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
         let failure = causes::of_outcome(&outcome, launcher.session().checks());
         if let Some((failure, seed)) = failure.zip(seed).filter(|_| save && outcome.build_failure.is_none()) {
             let schedule = Schedule::of(seed, true, &rules, &schedules::sources(launcher.session().source_root()));
+            let owner = Owner::in_run(launcher.target(), &run, &outcome, Some(&failure.0));
             saved::save(
                 launcher.session().source_root().unwrap_or(Path::new(".")),
-                &saved::describe(schedule, failure, launcher.session(), (&run, &outcome)),
+                &saved::describe(schedule, failure, launcher.session(), &run, &owner),
                 progress::STDERR,
             )?;
         }

@@ -19,8 +19,8 @@ use peerscope_analyzer::explore::change::{self, Change};
 
 use self::copy::ProjectCopy;
 use crate::cli::Failure;
-use crate::engine::saved::relative;
 use crate::runner::cache;
+use crate::runner::paths::relative;
 
 pub(super) use self::base::Base;
 pub(super) use self::copy::Files;

@@ -1,6 +1,6 @@
 //! The list of a project's bugs, in the cache. A bug keeps its number through edits, and stays open until it is closed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::{fs, mem};
@@ -8,11 +8,11 @@ use std::{fs, mem};
 use serde::{Deserialize, Serialize};
 
 use super::saved::{self, Examination, Saved};
-use super::schedules;
+use super::{identity, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
-use crate::explore::schedule::Schedule;
-use crate::runner::target::Target;
+use crate::explore::schedule::{Failure, Schedule};
+use crate::runner::target::{Target, TestId};
 use crate::runner::{Error, Observer, cache};
 
 const FILE: &str = "bugs-1.json";
@@ -76,7 +76,7 @@ pub(crate) struct Bug {
 pub(crate) struct Occurrence {
     /// The directory to which its paths are relative.
     pub(crate) root: PathBuf,
-    /// It is empty if it is not known.
+    /// The name of its package in reports. It is empty if it is not known.
     pub(crate) package: String,
     /// A key of the options under which it has counted, if others may excuse it.
     pub(crate) options: Option<String>,
@@ -97,27 +97,97 @@ impl Occurrence {
         Schedule::parse(text).ok().map(|schedule| saved::located(schedule, &self.root, root))
     }
 
-    fn aim(&self, root: &Path) -> Option<Aim> {
-        Some(Aim::new(&self.parse(&self.schedule, root)?, &schedules::sources(Some(root)), &Change::default()))
+    fn located(&self, root: &Path) -> Option<Located> {
+        let aim = Aim::new(&self.parse(&self.schedule, root)?, &schedules::sources(Some(root)), &Change::default());
+        Some(Located { aim, package: self.package.clone() })
+    }
+
+    fn failure(&self) -> Option<Failure> {
+        Schedule::parse(&self.schedule).ok()?.failure().cloned()
     }
 
     pub(crate) fn test(&self) -> Option<String> {
-        Schedule::parse(&self.schedule).ok()?.failure()?.test.clone()
+        self.failure()?.test
+    }
+
+    /// Names its test, with the package if that is not the directory in which its command ran.
+    pub(crate) fn describe_test(&self) -> Option<String> {
+        let Failure { test, package, .. } = self.failure()?;
+        match package {
+            Some(package) if package.directory != "." => Some(format!("{} in {}", test?, package.directory)),
+            _ => test,
+        }
+    }
+
+    fn is_same_entry(&self, other: &Occurrence) -> bool {
+        self.root == other.root && self.package == other.package && self.schedule == other.schedule
+    }
+
+    /// Whether it may be a failure of `test`.
+    pub(crate) fn is_of(&self, test: &TestId) -> bool {
+        self.test() == test.name && (self.package.is_empty() || self.package == test.package)
     }
 }
 
 impl Bug {
-    fn aims(&self, root: &Path) -> Vec<Aim> {
-        self.failures.iter().filter_map(|it| it.aim(root)).collect()
+    fn located(&self, root: &Path) -> Vec<Located> {
+        self.failures.iter().filter_map(|it| it.located(root)).collect()
+    }
+
+    /// Names each of its tests once.
+    pub(crate) fn tests(&self) -> Vec<String> {
+        BTreeSet::from_iter(self.failures.iter().filter_map(Occurrence::describe_test)).into_iter().collect()
+    }
+
+    /// Closes it for the tests of the `checked` failures, in which it is gone. It stays open for its other tests, because
+    /// those may fail at the same line for another reason.
+    pub(crate) fn close_in(&mut self, checked: &[Occurrence]) {
+        let is_gone = |own: &Occurrence| {
+            let is_checked = checked.iter().any(|it| it.is_same_entry(own));
+            let blames_raft = |it: Failure| identity::blames_raft(it.detector.as_deref(), it.at.as_deref());
+            is_checked || own.failure().is_some_and(blames_raft)
+        };
+        if self.failures.iter().all(is_gone) {
+            self.is_closed = true;
+        } else {
+            self.failures.retain(|it| !is_gone(it));
+        }
     }
 }
 
-/// Whether the `new` failure, whose lines are current, has the root cause of the `old` one.
-fn is_same(old: &Aim, new: &Aim) -> bool {
-    let Some((before, now)) = old.failure.as_ref().zip(new.failure.as_ref()) else { return false };
-    let is_same_test = before.test == now.test;
-    old.is_same(now.detector.as_deref(), now.at.as_deref()) && (now.at.is_some() || is_same_test)
-        || is_same_test && now.decided_by.is_some() && now.decided_by == before.decided_by
+/// A failure in the current source.
+struct Located {
+    aim: Aim,
+    /// As in its [`Occurrence`].
+    package: String,
+}
+
+impl Located {
+    fn is_in_other_package(&self, other: &Located) -> bool {
+        match [self, other].map(|it| it.aim.failure.as_ref().and_then(|failure| failure.package.as_ref())) {
+            [Some(own), Some(other)] => own != other,
+            // In the lists of 0.1.4, only the name of a package is known.
+            _ => !self.package.is_empty() && !other.package.is_empty() && self.package != other.package,
+        }
+    }
+
+    fn is_same_test(&self, other: &Located) -> bool {
+        self.aim.test() == other.aim.test() && !self.is_in_other_package(other)
+    }
+
+    /// Whether the `new` failure, whose lines are current, is the same bug.
+    fn is_repeated_by(&self, new: &Located) -> bool {
+        let Some((before, now)) = self.aim.failure.as_ref().zip(new.aim.failure.as_ref()) else { return false };
+        let (detector, line) = (now.detector.as_deref(), now.at.as_deref());
+        let has_root_cause = self.aim.is_same(detector, line);
+        if self.is_same_test(new) {
+            has_root_cause || now.decided_by.is_some() && now.decided_by == before.decided_by
+        } else if self.is_in_other_package(new) {
+            has_root_cause && identity::blames_raft(detector, line)
+        } else {
+            has_root_cause && line.is_some()
+        }
+    }
 }
 
 /// Returns the Go module or Cargo workspace around `directory`, or else its repository.
@@ -206,8 +276,8 @@ impl List {
 
     /// Returns the number of the bug that `failure` belongs to.
     pub(crate) fn number_of(&self, failure: &Occurrence) -> Option<u32> {
-        let new = failure.aim(&failure.root)?;
-        let has_it = |bug: &&Bug| bug.aims(&failure.root).iter().any(|old| is_same(old, &new));
+        let new = failure.located(&failure.root)?;
+        let has_it = |bug: &&Bug| bug.located(&failure.root).iter().any(|old| old.is_repeated_by(&new));
         self.bugs.iter().filter(has_it).map(|bug| bug.number).min()
     }
 
@@ -215,11 +285,17 @@ impl List {
     pub(crate) fn add(&mut self, root: &Path, seen: Vec<Bug>, revision: Option<&Revision>) -> Vec<u32> {
         let key = revision.map(cache::key);
         self.revisions.extend(key.clone().zip(revision.cloned()));
-        let mut earlier = Vec::from_iter(mem::take(&mut self.bugs).into_iter().map(|bug| (bug.aims(root), bug)));
-        for mut bug in seen {
+        let mut earlier = Vec::from_iter(mem::take(&mut self.bugs).into_iter().map(|bug| (bug.located(root), bug)));
+        let all_seen = Vec::from_iter(seen.iter().map(|bug| bug.located(root)));
+        for (index, mut bug) in seen.into_iter().enumerate() {
             bug.failures.iter_mut().for_each(|it| it.revision.clone_from(&key));
-            let aims = bug.aims(root);
-            let is_repeated = |old: &Aim| aims.iter().any(|new| is_same(old, new));
+            let own = &all_seen[index];
+            let is_repeated = |old: &Located| own.iter().any(|new| old.is_repeated_by(new));
+            let is_superseded = |old: &Located| {
+                // An entry of 0.1.4 can hold several bugs. Those that this command has seen get their own entries.
+                let is_other_bug = !is_repeated(old) && all_seen.iter().flatten().any(|new| old.is_repeated_by(new));
+                is_other_bug || own.iter().any(|new| old.is_same_test(new))
+            };
             // Two entries become one if a search finds that they have one cause.
             let same = Vec::from_iter(earlier.extract_if(.., |it| it.0.iter().any(is_repeated)).map(|it| it.1));
             let first = same.iter().min_by_key(|old| (old.is_closed, old.number));
@@ -227,9 +303,8 @@ impl List {
             bug.number = first.map_or(self.last_number, |old| old.number);
             for old in same.into_iter().filter(|old| !old.is_closed) {
                 bug.group = bug.group.into_iter().chain(old.group).min();
-                let tests = Vec::from_iter(bug.failures.iter().map(|it| (it.package.clone(), it.test())));
-                let is_other = |it: &Occurrence| !tests.contains(&(it.package.clone(), it.test()));
-                bug.failures.extend(old.failures.into_iter().filter(is_other));
+                let is_kept = |it: &Occurrence| it.located(root).is_some_and(|old| !is_superseded(&old));
+                bug.failures.extend(old.failures.into_iter().filter(is_kept));
             }
             bug.failures.truncate(MAX_FAILURES);
             self.bugs.push(bug);
@@ -246,18 +321,26 @@ pub(crate) fn failures_in<'b>(
     target: &dyn Target,
     root: &Path,
 ) -> Result<Vec<(Saved, &'b Occurrence)>, Error> {
-    let tests = target.tests()?;
-    let has_packages = tests.iter().any(|test| !test.package.is_empty());
+    let names = BTreeMap::from_iter(target.tests()?.into_iter().filter_map(|test| Some((test.binary?, test.package))));
+    let packages = Vec::from_iter(names.into_iter().map(|(binary, name)| (name, target.package(binary))));
     let mut all = Vec::new();
     for (bug, failure) in bugs.iter().flat_map(|bug| bug.failures.iter().map(move |it| (bug, it))) {
-        let applies = match has_packages && !failure.package.is_empty() {
-            true => tests.iter().any(|test| test.package == failure.package),
-            false => failure.root == root,
-        };
-        if applies && let Some(schedule) = failure.parse(&failure.schedule, root) {
-            let saved = Saved::new(format!("bug {}", bug.number), schedule, failure.parse(&failure.origin, root));
-            all.push((Saved { bug: Some(bug.number), ..saved }, failure));
+        let Some(mut schedule) = failure.parse(&failure.schedule, root) else { continue };
+        let own = schedule.failure().and_then(|it| it.package.clone());
+        let is_unknown = own.is_none() && failure.package.is_empty();
+        if packages.is_empty() || is_unknown {
+            if failure.root != root {
+                continue;
+            }
+        } else {
+            // In the lists of 0.1.4, only the name of a package is known.
+            let is_own =
+                |(name, package): &&(String, _)| if own.is_some() { *package == own } else { *name == failure.package };
+            let Some((_, package)) = packages.iter().find(is_own) else { continue };
+            schedule = schedule.in_package(package.clone());
         }
+        let saved = Saved::new(format!("bug {}", bug.number), schedule, failure.parse(&failure.origin, root));
+        all.push((Saved { bug: Some(bug.number), ..saved }, failure));
     }
     Ok(all)
 }
@@ -267,7 +350,7 @@ mod tests {
     use std::cell::Cell;
 
     use super::*;
-    use crate::explore::schedule::Failure;
+    use crate::explore::schedule::Package;
 
     const SOURCE: &str = "func vote() {\n\tone()\n}\nfunc commit() {\n\ttwo()\n}\n";
 
@@ -299,6 +382,43 @@ mod tests {
         assert_eq!(list.add(service, vec![bug(service, &["../a.go:5"])], None), [1]);
         assert_eq!(list.add(root, vec![bug(root, &["a.go:2", "a.go:8"])], None), [2]);
         assert_eq!(Vec::from_iter(list.open().iter().map(|bug| bug.number)), [1, 2]);
+    }
+
+    /// A failure of `TestDouble` at the line of a shared assertion.
+    fn in_package(root: &Path, directory: &str) -> Bug {
+        fs::create_dir_all(root.join(directory)).unwrap();
+        let (test, detector, at) = ("TestDouble".into(), "test-failed".into(), "check/check.go:8".into());
+        let failure = Failure::new(Some(test), Some(detector), Some(at), "x".into(), &schedules::sources(Some(root)));
+        let empty = Schedule::of(1, true, &[], &|_| None);
+        let saved = empty.clone().with_failure(failure).in_package(Some(Package::new(directory.into(), None)));
+        let occurrence = Occurrence { package: format!("a/{directory}"), ..Occurrence::new(root, &saved, &empty) };
+        Bug { failures: vec![occurrence], ..Bug::default() }
+    }
+
+    #[test]
+    fn a_list_of_0_1_4_opens_and_its_merged_bugs_are_told_apart() {
+        let directory = tempfile::tempdir().unwrap();
+        let (root, file) = (directory.path(), directory.path().join(FILE));
+        fs::create_dir(root.join("check")).unwrap();
+        fs::write(root.join("check/check.go"), include_str!("../../tests/verdicts/namesakes/check/check.go")).unwrap();
+        let stored = include_str!("../../tests/cli/stored/bugs-0.1.4.json");
+        fs::write(&file, stored.replace("\"/project\"", &serde_json::to_string(root).unwrap())).unwrap();
+        let read = || List::read(&file, &|note| panic!("{note}")).unwrap();
+
+        let mut list = read();
+        let bug = list.get(1).unwrap();
+        assert!(bug.details.contains("got 8, want 12") && bug.failures.iter().all(|it| it.examination.is_some()));
+        let [of_b, of_a] = bug.failures.clone().try_into().ok().unwrap();
+        bug.close_in(&[of_a]);
+        assert!(!bug.is_closed && bug.failures.len() == 1 && bug.failures[0].package == "a/b");
+        bug.close_in(&[of_b]);
+        assert!(bug.is_closed);
+
+        let mut list = read();
+        for _ in 0..2 {
+            assert_eq!(list.add(root, vec![in_package(root, "a"), in_package(root, "b")], None), [1, 2]);
+            assert_eq!(Vec::from_iter(list.open().iter().map(|bug| bug.failures.len())), [1, 1]);
+        }
     }
 
     #[test]

@@ -96,12 +96,22 @@ pub(super) fn named(finding: &FindingNote) -> (Cause, String) {
 /// error or warning takes its place.
 fn root_cause<'r>(report: &'r Report, options: &Options) -> Option<&'r FindingNote> {
     let matters = || report.findings.iter().find(|finding| finding.severity != Severity::Info);
-    let mut first = report.first_failure(options).or_else(matters)?;
+    Some(root_of(report.first_failure(options).or_else(matters)?, report))
+}
+
+/// Whether this finding alone fails a run.
+pub(super) fn fails(finding: &FindingNote, options: &Options) -> bool {
+    Report { findings: vec![finding.clone()], ..Report::default() }.fails(options)
+}
+
+/// The start of the chain of causes that leads to `finding`.
+pub(super) fn root_of<'r>(finding: &'r FindingNote, report: &'r Report) -> &'r FindingNote {
+    let mut first = finding;
     // A cause precedes its consequences, so this ends.
     while let Some(cause) = first.caused_by.first()
         && let Some(found) = report.findings.iter().find(|finding| finding.id == *cause)
     {
         first = found;
     }
-    Some(first)
+    first
 }

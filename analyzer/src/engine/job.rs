@@ -5,9 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::bugs::{Bug, Occurrence};
+use super::causes::Cause;
+use super::identity::Owner;
 use super::provoker::{Executed, Provoker};
 use super::verdict::Verdict;
 use super::{causes, rerun, saved, schedules};
+use crate::explore::aim::Aim;
 use crate::explore::plan::Injection;
 use crate::explore::schedule::Schedule;
 use crate::runner::Error;
@@ -34,6 +37,30 @@ pub(crate) struct Plan {
     /// Decides the random choices of the injections, also in real time.
     pub(crate) seed: u64,
     pub(crate) injections: Vec<Injection>,
+    pub(crate) sought: Option<Sought>,
+}
+
+impl Plan {
+    /// A plan for a run that looks for any failure.
+    pub(crate) fn new(provoker: Arc<Provoker>, seed: u64, injections: Vec<Injection>) -> Plan {
+        Plan { provoker, seed, injections, sought: None }
+    }
+}
+
+/// The bug that a run is about, in case it has several.
+pub(crate) enum Sought {
+    Known(Box<Aim>),
+    Cause(Cause),
+}
+
+impl Sought {
+    pub(super) fn is(&self, cause: &Cause) -> bool {
+        let (detector, src) = cause.finding();
+        match self {
+            Sought::Known(aim) => aim.is_same(detector, src),
+            Sought::Cause(own) => own == cause,
+        }
+    }
 }
 
 /// A finished run.
@@ -44,8 +71,9 @@ pub(crate) struct Done {
     pub(crate) run: Run<'static>,
     pub(crate) test: Option<String>,
     pub(crate) others: Vec<String>,
-    /// Its plan before shrinking.
+    /// Its plan and its seed before shrinking.
     pub(crate) origin: Vec<Injection>,
+    pub(crate) origin_seed: u64,
     /// How long it took, without the shrinking of a failure.
     pub(crate) took: Duration,
     /// How long it was suspended, in addition.
@@ -63,10 +91,11 @@ impl Job {
         let (Job { folder, mut run, mut test, mut others, plan }, begin) = (self, target.now());
         let own = Run { test: test.as_deref(), others: &others, slice, ..run };
         let origin = plan.iter().flat_map(|plan| &plan.injections).filter(|it| !it.is_census()).cloned().collect();
-        let (outcome, verdict, took) = match plan {
-            Some(Plan { provoker, seed, injections }) => {
+        let origin_seed = plan.as_ref().map_or(0, |plan| plan.seed);
+        let (outcome, mut verdict, took) = match plan {
+            Some(Plan { provoker, seed, injections, sought }) => {
                 let Executed { outcome, verdict, took, setup } =
-                    provoker.execute(target, &folder, &own, seed, injections)?;
+                    provoker.execute(target, &folder, &own, seed, injections, sought.as_ref())?;
                 (run.seed, run.shuffle) = (run.seed.and(Some(setup.seed)), setup.shuffle);
                 if !others.is_empty() {
                     (test, others) = (setup.test, setup.others);
@@ -80,7 +109,9 @@ impl Job {
                 (outcome, Verdict { failure, ..Verdict::default() }, target.now() - begin)
             }
         };
-        Ok(Done { outcome, verdict, folder, run, test, others, origin, took, suspended: Duration::ZERO })
+        let last = Run { test: test.as_deref(), ..run };
+        verdict.owner = Owner::in_run(target, &last, &outcome, verdict.root_cause());
+        Ok(Done { outcome, verdict, folder, run, test, others, origin, origin_seed, took, suspended: Duration::ZERO })
     }
 }
 
@@ -100,7 +131,7 @@ impl Done {
     pub(crate) fn to_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
         let Some((failure, seed)) = self.verdict.failure.clone().zip(self.run.seed) else { return Ok(None) };
         let schedule = self.schedule()?.map_or_else(|| Schedule::of(seed, true, &[], &|_| None), |(_, it)| it);
-        let saved = saved::describe(schedule, failure, session, (&self.run(), &self.outcome));
+        let saved = saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner);
         Ok(Some(saved.with_cause(self.verdict.deciding.as_ref().map(|it| it.headline()))))
     }
 
@@ -110,7 +141,7 @@ impl Done {
             return self.to_saved(session);
         };
         let schedule = self.schedule()?.map_or_else(|| Schedule::of(0, false, &[], &|_| None), |(_, it)| it);
-        Ok(Some(saved::describe(schedule, failure, session, (&self.run(), &self.outcome))))
+        Ok(Some(saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner)))
     }
 
     /// This run as an entry for the list of bugs, if it has failed. `root` is its source root in the working tree.

@@ -13,6 +13,7 @@ use super::cause::effort::{self, Effort};
 use super::cause::leftovers::Leftovers;
 use super::cause::{Claim, story};
 use super::causes::{self, Cause};
+use super::job::Sought;
 use super::judge::Policy;
 use super::judge::run::Judge;
 use super::schedules::{self, SCHEDULE};
@@ -210,6 +211,13 @@ impl Provoker {
         lock(&self.examined).get(&(cause.clone(), true)).is_some_and(|it| it.is_open)
     }
 
+    /// Whether no earlier run has failed with this root cause, and it is not accepted.
+    fn is_unseen(&self, cause: &Cause) -> bool {
+        let (detector, src) = cause.finding();
+        let is_accepted = self.accepted.iter().any(|aim| aim.is_same(detector, src));
+        !is_accepted && !lock(&self.examined).contains_key(&(cause.clone(), true))
+    }
+
     /// Whether the failure of `trial` is to be shrunk now.
     fn claim(&self, kind: &(Cause, bool), trial: &Trial) -> bool {
         let mut all = lock(&self.examined);
@@ -225,6 +233,8 @@ impl Provoker {
     }
 
     /// Executes `run` with `plan` in the empty directory `folder`. Leaves the execution that it returns there.
+    ///
+    /// If the run has several bugs, it is examined for the one that is `sought`, or else for a new one.
     pub(super) fn execute(
         &self,
         target: &dyn Target,
@@ -232,6 +242,7 @@ impl Provoker {
         run: &Run<'_>,
         seed: u64,
         plan: Vec<Injection>,
+        sought: Option<&Sought>,
     ) -> Result<Executed, Error> {
         let experiment = Run { slice: None, is_experiment: true, ..*run };
         let (baseline, begin, runs) = (Baseline::default(), target.now(), Cell::default());
@@ -242,6 +253,7 @@ impl Provoker {
             target,
             folder,
             run,
+            subject: None,
             baseline,
             begin,
             runs,
@@ -274,6 +286,12 @@ impl Provoker {
         let preempted = trial.fired.iter().filter(|it| it.exact.is_preemption()).count();
         let mut note = Provocation { injected: trial.delays(), preempted, ..Provocation::default() };
         note.failed_at_first = causes::is_failure(trial.outcome.end);
+        let mut beside = trial.counting_causes();
+        let has_sought = sought.is_some_and(|sought| trial.prefer(|cause| sought.is(cause)));
+        if !has_sought {
+            trial.prefer(|cause| self.is_unseen(cause));
+        }
+        attempts.subject = trial.cause().cloned();
         if trial.failed.is_some() && !trial.counts() && run.others.is_empty() {
             attempts.control(&mut trial)?;
         }
@@ -292,10 +310,11 @@ impl Provoker {
             let verdict = Verdict { provocation: note, ..Verdict::default() };
             return Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup });
         };
+        attempts.subject = Some(cause.clone());
         let kind = (cause, trial.counts());
         note.shrunk = !is_spared && self.claim(&kind, &trial) && (kind.1 || self.effort.add_excused(&kind.0, run.test));
         let (detector, src) = kind.0.finding();
-        let is_known = self.effort.is_explained(&kind.0, run.test) && !trial.is_scenario()
+        let is_known = self.effort.is_explained(&kind.0, run.binary, run.test) && !trial.is_scenario()
             || self.accepted.iter().any(|aim| aim.is_same(detector, src));
         // After a time limit, every attempt would wait for it again.
         let is_duplicate = is_known && trial.counts() && run.others.is_empty();
@@ -313,7 +332,7 @@ impl Provoker {
             lock(&self.lost_writes).extend(lost_write.iter().map(|write| write.src.clone()));
             note.lacked_time = attempts.is_out_of_time() && run.seed.is_some();
             note.within_course = attempts.try_within_course(&trial)?;
-            self.effort.add(target.now() - attempts.begin, trial.counts().then_some(&kind.0), run.test);
+            self.effort.add(target.now() - attempts.begin, trial.counts().then_some(&kind.0), run.binary, run.test);
         }
         // Only the experiments have shown that it does not count, so the next run like it needs them too.
         if kind.1 && !trial.counts() {
@@ -332,8 +351,11 @@ impl Provoker {
         let (deciding, support) = claim.map(|it| (it.cause, it.support)).unzip();
         deciding.iter().filter(|_| trial.counts()).try_for_each(|it| it.write(folder)).map_err(Error::at(folder))?;
         let paused_ns = trial.paused_ns();
+        beside.retain(|cause| trial.cause() != Some(cause));
         let (failure, doubt) = trial.failed.map(|it| ((it.cause, it.title), it.doubt)).unzip();
-        let mut verdict = Verdict { failure, replay: Some(replay), provocation: note, deciding, support, paused_ns };
+        let replay = Some(replay);
+        let mut verdict =
+            Verdict { failure, beside, replay, provocation: note, deciding, support, paused_ns, ..Verdict::default() };
         if let Some(doubt) = doubt.flatten() {
             verdict.excuse(&doubt);
         }

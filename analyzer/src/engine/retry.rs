@@ -4,8 +4,8 @@ use std::slice;
 use std::time::Duration;
 
 use super::saved::Saved;
-use super::schedules;
 use super::series::{Series, Tally, Try};
+use super::{identity, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::runner::Error;
@@ -23,7 +23,7 @@ pub(crate) fn saved(series: &Series<'_>, saved: &Saved) -> Result<Option<String>
     let sources = schedules::sources(session.source_root());
     let aim = Aim::new(schedule, &sources, &Change::default()).found_by(origin.as_ref(), &sources);
     let aim = aim.pausing(series.provoker.judge.policy.pause_ns());
-    let result = match aim.test().map(|test| (test, series.target.presence(test))) {
+    let result = match aim.test().zip(identity::presence(aim.failure.as_ref(), series.target)) {
         Some((test, Presence::Absent)) => format!("no longer applies: there is no test {test}"),
         Some((_, Presence::LeftOut)) => return Ok(None),
         _ if !schedule.is_simulated => return Ok(None),

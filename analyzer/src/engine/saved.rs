@@ -4,18 +4,19 @@
 //! directory of the project, such as `go test ./...`, therefore translates them.
 
 use std::fs;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
+use super::identity::Owner;
 use super::schedules;
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::schedule::{self, Schedule};
 use crate::report::twin;
 use crate::runner::cache;
-use crate::runner::outcome::Outcome;
+use crate::runner::paths::relative;
 use crate::runner::session::Session;
 use crate::runner::target::Run;
 use crate::runner::{Error, Observer};
@@ -90,15 +91,17 @@ pub(crate) fn describe(
     schedule: Schedule,
     failure: (Cause, String),
     session: &Session,
-    (run, outcome): (&Run<'_>, &Outcome),
+    run: &Run<'_>,
+    owner: &Owner,
 ) -> Schedule {
     let (cause, title) = failure;
-    let test = run.test.or_else(|| Some(&outcome.failed_tests(session.checks()).next()?.name)).map(str::to_owned);
+    let test = run.test.or(owner.test.as_deref()).map(str::to_owned);
     let title = if title.is_empty() { cause.to_string() } else { title };
     let (detector, at) = cause.finding();
     let sources = schedules::sources(session.source_root());
     let mut failure = schedule::Failure::new(test, detector.map(Into::into), at.map(Into::into), title, &sources);
     (failure.others, failure.shuffle) = (run.others.to_vec(), run.shuffle);
+    failure.package.clone_from(&owner.package);
     schedule.on(session.date(run)).with_failure(failure)
 }
 
@@ -117,10 +120,7 @@ pub(crate) fn accept(source_root: &Path, saved: &Schedule) -> Result<String, Err
 fn write(directory: &Path, saved: &Schedule) -> Result<PathBuf, Error> {
     let test = saved.failure().and_then(|it| it.test.as_deref()).unwrap_or("run");
     let name = String::from_iter(test.chars().take(80).map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }));
-    let key = match saved.failure() {
-        Some(failure) if !failure.rows.is_empty() => cache::key((failure.identity(), &failure.rows)),
-        failure => cache::key(failure.map(schedule::Failure::identity)),
-    };
+    let key = cache::key(saved.failure().map(|it| (&it.package, it.identity(), &it.rows)));
     let path = directory.join(format!("{name}-{}.toml", &key[..8]));
     fs::create_dir_all(directory).and_then(|()| fs::write(&path, saved.to_text())).map_err(Error::at(&path))?;
     Ok(path)
@@ -165,6 +165,11 @@ pub(super) fn located(mut schedule: Schedule, holder: &Path, root: &Path) -> Sch
     schedule.rename_files(
         |name| if Path::new(name).is_absolute() { name.into() } else { relative(root, &holder.join(name)) },
     );
+    let package = schedule.failure().and_then(|it| it.package.as_ref());
+    if package.is_some_and(|it| !root.join(&it.directory).is_dir()) {
+        // The package has been moved, so only the name can identify the test.
+        schedule = schedule.in_package(None);
+    }
     schedule.follow_renames(&schedules::sources(Some(root)), |gone| files_like(root, gone));
     schedule.follow_failing_line(&schedules::sources(Some(root)));
     schedule
@@ -185,29 +190,4 @@ fn files_like(root: &Path, file: &str) -> Vec<String> {
         }
     }
     found
-}
-
-/// The path that leads from the directory `from` to `to`. Both are absolute, and no link is followed.
-pub(crate) fn relative(from: &Path, to: &Path) -> String {
-    let mut target = Vec::new();
-    for part in to.components() {
-        if part == Component::ParentDir { _ = target.pop() } else { target.push(part) }
-    }
-    let shared = from.components().zip(&target).take_while(|(one, other)| one == *other).count();
-    let up = from.components().skip(shared).map(|_| Component::ParentDir);
-    PathBuf::from_iter(up.chain(target[shared..].iter().copied())).to_string_lossy().into_owned()
-}
-
-#[cfg(all(test, unix))]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn paths_are_translated_between_packages() {
-        for (from, to, expected) in
-            [("/m", "/m/kv/../raft/a.go", "raft/a.go"), ("/m/kv", "/m/raft/a.go", "../raft/a.go"), ("/m", "/m/a", "a")]
-        {
-            assert_eq!(relative(Path::new(from), Path::new(to)), expected);
-        }
-    }
 }

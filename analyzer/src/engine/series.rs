@@ -10,10 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use std::{fs, mem};
 
-use super::campaign::{Campaign, Done, Job, Next, Plan, Strategy};
-use super::causes;
+use super::campaign::{Campaign, Done, Job, Next, Plan, Sought, Strategy};
 use super::provoker::Provoker;
 use super::verdict::Verdict;
+use super::{causes, identity};
 use crate::detect::finding::Severity;
 use crate::explore::aim::Aim;
 use crate::explore::choices;
@@ -88,6 +88,9 @@ impl Tally {
 /// Returns the finding of `aim` in a failed run. A detector's finding counts wherever it is in the report, but any
 /// error can lead to an assertion.
 pub(super) fn proof<'d>(done: &'d Done, aim: &Aim) -> Option<&'d FindingNote> {
+    if !done.verdict.may_have(aim.failure.as_ref()?) {
+        return None;
+    }
     let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
     let is_proof = |it: &&FindingNote| done.verdict.has_failed() && !causes::is_assertion(it.detector);
     findings.filter(is_proof).find(|it| aim.is_same(Some(it.detector), it.src()))
@@ -229,17 +232,19 @@ impl<'t> Series<'t> {
             }
         };
         let failure = aim.and_then(|aim| aim.failure.as_ref());
+        let sought = aim.map(|aim| Sought::Known(aim.clone().into()));
         Job {
             folder: self.directory.join((index + 1).to_string()),
             run: Run {
                 seed: self.first.seed.and(is_simulated.then_some(seed)),
                 date: if let Try::Exact(aim) | Try::With(aim, _) = next { Some(aim.date) } else { None },
                 shuffle: failure.and_then(|it| it.shuffle),
+                binary: failure.and_then(|it| identity::binary_of(it, self.target)),
                 ..self.first
             },
             others: failure.map_or(Vec::new(), |it| it.others.clone()),
             test: test.map(str::to_owned),
-            plan: Some(Plan { provoker: self.provoker.clone(), seed, injections }),
+            plan: Some(Plan { provoker: self.provoker.clone(), seed, injections, sought }),
         }
     }
 
@@ -254,12 +259,14 @@ impl<'t> Series<'t> {
     /// first to fail only with delays.
     pub(crate) fn add(&self, done: Done) {
         let mut failures = self.failures();
+        // Each root cause is shrunk in only one test, although it may be another bug in the next.
+        let is_shrunk_elsewhere = failures.iter().any(|other| other.verdict.cause() == done.verdict.cause());
         // A cause is shrunk a second time if its first run was in doubt at first.
-        let done = match failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
-            _ if !done.verdict.has_failed() || !done.verdict.provocation.shrunk => done,
-            None => return failures.push(done),
+        let done = match failures.iter_mut().find(|other| other.verdict.is_same_bug(&done.verdict)) {
+            _ if !done.verdict.has_failed() => done,
+            None if done.verdict.provocation.shrunk || is_shrunk_elsewhere => return failures.push(done),
             Some(other) if done.verdict.improves_on(&other.verdict) => mem::replace(other, done),
-            Some(_) => done,
+            _ => done,
         };
         drop(failures);
         let (Done { verdict, folder, .. }, mut others) = (done, self.others());

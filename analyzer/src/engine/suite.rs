@@ -1,6 +1,7 @@
 //! The search of a suite: each test gets a search of its own, and a share of the time.
 
 mod batch;
+mod beside;
 pub(crate) mod focus;
 mod jobs;
 pub(crate) mod memory;
@@ -29,6 +30,7 @@ use self::survey::Surveys;
 use self::test::{Role, Searched, Step};
 use super::campaign::{Campaign, Done, Next, Strategy};
 use super::cause::effort::Effort;
+use super::identity::is_of_test;
 use super::judge::Policy;
 use super::judge::inquiry::Situation;
 use super::provoker::Provoker;
@@ -114,7 +116,7 @@ impl<'t> Suite<'t> {
         // The first run of doc tests costs no time of the search, so it must not wait for long first runs.
         // MadRaft has its services in the same binary, and their tests take much longer.
         tests.sort_by_key(|id| {
-            let has_failed = saved.iter().any(|aim| aim.test() == id.name.as_deref());
+            let has_failed = saved.iter().any(|aim| is_of_test(aim, id, target));
             (!id.is_doc_tests(), !has_failed, id.is_scenario(), !scenarios::is_key(id), id.module() != "raft::tests")
         });
         let suite = Suite {
@@ -186,6 +188,7 @@ impl<'t> Suite<'t> {
             tests[*test].history.has_unchecked_run = true;
         }
         gaps.extend(self.options.separates_race.then(|| race::merge(tests)).flatten());
+        gaps.extend(beside::gaps(tests));
         test::leave_failures_to_subtests(tests);
         gaps.extend(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
@@ -224,7 +227,7 @@ impl<'t> Suite<'t> {
     }
 
     fn provoker(&self, test: &TestId) -> Arc<Provoker> {
-        let own = |all: &[Aim]| Vec::from_iter(all.iter().filter(|aim| aim.test() == test.name.as_deref()).cloned());
+        let own = |all: &[Aim]| Vec::from_iter(all.iter().filter(|aim| is_of_test(aim, test, self.target)).cloned());
         let saved = own(&self.saved);
         let spares_stubs = self.options.leaves_out_stubs && test.name.is_some() && saved.is_empty();
         let provoker = self.new_provoker().knowing(saved).sharing(self.effort.clone(), own(&self.options.accepted));
@@ -243,7 +246,7 @@ impl<'t> Suite<'t> {
     }
 
     fn add(&self, state: &mut State, id: TestId, weight: f64, guess: Option<Duration>) {
-        let saved = self.saved.iter().enumerate().filter(|(_, aim)| aim.test() == id.name.as_deref());
+        let saved = self.saved.iter().enumerate().filter(|(_, aim)| is_of_test(aim, &id, self.target));
         let steps = [Step::First].into_iter().chain(saved.map(|(index, _)| Step::Saved(index))).collect();
         let relation = self.options.focus.as_ref().map_or(Relation::RunsFunction, |focus| focus.of_name(&id));
         let mut test = Searched::new(id.clone(), steps, self.provoker(&id)).with(relation);
@@ -342,7 +345,7 @@ impl Strategy for Suite<'_> {
         }
         let State { tests, shares, .. } = &mut *state;
         let grant = if now < self.end() { shares.next(self.end() - now) } else { None };
-        let is_owed = |index: usize| tests[index].steps.front() == Some(&Step::Suspected);
+        let is_owed = |index: usize| matches!(tests[index].steps.front(), Some(Step::Suspected | Step::Beside(_)));
         let turn = match grant.or_else(|| shares.overtime(self.stop().saturating_sub(now), is_owed)) {
             Some(Grant::Start(turn)) => turn,
             Some(Grant::Resume(number, end)) => return Ok(Next::Resume(number, end)),

@@ -67,6 +67,8 @@ pub(super) struct Trial {
     pub(super) fails_only_on_used_date: bool,
     /// `None` until the judge has found a failure.
     pub(super) failed: Option<Failed>,
+    /// Its other bugs, which are independent of that one.
+    pub(super) beside: Vec<Failed>,
 }
 
 impl Trial {
@@ -84,6 +86,7 @@ impl Trial {
             chosen,
             fails_only_on_used_date: false,
             failed: None,
+            beside: Vec::new(),
         }
     }
 
@@ -195,6 +198,27 @@ impl Trial {
 
     pub(super) fn cause(&self) -> Option<&Cause> {
         self.failed.as_ref().map(|failed| &failed.cause)
+    }
+
+    /// Makes the first of its bugs that is wanted the one that it fails with. Returns whether there is one. A bug that
+    /// counts never gives way to one in doubt.
+    pub(super) fn prefer(&mut self, is_wanted: impl Fn(&Cause) -> bool) -> bool {
+        let Some(current) = &mut self.failed else { return false };
+        if is_wanted(&current.cause) {
+            return true;
+        }
+        let may_replace = |other: &Failed| other.doubt.is_none() || current.doubt.is_some();
+        let Some(other) = self.beside.iter_mut().find(|other| is_wanted(&other.cause) && may_replace(other)) else {
+            return false;
+        };
+        std::mem::swap(current, other);
+        true
+    }
+
+    /// Returns the root causes of all its bugs that count.
+    pub(super) fn counting_causes(&self) -> Vec<Cause> {
+        let all = self.failed.iter().chain(&self.beside);
+        all.filter(|it| it.doubt.is_none()).map(|it| it.cause.clone()).collect()
     }
 
     /// Whether it has a failure that is the program's.

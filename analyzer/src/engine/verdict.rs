@@ -5,10 +5,12 @@ use std::io::{self, Write};
 use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
+use super::identity::Owner;
 use crate::explore::aim::Aim;
 use crate::explore::evidence::Count;
 use crate::explore::fairness::Doubt;
 use crate::explore::scenario::{LostWrite, Story};
+use crate::explore::schedule::Failure;
 use crate::explore::tuning::experiment as tuning;
 use crate::report::escape::{Escaped, clip};
 use crate::report::twin;
@@ -139,6 +141,9 @@ pub(crate) struct Support {
 pub(crate) struct Verdict {
     /// Why it failed, if that counts.
     pub(crate) failure: Option<(Cause, String)>,
+    /// The root causes of its other bugs, before shrinking.
+    pub(crate) beside: Vec<Cause>,
+    pub(crate) owner: Owner,
     /// How to repeat a failure, whether it counts or not.
     pub(crate) replay: Option<Replay>,
     pub(crate) provocation: Provocation,
@@ -152,6 +157,10 @@ pub(crate) struct Verdict {
 impl Verdict {
     pub(crate) fn has_failed(&self) -> bool {
         self.failure.is_some()
+    }
+
+    pub(crate) fn root_cause(&self) -> Option<&Cause> {
+        self.failure.as_ref().map(|(cause, _)| cause)
     }
 
     pub(crate) fn lost_write(&self) -> Option<&LostWrite> {
@@ -189,10 +198,20 @@ impl Verdict {
 
     /// Whether the run had this known failure.
     pub(crate) fn is(&self, aim: &Aim) -> bool {
-        self.failure
-            .as_ref()
-            .map(|(cause, _)| cause.finding())
-            .is_some_and(|(detector, src)| aim.is_same(detector, src))
+        let Some((detector, src)) = self.root_cause().map(Cause::finding) else { return false };
+        aim.is_same(detector, src) && aim.failure.as_ref().is_some_and(|failure| self.may_have(failure))
+    }
+
+    /// Whether the run was one of a test in which the root cause of `failure` would be the same bug.
+    pub(crate) fn may_have(&self, failure: &Failure) -> bool {
+        self.owner.shares_bug(&Owner::of(failure), failure.detector.as_deref(), failure.at.as_deref())
+    }
+
+    /// Whether two runs, perhaps of different tests, have failed with one bug.
+    pub(crate) fn is_same_bug(&self, other: &Verdict) -> bool {
+        let Some(cause) = self.root_cause() else { return false };
+        let (detector, src) = cause.finding();
+        other.root_cause() == Some(cause) && self.owner.shares_bug(&other.owner, detector, src)
     }
 }
 

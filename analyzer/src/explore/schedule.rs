@@ -20,8 +20,9 @@ pub use super::source::{Anchor, Sources};
 /// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
 /// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
 /// added the date, async tasks, and the cause of a failure. Version 6 added the steps of a scenario, version 7
-/// more kinds of step, version 8 those of a sharded service, and version 9 those of nodes.
-const VERSION: u64 = 9;
+/// more kinds of step, version 8 those of a sharded service, and version 9 those of nodes. Version 10 added the
+/// package of a failure.
+const VERSION: u64 = 10;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
 /// An hour. A longer delay is a typing error, since tests time out sooner.
@@ -36,11 +37,29 @@ const SAVED_COMMENT: &str = "A failure that `peerscope test --simulate` tries fi
 const RANDOM: &str = "random";
 const POSITIVE: RangeInclusive<u64> = 1..=i64::MAX as u64;
 
+/// What tells the tests of one name apart. It survives a new name of the module, and does not depend on the command.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Package {
+    /// Of the Go or Cargo package. It is relative to the same directory as the source lines.
+    pub(crate) directory: String,
+    /// In Rust: the name of the library, the program or the integration test.
+    pub(crate) target: Option<String>,
+}
+
+impl Package {
+    pub(crate) fn new(directory: String, target: Option<String>) -> Package {
+        let directory = if directory.is_empty() { ".".into() } else { directory };
+        Package { directory, target }
+    }
+}
+
 /// How a run failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The name of the test.
     pub test: Option<String>,
+    /// The package of that test, if it is known.
+    pub(crate) package: Option<Package>,
     /// The detector of the root cause, if there was a finding.
     pub detector: Option<String>,
     /// The "file:line" of the root cause.
@@ -72,6 +91,7 @@ impl Failure {
         let title = clip(&title, MAX_TITLE).into_owned();
         Failure {
             test,
+            package: None,
             detector,
             at,
             anchor,
@@ -149,6 +169,9 @@ impl Schedule {
         for at in entries.chain(failure) {
             *at = at.as_deref().and_then(split).map(|(file, line)| format!("{}:{line}", rename(file)));
         }
+        if let Some(package) = self.failure.as_mut().and_then(|it| it.package.as_mut()) {
+            *package = Package::new(rename(&package.directory), package.target.take());
+        }
     }
 
     /// The rules of those [`Schedule::injections`] that are plain delays.
@@ -194,6 +217,15 @@ impl Schedule {
         moved.collect()
     }
 
+    /// Sets the package of its failure.
+    #[cfg(feature = "cli")]
+    pub(crate) fn in_package(mut self, package: Option<Package>) -> Schedule {
+        if let Some(failure) = &mut self.failure {
+            failure.package = package;
+        }
+        self
+    }
+
     /// Adds to its failure the headline of the deciding choice.
     #[cfg(feature = "cli")]
     pub(crate) fn with_cause(mut self, headline: Option<String>) -> Schedule {
@@ -214,11 +246,18 @@ impl Schedule {
         let least = if date.is_some() || failure.as_ref().is_some_and(|it| it.cause.is_some()) { 5 } else { least };
         let has_scope = failure.as_ref().is_some_and(|it| !it.rows.is_empty() || it.decided_by.is_some());
         let least = if has_scope { 6 } else { least };
+        let package = failure.as_ref().and_then(|it| it.package.as_ref());
+        let least = if package.is_some() { 10 } else { least };
         let version = entries.iter().map(|(it, _)| first_version(it.effect)).fold(least, u64::max);
         let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
         write_keys(&mut out, [("date", date)]);
-        if let Some(Failure { test, detector, at, anchor, title, others, shuffle, cause, rows, decided_by }) = failure {
+        if let Some(Failure { test, detector, at, anchor, title, others, shuffle, cause, rows, decided_by, .. }) =
+            failure
+        {
             out += "\n[failure]\n";
+            if let Some(Package { directory, target }) = package {
+                write_keys(&mut out, [("package", text(Some(directory))), ("target", text(target.as_ref()))]);
+            }
             let keys =
                 [("test", text(test.as_ref())), ("detector", text(detector.as_ref())), ("at", text(at.as_ref()))];
             let last = [("others", texts(others)), ("shuffle", number(*shuffle)), ("title", text(Some(title)))];

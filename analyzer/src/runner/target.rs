@@ -9,6 +9,7 @@ use super::Error;
 use super::outcome::Outcome;
 use super::place::Place;
 use super::session::Session;
+use crate::explore::schedule::Package;
 
 pub(crate) use super::run::{Allowance, Run, Slice, Subtests};
 
@@ -31,6 +32,16 @@ pub(crate) trait Target: Sync {
 
     /// Whether the command runs a test with this name.
     fn presence(&self, name: &str) -> Presence;
+
+    /// Returns the package of the test binary with this number.
+    fn package(&self, _binary: usize) -> Option<Package> {
+        None
+    }
+
+    /// Returns the test binaries that may have a test with this name, or `None` if the command decides which ones run.
+    fn binaries_with(&self, _test: &str) -> Option<Vec<usize>> {
+        None
+    }
 
     /// Executes `run` with its traces and output in `place`, and checks them.
     ///

@@ -72,3 +72,59 @@ fn the_fix_of_a_data_race_needs_no_flag() {
     );
     Project::new(folder("bug_list")).expect(&line, 0, "^fixed: data-race\nthese runs had that flag");
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn a_run_that_breaks_two_rules_shows_two_bugs() {
+    let project = Project::new(folder("two_rules"));
+    let both = "greets-once at vote.go:8\none-value at vote.go:11\nThis is bug 2\nnot This is bug 3";
+    project.expect(&format!("peerscope search --seed 1 {LIMITS} -- $TESTS -run Sometimes"), 1, both);
+    // This test has nothing to vary, so it gets only one run.
+    project.expect(&format!("peerscope search --seed 1 {LIMITS} --accept -- $TESTS -run Always"), 0, "");
+    project.expect(
+        "rm $(grep -l one-value peerscope-failures/accepted/*) && ls peerscope-failures/accepted",
+        0,
+        "Always",
+    );
+    project.expect(&format!("peerscope search {LIMITS} -- $TESTS -run Always"), 1, "one-value at vote.go:11");
+
+    project.expect("rm -r peerscope-failures", 0, "");
+    project.expect(&format!("peerscope search {LIMITS} -- $TESTS"), 1, both);
+    let confirm =
+        format!(r#"sed -i 's/"value", value/"value", value*0/' vote.go && peerscope confirm {LIMITS} -- $TESTS"#);
+    project.expect(&confirm, 1, "gone: one-value\nstill there: greets-once");
+    project.expect("peerscope bugs", 0, "greets-once\nnot one-value");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn tests_of_one_name_in_two_packages_have_their_own_bugs() {
+    let project = Project::new(folder("namesakes"));
+    let search = |more: &str| format!("peerscope search {LIMITS} {more}");
+    project.expect(&search("--save -- $TESTS ./... -run Double"), 1, "This is bug 1\nThis is bug 2");
+    project.expect("cat peerscope-failures/*", 0, "^package = \"a\"\n^package = \"b\"");
+    project.expect("rm -r peerscope-failures && peerscope bugs", 0, "^1\\. .*TestDouble in a\n^2\\. .*TestDouble in b");
+
+    let confirm =
+        format!("sed -i 's/n + 2/n * 2/' a/sums.go && peerscope confirm {LIMITS} -- $TESTS ./... -run Double");
+    project.expect(&confirm, 1, "^  1. gone\n^  2. still there");
+    project.expect("peerscope bugs", 0, "^2\\. \nnot ^1\\. ");
+
+    project.expect(&search("--accept -- $TESTS ./a -run Half"), 0, "");
+    project.expect(&search("-- $TESTS ./b -run Half"), 1, "not accepted in\nnot ^gone");
+
+    // This file names no package, so it applies to each.
+    let stored = "cp saved-by-0.1.4.toml peerscope-failures && peerscope test --simulate -- $TESTS ./b -run Double";
+    project.expect(stored, 1, "saved-by-0.1.4.toml happened again");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_bug_stays_open_for_a_test_that_confirm_has_not_run() {
+    let project = Project::new(folder("namesakes"));
+    project.expect(&format!("peerscope search {LIMITS} -- $TESTS ./a"), 1, "This is bug 1\nnot This is bug 2");
+    let confirm = format!("sed -i 's/n + 2/n * 2/' a/sums.go && peerscope confirm {LIMITS} -- $TESTS ./a");
+    project.expect(&confirm, 1, "^  1. still there");
+    project.expect(&format!("{confirm} -run Double"), 0, "bug 1 stays open for TestHalf in a");
+    project.expect("peerscope bugs", 0, "^1\\. .*TestHalf in a");
+}

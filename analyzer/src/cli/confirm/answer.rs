@@ -29,7 +29,7 @@ use crate::runner::supervisor::ns;
 pub(super) struct NewFailure {
     pub(super) cause: String,
     results: Results,
-    verdict: engine::Verdict,
+    pub(super) verdict: engine::Verdict,
     folder: PathBuf,
     pub(super) saved: Option<Schedule>,
     /// What the list of bugs needs of it, and then its number there.

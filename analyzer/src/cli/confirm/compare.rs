@@ -105,6 +105,7 @@ impl<'s> Steps<'s> {
             list = List::load(&root, progress::STDERR)?;
         }
         let listed = open::failures(&list, versions, target, &root)?;
+        let runnable = Vec::from_iter(listed.iter().filter(|it| open::is_run(&it.0, target)).map(|it| it.1.clone()));
         let applies = |number| listed.iter().any(|it| it.0.bug == Some(number));
         self.answer.open = list.open().iter().map(|bug| (bug.number, bug.cause.clone(), applies(bug.number))).collect();
         let saved = match given {
@@ -146,7 +147,7 @@ impl<'s> Steps<'s> {
             }
         }
         if setup.uses_list && !setup.is_patch && !was_any_interrupted() {
-            open::update(&mut self.answer, &root)?;
+            open::update(&mut self.answer, &root, &runnable)?;
         }
         Ok(())
     }
@@ -203,7 +204,7 @@ impl<'s> Steps<'s> {
         let mut added = Vec::<NewFailure>::new();
         for (done, is_known) in runs {
             // The later run may have been examined.
-            self.answer.failures.retain(|it| it.cause != done.verdict.cause());
+            self.answer.failures.retain(|it| !it.verdict.is_same_bug(&done.verdict));
             let usual =
                 if is_known || done.verdict.is_proved() || !self.may_go_on() { When::Never } else { When::Auto };
             let is_first = added.iter().all(|it| it.is_known != is_known);

@@ -6,6 +6,7 @@ use super::answer::Answer;
 use crate::cli::progress;
 use crate::cli::versions::{self, Files, Versions};
 use crate::engine::bugs::{self, List, Occurrence};
+use crate::engine::identity;
 use crate::engine::saved::Saved;
 use crate::runner::Error;
 use crate::runner::target::{Presence, Target};
@@ -26,9 +27,13 @@ pub(super) fn failures<'l>(
         all.retain(|it| latest.is_some() && list.revision_of(it.1) == latest);
     }
     // Cargo does not say whether a test that it leaves out still exists.
-    let is_left_out = |test: String| new.session().is_go() && new.presence(&test) == Presence::LeftOut;
-    all.retain(|(_, failure)| !failure.test().is_some_and(is_left_out));
+    all.retain(|(saved, _)| !new.session().is_go() || is_run(saved, new));
     Ok(all)
+}
+
+/// Whether the command runs the test of a failure, or would if that still existed.
+pub(super) fn is_run(saved: &Saved, new: &dyn Target) -> bool {
+    identity::presence(saved.schedule.failure(), new) != Some(Presence::LeftOut)
 }
 
 /// Adds to the `saved` failures what a search has learned, if it has tested the version with these `files`.
@@ -50,9 +55,20 @@ pub(super) fn add_examinations(
 }
 
 /// Closes the bugs that are gone from the working tree, and numbers its failures that are not on the list yet.
-pub(super) fn update(answer: &mut Answer, root: &Path) -> Result<(), Error> {
+/// The command has run the tests of the `checked` failures.
+pub(super) fn update(answer: &mut Answer, root: &Path, checked: &[Occurrence]) -> Result<(), Error> {
     List::update(root, progress::STDERR, |list| {
-        list.close(&Vec::from_iter(answer.gone().iter().filter_map(|known| known.bug)));
+        for number in Vec::from_iter(answer.gone().iter().filter_map(|known| known.bug)) {
+            let Some(bug) = list.get(number) else { continue };
+            bug.close_in(checked);
+            if !bug.is_closed {
+                let tests = bug.tests().join(", ");
+                answer
+                    .evidence
+                    .notes
+                    .push(format!("bug {number} stays open for {tests}, which this command does not run"));
+            }
+        }
         for failure in &mut answer.failures {
             let is_beside_known =
                 failure.is_known && answer.evidence.recurred.iter().all(|it| it.cause != failure.cause);

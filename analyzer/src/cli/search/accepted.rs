@@ -3,8 +3,9 @@
 use super::causes;
 use super::summary::{Found, Standing, Summary};
 use crate::cli::{Failure, progress};
+use crate::engine::identity::Owner;
 use crate::engine::saved::{self, Saved};
-use crate::engine::schedules;
+use crate::engine::{identity, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::schedule::{self, Sources};
@@ -33,7 +34,8 @@ pub(super) fn mark(summary: &mut Summary, accepted: &[Saved], target: &dyn Targe
         }
     }
     for Accepted { file, aim, .. } in all.into_iter().filter(|it| !it.has_recurred) {
-        let runs: u64 = summary.tests.iter().filter(|it| it.id.name.as_deref() == aim.test()).map(|it| it.runs).sum();
+        let runs: u64 =
+            summary.tests.iter().filter(|it| identity::is_of_test(&aim, &it.id, target)).map(|it| it.runs).sum();
         match aim.test().filter(|test| target.presence(test) == Presence::Absent) {
             Some(test) => summary.gone.push((file, format!("there is no test {test}"))),
             None if runs > 0 => summary.gone.push((file, format!("it did not happen in {runs} runs"))),
@@ -67,6 +69,9 @@ fn covering(all: &mut [Accepted], found: &Found, sources: Sources<'_>) -> Option
     let (mut uncovered, mut file) = (scope(&new), None);
     for accepted in all {
         let Some(old) = &accepted.aim.failure else { continue };
+        if Owner::of(old).is_in_other_package(&Owner::of(&new)) {
+            continue;
+        }
         let is_covered = |row: &&str| scope(old).iter().any(|outer| subtests::contains(outer, row));
         let choices = old.decided_by.as_deref().zip(new.decided_by.as_deref());
         let has_cause = found.run.verdict.is(&accepted.aim)

@@ -67,7 +67,7 @@ fn write_list(bugs: &[&Bug], out: &mut dyn Write) -> io::Result<()> {
     for same in bugs.chunk_by(|one, other| one.group == other.group) {
         same[0].group.iter().try_for_each(|group| writeln!(out, "{}:", group.heading()))?;
         for bug in same {
-            let test = bug.failures.first().and_then(|it| it.test()).map(|test| format!(" [{test}]"));
+            let test = bug.failures.first().and_then(|it| it.describe_test()).map(|test| format!(" [{test}]"));
             let since = (bug.runs_since > 0).then(|| format!("; not seen for {}", plural(bug.runs_since, "run")));
             let line = format!("{}{}{}", bug.cause, test.unwrap_or_default(), since.unwrap_or_default());
             writeln!(out, "{}. {}", bug.number, Escaped(clip(&line, 600)))?;

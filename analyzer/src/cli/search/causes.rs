@@ -7,7 +7,7 @@ use super::summary::{Found, Summary, Test};
 use crate::detect::registry;
 use crate::diagnose::finding::{DELIVER_IN_ORDER, TEST_FAILED};
 use crate::engine::bugs::Group;
-use crate::engine::{Verdict, schedules};
+use crate::engine::{Verdict, identity, schedules};
 use crate::explore::schedule::Sources;
 use crate::explore::{code_at, is_test_code};
 use crate::report::twin::{CauseKind, Operation};
@@ -38,7 +38,7 @@ impl<'s> Bug<'s> {
     }
 }
 
-/// What is equal for the failures of one bug.
+/// What is equal for the failures of one bug in one package.
 #[derive(Hash, PartialEq, Eq, PartialOrd, Ord)]
 enum Key<'s> {
     /// A finding with its line.
@@ -47,10 +47,12 @@ enum Key<'s> {
     Rule(&'static str, String, String),
     /// The line of a broken rule. If a task also blocks or panics there, that is another bug.
     RuleAt(String),
-    /// One of the project's own rules, in one package. Either of two lines can be the later one that breaks it.
-    OwnRule(&'s str, &'static str),
-    /// The Raft of this package delivers snapshots and entries out of order.
-    Delivery(&'s str),
+    /// The same, if a detector of Raft blames it.
+    RaftLine(&'s str),
+    /// One of the project's own rules, with one line of a violation. Either of two lines can be the later one.
+    OwnRule(&'s str, Option<&'s str>),
+    /// The Raft delivers snapshots and entries out of order.
+    Delivery,
     /// The lines of a deadlock, a hang or a data race, which any of its tasks can complete.
     Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
@@ -66,6 +68,14 @@ enum Key<'s> {
     Test(TestId, String),
 }
 
+impl<'s> Key<'s> {
+    /// Adds the package of `test`, unless other packages share the bug.
+    fn within(self, test: &'s TestId) -> (Option<&'s str>, Key<'s>) {
+        let is_of_raft = matches!(self, Key::Rule(..) | Key::RaftLine(_));
+        (if is_of_raft { None } else { Some(&test.package) }, self)
+    }
+}
+
 pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
     let sources = schedules::sources(summary.source_root.as_deref());
     let mut failures =
@@ -75,15 +85,20 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let verdict = &found.run.verdict;
         let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
         let finding = finding.map(|(report, index)| &report.findings[index]);
-        let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery(&test.id.package));
+        let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery);
         let own_rule = finding.filter(|it| registry::find(it.detector).is_none());
-        let own_rule = own_rule.map(|it| Key::OwnRule(&test.id.package, it.detector));
+        let own_rule = own_rule.into_iter().flat_map(|it| {
+            let lines = it.witnesses.iter().filter_map(|witness| witness.src.as_deref());
+            lines.map(|line| Key::OwnRule(it.detector, Some(line)))
+        });
         let is_cycle = |detector| matches!(detector, "deadlock-cycle" | "stuck-task" | "data-race");
         let cycle = finding.filter(|it| is_cycle(it.detector) && it.src().is_some());
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
         // A search of the whole test would also keep one failure for each assertion.
         let whole = test.id.parent().filter(|it| it.name.is_some()).map(|it| Key::Test(it, verdict.cause()));
-        [own_rule, delivery, cycle, whole].into_iter().flatten().chain(keys(&test.id, verdict, &sources))
+        let all =
+            [delivery, cycle, whole].into_iter().flatten().chain(own_rule).chain(keys(&test.id, verdict, &sources));
+        all.map(|key| key.within(&test.id))
     });
     let mut bugs = BTreeMap::<_, Vec<_>>::new();
     for (first, failure) in first_of_groups(keys).into_iter().zip(&failures) {
@@ -101,13 +116,16 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
 /// Returns the keys of a failure that need no report of its run.
 fn keys<'s>(test: &'s TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Vec<Key<'s>> {
     let lost_write = verdict.lost_write().map(|write| Key::LostWrite(&write.src));
-    let own = [Some(key(test, verdict, sources)), lost_write, rule(verdict, sources), idiom(verdict, sources)];
+    let (detector, line) = verdict.root_cause().map(|cause| cause.finding()).unwrap_or_default();
+    let raft_line = if identity::blames_raft(detector, line) { line.map(Key::RaftLine) } else { None };
+    let own =
+        [Some(key(test, verdict, sources)), raft_line, lost_write, rule(verdict, sources), idiom(verdict, sources)];
     own.into_iter().flatten().chain(deciding(test, verdict)).collect()
 }
 
 /// Returns names for a failure during a search. Failures that share one belong to one bug.
 pub(super) fn names(test: &TestId, verdict: &Verdict, sources: Sources<'_>) -> Vec<String> {
-    keys(test, verdict, sources).iter().map(cache::key).collect()
+    keys(test, verdict, sources).into_iter().map(|key| cache::key(key.within(test))).collect()
 }
 
 /// Only a wait that states its length is the same wherever it stands.
@@ -147,14 +165,17 @@ fn rank(verdict: &Verdict) -> impl Ord + use<> {
     )
 }
 
-fn key(test: &TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'static> {
-    let line = verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
+fn key<'s>(test: &TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Key<'s> {
+    let (detector, line) = verdict.root_cause().map(|cause| cause.finding()).unwrap_or_default();
+    if let Some(own_rule) = detector.filter(|name| registry::find(name).is_none()) {
+        return Key::OwnRule(own_rule, line);
+    }
     match choice(verdict, sources) {
         Some((file, name)) => Key::Choice(file, name),
         // One wrong line can break several rules.
         None if let Some(line) = line.filter(|_| verdict.is_proved() || test.is_scenario()) => {
-            let detector = verdict.failure.as_ref().and_then(|(cause, _)| registry::find(cause.finding().0?));
-            let is_rule = detector.is_some_and(|it| it.matches("raft") || it.name == TEST_FAILED);
+            let is_rule =
+                detector.and_then(registry::find).is_some_and(|it| it.matches("raft") || it.name == TEST_FAILED);
             if is_rule { Key::RuleAt(line.into()) } else { Key::Finding(line.into()) }
         }
         None if line.is_some() => Key::Finding(verdict.cause()),

@@ -88,6 +88,10 @@ pub(super) fn counts(test: &Test, found: &Found) -> String {
     if (2..=test.failed).contains(&(test.failures.len() as u64)) {
         text += &format!(", in {} ways", test.failures.len());
     }
+    let own_runs = test.sightings.of(&found.run.verdict).runs;
+    if !found.run.verdict.beside.is_empty() && (1..test.failed).contains(&own_runs) {
+        text += &format!(", {own_runs} of them with this bug");
+    }
     if test.result == TestResult::Flaky && test.failed == test.runs {
         text += &match test.plain_runs {
             (all, failed) if (1..all).contains(&failed) => format!(", and {failed} of {all} in real time"),

@@ -1,6 +1,7 @@
 //! Connects a search with the project's list of open bugs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
@@ -9,8 +10,8 @@ use super::{causes, text};
 use crate::cli::{output, progress};
 use crate::engine::bugs::{self, List, Occurrence, Revision};
 use crate::engine::saved::{self, Saved};
-use crate::engine::schedules;
 use crate::engine::suite::OnFailure;
+use crate::engine::{identity, schedules};
 use crate::parallel::lock;
 use crate::report::escape::clip;
 use crate::runner::Error;
@@ -22,9 +23,12 @@ pub(super) fn failures(target: &dyn Target, tests: &[TestId], options: &str) -> 
     let Some(root) = target.session().source_root() else { return Ok(Vec::new()) };
     let list = List::load(root, progress::STDERR)?;
     let mut all = bugs::failures_in(&list.open(), target, root)?;
-    all.retain(|(_, failure)| {
+    all.retain(|(saved, failure)| {
         let name = failure.test().unwrap_or_default();
-        let has_it = |test: &TestId| test.name.is_none() || test.name.as_deref() == name.split('/').next();
+        let has_it = |test: &TestId| {
+            let has_name = test.name.is_none() || test.name.as_deref() == name.split('/').next();
+            has_name && identity::is_in_package_of(saved.schedule.failure(), test, target)
+        };
         failure.options.as_ref().is_none_or(|it| it == options) && tests.iter().any(has_it)
     });
     Ok(all.into_iter().map(|(saved, _)| saved).collect())
@@ -70,10 +74,15 @@ pub(super) fn update(
             list.get(number).into_iter().for_each(|it| it.details.clone_from(&details));
         }
         let mut seen = numbers.clone();
-        for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
+        let failures = summary.tests.iter_mut().flat_map(|test| iter::repeat(&test.id).zip(&mut test.failures));
+        for (test, found) in failures {
+            let occurrence = Occurrence {
+                package: test.package.clone(),
+                ..Occurrence::new(&found.root, &found.saved, &found.origin)
+            };
             found.number = by_folder.get(&found.run.folder).filter(|_| uses_numbers).map(|it| **it);
             if found.standing != Standing::New
-                && let Some(number) = list.number_of(&Occurrence::new(&found.root, &found.saved, &found.origin))
+                && let Some(number) = list.number_of(&occurrence)
                 && let Some(bug) = list.get(number).filter(|_| !numbers.contains(&number))
             {
                 bug.is_closed |= matches!(found.standing, Standing::Accepted(_));
@@ -82,8 +91,7 @@ pub(super) fn update(
         }
         for number in BTreeSet::from_iter(&summary.tried).into_iter().filter(|it| !seen.contains(it)) {
             let Some(bug) = list.get(*number) else { continue };
-            let tests = Vec::from_iter(bug.failures.iter().map(Occurrence::test));
-            let own = summary.tests.iter().filter(|test| tests.contains(&test.id.name));
+            let own = summary.tests.iter().filter(|test| bug.failures.iter().any(|it| it.is_of(&test.id)));
             bug.runs_since = own.map(|test| test.runs).fold(bug.runs_since, u64::saturating_add);
             summary.missed.push(bug.clone());
         }

@@ -238,7 +238,8 @@ impl<'s> Report<'s> {
         let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty() && !is_proved);
         remedy.iter().try_for_each(|remedy| writeln!(out, "  fix: {remedy}"))?;
         writeln!(out, "  This is bug {}.{impact}", bug.number)?;
-        if has_story && detail == Detail::Cause {
+        // The other bugs of its run have their own entries.
+        if has_story && (detail == Detail::Cause || !run.verdict.beside.is_empty()) {
             results.write_cause(out, &run.folder, &run.verdict)?;
         } else if has_story {
             results.write_story(out, &run.folder)?;

@@ -143,7 +143,7 @@ impl Strategy for Soak<'_> {
         let (seed, position) = (number as u64, plan.searched.saturating_add((number - plan.first) as u64));
         let provoked = plan.provoker.clone().map(|provoker| {
             let injections = provoker.search().plan(position, seed);
-            campaign::Plan { provoker, seed, injections }
+            campaign::Plan::new(provoker, seed, injections)
         });
         let run = Run {
             number: Some(number),

@@ -73,6 +73,8 @@ pub(in crate::engine) struct Attempts<'a> {
     pub(in crate::engine) target: &'a dyn Target,
     pub(in crate::engine) folder: &'a Path,
     pub(in crate::engine) run: &'a Run<'a>,
+    /// The bug that is being examined. A run that has several fails with this one.
+    pub(in crate::engine) subject: Option<Cause>,
     /// What clocks decided in the control.
     pub(in crate::engine) baseline: Baseline,
     /// When the work on a failure began, and how many executions it has had.
@@ -158,6 +160,7 @@ impl Attempts<'_> {
             has_time_limit: session.options.time_limit.is_some(),
         };
         self.judge.assess(trial, &context, &self.baseline);
+        trial.prefer(|cause| self.subject.as_ref() == Some(cause));
         self.has_passed.fetch_or(trial.has_passed(), Relaxed);
     }
 

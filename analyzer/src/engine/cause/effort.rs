@@ -5,6 +5,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use crate::engine::causes::Cause;
+use crate::engine::identity;
 use crate::parallel::lock;
 
 /// After this long, a user is better served by a schedule that is not the smallest. A cause is worth more time.
@@ -12,11 +13,19 @@ pub(in crate::engine) const LONGEST: Duration = Duration::from_secs(30);
 /// Once the total is spent, a failure gets this fraction of the usual time. That still explains one of a short test.
 const REDUCTION: u32 = 6;
 
+/// A root cause, with the test binary that it belongs to.
+type Bug = (Cause, Option<usize>);
+
+fn bug(cause: &Cause, binary: Option<usize>) -> Bug {
+    let (detector, line) = cause.finding();
+    (cause.clone(), if identity::blames_raft(detector, line) { None } else { binary })
+}
+
 pub(in crate::engine) struct Effort {
     each: Duration,
     left: Mutex<Duration>,
     /// The bugs that a detector has proved, each with the test in which it was examined.
-    proved: Mutex<BTreeMap<Cause, Option<String>>>,
+    proved: Mutex<BTreeMap<Bug, Option<String>>>,
     /// The failures of subtests that do not count, each with the parent of its subtest.
     excused: Mutex<BTreeSet<(Cause, String)>>,
 }
@@ -32,13 +41,20 @@ impl Effort {
     }
 
     /// Charges the time of one examination. `cause` is given if the failure counts.
-    pub(in crate::engine) fn add(&self, time: Duration, cause: Option<&Cause>, test: Option<&str>) {
+    pub(in crate::engine) fn add(
+        &self,
+        time: Duration,
+        cause: Option<&Cause>,
+        binary: Option<usize>,
+        test: Option<&str>,
+    ) {
         let mut left = lock(&self.left);
         *left = left.saturating_sub(time);
         if let Some(cause) = cause.filter(|it| !it.is_assertion()) {
             let mut proved = lock(&self.proved);
-            if proved.get(cause).is_none_or(|first| is_part_of(test, first.as_deref())) {
-                proved.insert(cause.clone(), test.map(str::to_owned));
+            let bug = bug(cause, binary);
+            if proved.get(&bug).is_none_or(|first| is_part_of(test, first.as_deref())) {
+                proved.insert(bug, test.map(str::to_owned));
             }
         }
     }
@@ -50,8 +66,8 @@ impl Effort {
     }
 
     /// Whether another test has already shown this bug. Its parent does not count: a report leaves the failure to a subtest.
-    pub(in crate::engine) fn is_explained(&self, cause: &Cause, test: Option<&str>) -> bool {
-        lock(&self.proved).get(cause).is_some_and(|first| !is_part_of(test, first.as_deref()))
+    pub(in crate::engine) fn is_explained(&self, cause: &Cause, binary: Option<usize>, test: Option<&str>) -> bool {
+        lock(&self.proved).get(&bug(cause, binary)).is_some_and(|first| !is_part_of(test, first.as_deref()))
     }
 }
 
@@ -69,10 +85,11 @@ mod tests {
     fn a_proved_bug_is_explained_again_only_in_the_first_subtest_that_shows_it() {
         let effort = Effort::new(LONGEST, LONGEST);
         let cause = Cause::Found { detector: "stuck-task".into(), src: None };
-        let explained = |tests: [&str; 3]| tests.map(|test| effort.is_explained(&cause, Some(test)));
-        effort.add(Duration::ZERO, Some(&cause), Some("T"));
+        let explained = |tests: [&str; 3]| tests.map(|test| effort.is_explained(&cause, Some(0), Some(test)));
+        effort.add(Duration::ZERO, Some(&cause), Some(0), Some("T"));
         assert_eq!(explained(["T", "T/a", "TU"]), [false, false, true]);
-        effort.add(Duration::ZERO, Some(&cause), Some("T/a"));
+        effort.add(Duration::ZERO, Some(&cause), Some(0), Some("T/a"));
         assert_eq!(explained(["T", "T/a", "T/b"]), [true, false, true]);
+        assert!(!effort.is_explained(&cause, Some(1), Some("U")), "another package has another bug");
     }
 }

@@ -7,6 +7,7 @@ use super::Comparison;
 use crate::engine::judge::gate::{self, Sighting};
 use crate::engine::series::{Tally, Try};
 use crate::engine::{causes, schedules};
+use crate::engine::{identity, independent};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::choices;
@@ -16,7 +17,7 @@ use crate::explore::schedule::Schedule;
 use crate::explore::tuning::confirm as tuning;
 use crate::explore::tuning::experiment::longest_pause_ns;
 use crate::runner::supervisor::{End, ns};
-use crate::runner::target::{Allowance, Presence, Target};
+use crate::runner::target::{Allowance, Target};
 use crate::runner::{Error, cache};
 
 impl Comparison {
@@ -66,7 +67,7 @@ impl Comparison {
         let (mut failure, sources) = (failure.clone(), schedules::sources(other.session().source_root()));
         failure.follow_change(change, &sources);
         let aim = &Aim::new(&failure, &sources, change).pausing(longest_pause_ns(ns(self.pause)));
-        if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
+        if identity::lacks_test(aim, other) {
             return Ok(Sighting::NoTest);
         }
         let name = format!("again-{}", cache::key(failure.to_text()));
@@ -96,6 +97,7 @@ impl Comparison {
             let mut tests = other.tests()?;
             let top = aim.test().and_then(|name| name.split('/').next());
             tests.retain(|test| test.name.as_deref() == top && top.is_some() && !series.has_shown(aim));
+            tests.retain(|test| identity::is_in_package_of(aim.failure.as_ref(), test, other));
             tests.iter_mut().for_each(|test| test.name = aim.test().map(str::to_owned));
             let found = self.search(
                 (other, tests),
@@ -130,7 +132,7 @@ impl Comparison {
         failure.follow_change(change, &sources);
         let aim = Aim::new(&failure, &sources, change);
         let mut count = Count::default();
-        if aim.test().is_some_and(|test| target.presence(test) != Presence::Selected) {
+        if identity::lacks_test(&aim, target) {
             return Ok(count);
         }
         let series = self.series(target, "rate", self.provoker(target, &[]).screening());
@@ -149,9 +151,10 @@ impl Comparison {
             let _ = fs::remove_dir_all(folder);
             match done {
                 Ok(done) if done.outcome.end != End::Interrupted => {
-                    let cause = causes::of_outcome(&done.outcome, session.checks());
-                    let finding = cause.as_ref().map(|(cause, _)| cause.finding());
-                    count.add(finding.is_some_and(|(detector, src)| aim.is_same(detector, src)));
+                    let causes = independent::causes_of(&done.outcome, session.checks());
+                    count.add(
+                        causes.iter().map(|cause| cause.finding()).any(|(detector, src)| aim.is_same(detector, src)),
+                    );
                 }
                 Ok(_) | Err(Error::Refused(_)) => {}
                 Err(error) => return Err(error),

@@ -7,6 +7,7 @@ use regex::Regex;
 use super::observations::Observations;
 use crate::engine::campaign::Done;
 use crate::engine::causes::{self, Cause};
+use crate::engine::identity::Owner;
 use crate::engine::profile::Profile;
 use crate::engine::saved::{Examination, Saved};
 use crate::engine::schedules;
@@ -114,7 +115,13 @@ impl Known {
 
     pub(crate) fn is(&self, saved: &Saved) -> bool {
         let [own, other] = [&self.saved, &saved.schedule].map(|it| it.failure().map(|it| it.identity()));
-        own == other || self.bug.is_some() && self.bug == saved.bug
+        let is_same_failure = own == other && !self.is_in_other_package(&saved.schedule);
+        is_same_failure || self.bug.is_some() && self.bug == saved.bug
+    }
+
+    fn is_in_other_package(&self, other: &Schedule) -> bool {
+        let both = self.saved.failure().zip(other.failure());
+        both.is_some_and(|(own, other)| Owner::of(own).is_in_other_package(&Owner::of(other)))
     }
 
     pub(crate) fn is_in_lab(&self) -> bool {
@@ -149,11 +156,14 @@ impl Known {
         !self.has_recurred && self.old.gone_in(&self.new).is_some()
     }
 
-    /// Whether a search has told it from `other`, or different detectors have proved them, or they need no choice and
-    /// are in different tests. Otherwise they may be two symptoms of one bug.
+    /// Whether a search has told it from `other`, or they are in different packages, or different detectors
+    /// have proved them, or they need no choice and are in different tests.
+    ///
+    /// Otherwise they may be two symptoms of one bug.
     pub(crate) fn is_other_bug_than(&self, other: &Known) -> bool {
         let [own_test, other_test] = [self, other].map(|it| it.saved.failure().map(|it| &it.test));
         self.bug.zip(other.bug).is_some_and(|(one, other)| one != other)
+            || self.is_in_other_package(&other.saved)
             || self.proved_by().zip(other.proved_by()).is_some_and(|(one, other)| one != other)
             || self.is_unconditional() && own_test != other_test
     }

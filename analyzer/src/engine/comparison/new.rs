@@ -5,15 +5,15 @@ use std::mem;
 use super::whole::run_suite;
 use super::{Comparison, Evidence, Known, recurrence};
 use crate::engine::campaign::Done;
-use crate::engine::schedules;
 use crate::engine::series::{Series, Tally, Try};
+use crate::engine::{identity, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::tuning::confirm as tuning;
 use crate::report::verdicts::Verdict;
 use crate::runner::Error;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Presence, Target, TestId};
+use crate::runner::target::{Target, TestId};
 
 impl Comparison {
     /// Returns the failures of the `new` version, each with whether the old version is known to have it. Those that
@@ -107,7 +107,7 @@ impl Comparison {
         let new = series.target;
         let until = new.now() + self.left().mul_f64(tuning::TRY_SHARE);
         for (known, aim) in known.iter_mut().zip(aims) {
-            let mut is_missing = aim.test().is_some_and(|test| new.presence(test) != Presence::Selected);
+            let mut is_missing = identity::lacks_test(aim, new);
             if !is_missing {
                 let done = series.run(Try::Exact(aim))?;
                 let has_run = done.outcome.tests.iter().any(|test| test.verdict != Verdict::Skipped);
@@ -143,7 +143,12 @@ impl Comparison {
     fn try_all_tests(&self, series: &Series<'_>, is_lab: bool, evidence: &mut Evidence) -> Result<(), Error> {
         let new = series.target;
         let has_run = |test: &TestId| {
-            let is_its = |known: &&Known| known.saved.failure().is_some_and(|it| it.test == test.name);
+            let is_its = |known: &&Known| {
+                known
+                    .saved
+                    .failure()
+                    .is_some_and(|it| it.test == test.name && identity::is_in_package_of(Some(it), test, new))
+            };
             evidence.known.iter().filter(is_its).any(|known| known.new.any.runs > 0)
         };
         let mut tests = new.tests()?;

@@ -5,13 +5,14 @@ use std::{fs, mem, slice};
 
 use super::whole::run_whole;
 use super::{Comparison, Evidence, Known, share};
+use crate::engine::identity::Owner;
 use crate::engine::saved::{self, Saved};
 use crate::engine::series::{Series, Tally};
 use crate::engine::{retry, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::plan::{Injection, Rule};
-use crate::explore::schedule::Schedule;
+use crate::explore::schedule::{Failure, Schedule};
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::Error;
 use crate::runner::supervisor::End;
@@ -62,7 +63,10 @@ impl Comparison {
         let aims = saved::aims(saved, session);
         for known in evidence.known.iter_mut().filter(|known| known.bug.is_none()) {
             let Some(own) = known.saved.failure() else { continue };
-            let same = aims.iter().position(|aim| aim.is_same(own.detector.as_deref(), own.at.as_deref()));
+            let (detector, line) = (own.detector.as_deref(), own.at.as_deref());
+            let shares_it = |other: &Failure| Owner::of(other).shares_bug(&Owner::of(own), detector, line);
+            let same =
+                aims.iter().position(|aim| aim.is_same(detector, line) && aim.failure.as_ref().is_some_and(shares_it));
             known.bug = same.and_then(|index| saved[index].bug);
         }
         for done in series.failures().iter() {
@@ -187,8 +191,11 @@ impl Comparison {
     fn follow_others(&self, series: &Series<'_>, change: &Change, evidence: &mut Evidence) -> Result<(), Error> {
         let (session, all) = (series.target.session(), &mut evidence.known);
         for done in series.failures().iter() {
+            let is_known = |known: &Known| {
+                known.cause == done.verdict.cause() && known.saved.failure().is_some_and(|it| done.verdict.may_have(it))
+            };
             if all.len() < tuning::MAX_FAILURES
-                && all.iter().all(|known| known.cause != done.verdict.cause())
+                && !all.iter().any(is_known)
                 && let Some(known) = Known::new(done, None, session)?
                 && (all.is_empty()
                     || done.verdict.is_proved() && self.aim(&known, session, &change.reversed()).is_touched())

@@ -2,6 +2,7 @@
 
 use super::{Comparison, FailedRuns, locate};
 use crate::engine::campaign::Done;
+use crate::engine::identity;
 use crate::engine::saved::Saved;
 use crate::engine::series::{Series, Tally, Try, proof};
 use crate::explore::aim::Aim;
@@ -56,15 +57,18 @@ impl Comparison {
         };
         let mut order = Vec::from_iter(0..aims.len());
         order.retain(|it| {
-            aims[*it].is_simulated && aims[*it].test().is_some_and(|test| new.presence(test) == Presence::Selected)
+            aims[*it].is_simulated && identity::presence(aims[*it].failure.as_ref(), new) == Some(Presence::Selected)
         });
         order.sort_by_key(|index| !aims[*index].is_touched());
         series.showing("replaying the known failures", || {
             let mut tried = Vec::<usize>::new();
             for index in order {
-                // One test is enough for each root cause.
-                let root = |index: usize| aims[index].failure.as_ref().map(|it| (&it.detector, &it.at));
-                let is_tried = tried.iter().any(|it| saved[*it].is_same_bug(&saved[index]) && root(*it) == root(index));
+                // A shared assertion or rule can fail for another reason in each test. For a line of a Raft, one is enough.
+                let root =
+                    |index: usize| aims[index].failure.as_ref().map(|it| (it.detector.as_deref(), it.at.as_deref()));
+                let blames_raft = root(index).is_some_and(|(detector, line)| identity::blames_raft(detector, line));
+                let is_same = |it: &usize| saved[*it].is_same_bug(&saved[index]) && root(*it) == root(index);
+                let is_tried = blames_raft && tried.iter().any(is_same);
                 if is_tried || has_recurred(index) || new.session().is_interrupted() {
                     continue;
                 }
@@ -75,8 +79,15 @@ impl Comparison {
                 tried.push(index);
             }
             // A bug that the change is not about is probably still there, and one failure shows that.
-            if tried.iter().any(|index| aims[*index].is_touched()) {
-                tried.retain(|index| !aims[*index].is_touched());
+            // Otherwise the later steps measure it, but in only one of its tests.
+            let is_focused = tried.iter().any(|index| aims[*index].is_touched());
+            let earlier = tried.clone();
+            tried.retain(|index| {
+                let first = earlier.iter().find(|other| saved[**other].is_same_bug(&saved[*index]));
+                let is_further_test = first != Some(index);
+                is_further_test || is_focused && !aims[*index].is_touched()
+            });
+            if !tried.is_empty() {
                 let others = Vec::from_iter(tried.iter().map(|index| aims[*index].clone()));
                 let is_enough =
                     |it: usize, tally: &Tally| has_recurred(tried[it]) || tally.any.runs >= tuning::RECURRENCE_RUNS;

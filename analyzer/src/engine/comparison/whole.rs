@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::engine::campaign::Done;
 use crate::engine::causes;
+use crate::engine::identity::Owner;
 use crate::engine::series::{Series, Try};
 use crate::runner::Error;
 use crate::runner::place::Place;
@@ -25,6 +26,7 @@ pub(super) fn run_suite(series: &Series<'_>, notes: &mut Vec<String>) -> Result<
         series.target.complete(&place, &Run::default(), &mut done.outcome)?;
         let Done { outcome, verdict, .. } = &mut done;
         verdict.failure = causes::of_outcome(outcome, series.target.session().checks());
+        verdict.owner = Owner::in_run(series.target, &Run::default(), outcome, verdict.root_cause());
         verdict.provocation.shrunk = true;
         notes.extend(outcome.real_time.iter().map(|tests| format!("run once, in real time: {tests}")));
         notes.extend(outcome.unrecorded.iter().chain(&outcome.left_out).map(|tests| format!("not checked: {tests}")));

@@ -6,6 +6,7 @@
 use super::Policy;
 use crate::engine::causes::{self, Cause};
 use crate::engine::history::Shown;
+use crate::engine::independent::Parts;
 use crate::engine::profile::Profile;
 use crate::engine::trial::{Failed, Trial};
 use crate::explore::Sources;
@@ -64,8 +65,20 @@ impl Judge {
 
     /// Sets whether `trial` has failed, and whether that counts. `twin` is what clocks decided without its injections.
     pub(in crate::engine) fn assess(&self, trial: &mut Trial, context: &Context<'_>, twin: &Baseline) {
-        let failed = self.failure(trial, context, twin).filter(|it| !self.ignores_others || self.expects(&it.cause));
-        trial.failed = failed.map(|failed| Failed { doubt: self.doubt(trial, &failed, context), ..failed });
+        let (parts, all) = Parts::of(&trial.outcome, context.checks);
+        let mut failures = Vec::new();
+        for part in &all {
+            // A run with one bug keeps all its findings.
+            let select = |report: &Report| if all.len() == 1 { report.clone() } else { parts.select(part, report) };
+            let Some(failed) = self.failure(trial, &select, context, twin) else { continue };
+            if !self.ignores_others || self.expects(&failed.cause) {
+                failures.push(Failed { doubt: self.doubt(trial, &failed, context), ..failed });
+            }
+        }
+        failures.sort_by_key(|it| (it.doubt.is_some(), it.limit.is_some()));
+        let mut failures = failures.into_iter();
+        trial.failed = failures.next();
+        trial.beside = failures.collect();
     }
 
     /// Returns why a failure does not count.
@@ -109,13 +122,21 @@ impl Judge {
         })
     }
 
-    /// How `trial` has failed. A failure that no limit of time decided is preferred to one that a limit did.
-    fn failure(&self, trial: &Trial, context: &Context<'_>, twin: &Baseline) -> Option<Failed> {
+    /// How `trial` has failed, by the findings that `select` keeps of a report. A failure that no limit of time decided is
+    /// preferred to one that a limit did.
+    fn failure(
+        &self,
+        trial: &Trial,
+        select: &dyn Fn(&Report) -> Report,
+        context: &Context<'_>,
+        twin: &Baseline,
+    ) -> Option<Failed> {
         let (options, end) = (context.checks, trial.outcome.end);
         let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
         let doubt_of = if self.policy.measures_margins() { fairness::doubt_with_margins } else { fairness::doubt };
         for (trace, report) in trial.traces() {
-            all.append(report.clone());
+            let mut selected = select(report);
+            all.append(selected.clone());
             let doubt = |finding: &FindingNote| {
                 // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
                 let own = Some(finding).filter(|_| !matches!(end, End::Hung(_)));
@@ -125,13 +146,11 @@ impl Judge {
                     None => doubt_of(trace, deciding, twin, context.sources),
                 }
             };
-            let mut report = report.clone();
-            report.findings.retain(|finding: &FindingNote| {
-                let fails = || Report { findings: vec![finding.clone()], ..Report::default() }.fails(options);
-                let limit = (trial.delays() > 0 && fails()).then(|| doubt(finding)).flatten();
+            selected.findings.retain(|finding: &FindingNote| {
+                let limit = (trial.delays() > 0 && causes::fails(finding, options)).then(|| doubt(finding)).flatten();
                 limit.map(|limit| limits.push((limit, finding.title.clone()))).is_none()
             });
-            certain.append(report);
+            certain.append(selected);
         }
         // Injections also cost real time. A limit of the search's own allows for that, but not for delays.
         if matches!(end, End::TookTooLong(_))

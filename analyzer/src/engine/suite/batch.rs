@@ -73,7 +73,7 @@ impl Suite<'_> {
         (job.test, job.others) = (names.next(), names.collect());
         (job.run.seed, job.run.shuffle) =
             (Some(seed), (self.target.meeting() == Meeting::Shuffled).then_some(seed >> 1));
-        job.plan = Some(Plan { provoker, seed, injections });
+        job.plan = Some(Plan::new(provoker, seed, injections));
     }
 
     /// Reports a failure of a batch or a survey that no test can repeat alone. Returns whether there is one.

@@ -8,7 +8,7 @@ use rustc_hash::FxBuildHasher;
 use super::Suite;
 use super::focus::Relation;
 use super::test::{Role, Searched, Step};
-use crate::engine::campaign::{Job, Plan};
+use crate::engine::campaign::{Job, Plan, Sought};
 use crate::engine::history::Opinion;
 use crate::explore::choices;
 use crate::explore::plan::Injection;
@@ -46,6 +46,7 @@ impl Suite<'_> {
             Step::Again(index) if index < test.failures.len() => {
                 (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
             }
+            Step::Beside(index) => (test.beside[index].seed, test.beside[index].plan.clone()),
             Step::Suspected => test.suspected.take().unwrap_or((first, Vec::new())),
             Step::Overlong => test.overlong.clone().unwrap_or((first, Vec::new())),
             Step::First => {
@@ -69,6 +70,7 @@ impl Suite<'_> {
             date: match step {
                 Step::Saved(index) => Some(self.saved[index].date),
                 Step::Again(index) => test.failures.get(index).and_then(|it| it.run.date),
+                Step::Beside(index) => test.beside[index].date,
                 _ => None,
             },
             binary: test.id.binary,
@@ -89,14 +91,23 @@ impl Suite<'_> {
         let plan = match step {
             // These must differ from the first run in nothing but the other tests.
             Step::Opinion(Opinion::Again | Opinion::InGroup) => {
-                Some(Plan { provoker: self.new_provoker().screening().into(), seed, injections: choices::all(first) })
+                Some(Plan::new(self.new_provoker().screening().into(), seed, choices::all(first)))
             }
             Step::Opinion(_) | Step::List => None,
             _ if test.id.is_doc_tests() => None,
-            _ => Some(Plan { provoker: test.provoker.clone(), seed, injections }),
+            _ => Some(Plan { provoker: test.provoker.clone(), seed, injections, sought: self.sought(test, step) }),
         };
         let folder = self.options.directory.join(number.to_string());
         let others = failure.map_or(Vec::new(), |it| it.others.clone());
         Job { folder, run, test: name, others, plan }
+    }
+
+    fn sought(&self, test: &Searched, step: Step) -> Option<Sought> {
+        match step {
+            Step::Saved(index) | Step::Near(index, _) => Some(Sought::Known(self.saved[index].clone().into())),
+            Step::Again(index) => Some(Sought::Cause(test.failures.get(index)?.verdict.root_cause()?.clone())),
+            Step::Beside(index) => Some(Sought::Cause(test.beside[index].cause.clone())),
+            _ => None,
+        }
     }
 }

@@ -22,8 +22,8 @@ pub(crate) struct Sightings {
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Sighted {
-    /// The independent runs that had it as their root cause.
-    runs: u64,
+    /// The independent runs that had it as a root cause.
+    pub(crate) runs: u64,
     /// The runs without faults that the test failed with this root cause. It is 0 if only a replay has shown that.
     pub(crate) fails_test: Option<u64>,
     /// The same for those that had the finding at all.
@@ -42,6 +42,9 @@ impl Sightings {
         self.runs += u64::from(is_independent);
         if is_counted {
             self.unfaulted.add(has_failed);
+        }
+        for cause in &done.verdict.beside {
+            self.causes.entry(cause.clone()).or_default().runs += u64::from(is_independent);
         }
         let Some((cause, _)) = failure else { return };
         let sighted = self.causes.entry(cause.clone()).or_default();

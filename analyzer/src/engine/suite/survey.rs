@@ -59,7 +59,7 @@ impl Suite<'_> {
         let limit = start * tuning::LOW_OUTLIER_FACTOR + tuning::SURVEY_TIME_PER_TEST * names.len() as u32;
         let job = self.job(&mut state.tests[index], Step::Survey, limit, number);
         let seed = self.options.seed;
-        let plan = Plan { provoker: self.new_provoker().screening().into(), seed, injections: choices::all(seed) };
+        let plan = Plan::new(self.new_provoker().screening().into(), seed, choices::all(seed));
         Some(Job { test: names.pop(), others: names, plan: Some(plan), ..job })
     }
 

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, mem};
 
+use super::beside::Beside;
 use super::focus::Relation;
 use super::sightings::Sightings;
 use crate::detect::finding::{Class, Severity};
+use crate::detect::registry;
 use crate::engine::campaign::Done;
 use crate::engine::history::{History, Opinion, Purpose, Shown, Suspect};
 use crate::engine::judge::excuse;
@@ -38,6 +40,8 @@ pub(crate) enum Step {
     Search,
     /// Repeats the failure with this index, which can be examined now that the test has passed.
     Again(usize),
+    /// Repeats a run for another of its bugs, which has this index.
+    Beside(usize),
     /// Runs several tests in one process.
     Together,
     /// The same with injections, to screen short tests.
@@ -70,7 +74,7 @@ impl Step {
             Step::Repeat => Purpose::RealTime,
             Step::Plain => Purpose::Plain,
             Step::Saved(_) | Step::Near(..) => Purpose::Saved,
-            Step::Again(_) | Step::Together | Step::List => Purpose::Experiment,
+            Step::Again(_) | Step::Beside(_) | Step::Together | Step::List => Purpose::Experiment,
             Step::Opinion(opinion) => Purpose::Opinion(opinion),
         }
     }
@@ -121,6 +125,7 @@ pub(crate) struct Searched {
     /// The first run of each failure that counts, and of each that our delays may have caused.
     pub(crate) failures: Vec<Done>,
     pub(crate) excused: Vec<Done>,
+    pub(super) beside: Vec<Beside>,
     /// The virtual time of its first run.
     pub(super) simulated_time: Duration,
     /// The warnings of its first run.
@@ -169,6 +174,7 @@ impl Searched {
             overlong: None,
             failures: Vec::new(),
             excused: Vec::new(),
+            beside: Vec::new(),
             simulated_time: Duration::ZERO,
             warnings: Vec::new(),
             real_time: None,
@@ -267,14 +273,19 @@ impl Searched {
     }
 
     pub(super) fn is_settled(&self, most_runs: u64) -> bool {
-        // The next scenario can still reach another bug.
-        let always_fails =
-            self.has_only_failed() && !self.id.is_scenario() && self.runs() >= tuning::RUNS_OF_FAILING_TEST;
+        // The next scenario can still reach another bug, and so can a run that goes on after it has broken a rule.
+        let may_have_other_bug = self.id.is_scenario() || self.has_passed_assertions && self.breaks_own_rule();
+        let always_fails = self.has_only_failed() && !may_have_other_bug && self.runs() >= tuning::RUNS_OF_FAILING_TEST;
         self.is_replaced
             || self.result() == TestResult::Skipped
             || self.verdict().blame == Some(Blame::Isolation)
             || self.obstacle.is_some()
             || self.steps.is_empty() && (!self.has_choices || always_fails || self.runs() >= most_runs)
+    }
+
+    fn breaks_own_rule(&self) -> bool {
+        let mut detectors = self.failures.iter().filter_map(|done| done.verdict.root_cause()?.finding().0);
+        detectors.any(|name| registry::find(name).is_none())
     }
 
     /// Whether it has a failure that no second opinion will take back, and that further runs are unlikely to explain.
@@ -370,6 +381,7 @@ impl Searched {
         }
         if has_failed {
             self.steps.retain(|next| (step, *next) != (Step::Repeat, Step::Repeat));
+            self.follow_other_bugs(&done);
             return self.keep_failure(done);
         } else if !provocation.is_first_excused() {
             return Some(done);

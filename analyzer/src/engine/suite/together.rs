@@ -101,7 +101,7 @@ impl Suite<'_> {
             (false, false) if position % 4 == 3 => [order::sample(), choices::all(seed)].concat(),
             (false, false) => choices::all(seed),
         };
-        job.plan = Some(Plan { provoker: group.provoker.clone(), seed, injections });
+        job.plan = Some(Plan::new(group.provoker.clone(), seed, injections));
         let time = members.iter().map(|(.., time)| *time).sum::<Duration>();
         job.run.allowance.iter_mut().for_each(|allowance| allowance.each = allowance.each.max(3 * time));
         if is_real {

@@ -113,9 +113,14 @@ fn parse_failure(mut keys: Keys<'_>) -> Result<Failure, Problem> {
     let (others, rows) = (parse_tests(&mut keys, "others")?, parse_tests(&mut keys, "rows")?);
     let shuffle = keys.number("shuffle", 0..=*POSITIVE.end())?;
     let (cause, decided_by) = (keys.text("cause")?, keys.text("decided_by")?);
+    let package = match keys.text("package")? {
+        Some(directory) => Some(super::Package::new(directory, keys.text("target")?)),
+        None => None,
+    };
     keys.finish()?;
     Ok(Failure {
         test,
+        package,
         detector,
         at,
         anchor,

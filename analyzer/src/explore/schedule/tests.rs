@@ -65,7 +65,7 @@ fn a_delay_follows_its_rust_function_and_needs_no_source_of_a_dependency() {
 #[test]
 fn errors_name_the_line_and_the_cause() {
     for (from, to, line, why) in [
-        ("version = 1", "version = 10\nnovel = 1", 1, "upgrade Peerscope"),
+        ("version = 1", "version = 11\nnovel = 1", 1, "upgrade Peerscope"),
         ("nth = 3", "nth = 0", 17, "invalid `nth`"),
         ("nth = 3", "ntth = 3", 17, "unknown key `ntth`"),
         ("\"700ms\"", "\"700", 18, "invalid TOML"),

@@ -16,6 +16,7 @@ use super::symbols::Symbols;
 use super::toolchain::{self, TARGET, Toolchain};
 use super::workspace::Workspace;
 use super::{build_directory, command, nextest, rustflags, unused};
+use crate::explore::schedule::Package;
 use crate::report::verdicts::Verdict;
 use crate::runner::build_graph::BuildGraph;
 use crate::runner::captured::{OUTPUT, Tail};
@@ -285,6 +286,13 @@ impl Suite {
             0 => prefix.join(&name).display().to_string(),
             earlier => format!("{} ({})", prefix.join(&name).display(), earlier + 1),
         }
+    }
+
+    /// As [`Suite::unique_package`], but the same whichever other binaries the command builds.
+    pub(crate) fn package_of(&self, binary: usize) -> Option<Package> {
+        let Binary { path, directory, .. } = self.binaries.get(binary)?;
+        let directory = directory.strip_prefix(&self.root).ok()?;
+        Some(Package::new(directory.display().to_string(), Some(crate_name(path))))
     }
 
     /// Whether the binary at this index may depend on one of these files.

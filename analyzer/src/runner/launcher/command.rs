@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use peerscope_format::header::StopReason;
 
 use crate::explore::scenario;
+use crate::explore::schedule::Package;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::go::direct::Direct;
 use crate::runner::go::prebuilt::Prebuilt;
@@ -21,6 +22,7 @@ use crate::runner::launcher::kept::{self, Source};
 use crate::runner::launcher::meter::Meter;
 use crate::runner::os::{self, Job};
 use crate::runner::outcome::Outcome;
+use crate::runner::paths::relative;
 use crate::runner::place::Place;
 use crate::runner::scratch::Scratch;
 use crate::runner::session::Session;
@@ -153,6 +155,26 @@ impl Target for CommandTarget {
         }
     }
 
+    fn package(&self, binary: usize) -> Option<Package> {
+        let package = self.session.checker.packages.as_ref()?.find(&self.build.binaries.get(binary)?.package)?;
+        let root = self.session.source_root()?.canonicalize().ok()?;
+        Some(Package::new(relative(&root, &package.dir.canonicalize().ok()?), None))
+    }
+
+    fn binaries_with(&self, test: &str) -> Option<Vec<usize>> {
+        let packages = self.session.checker.packages.as_ref()?;
+        let binaries = &self.build.binaries;
+        if binaries.is_empty() {
+            return None;
+        }
+        let top = test.split('/').next()?;
+        let has_test =
+            |package: &go::packages::Package| package.has_test(top) || top == scenario::TEST && package.scenarios;
+        Some(
+            (0..binaries.len()).filter(|index| packages.find(&binaries[*index].package).is_none_or(has_test)).collect(),
+        )
+    }
+
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
         if run.is_plain {
             let build = if run.binary.is_some() && self.is_search { self.variant(run)? } else { Arc::default() };
@@ -238,12 +260,8 @@ impl CommandTarget {
 
     /// Returns the binary that has this test, if there are several and only one does. Go would link them all in each run.
     fn only_binary_with(&self, test: &str) -> Option<usize> {
-        let packages = self.session.checker.packages.as_ref()?;
-        let top = test.split('/').next()?;
-        let has_test = |binary: &Direct| packages.find(&binary.package).is_none_or(|it| it.has_test(top));
-        let mut found = self.build.binaries.iter().enumerate().filter(|(_, binary)| has_test(binary));
-        let (index, binary) = found.next()?;
-        (found.next().is_none() && binary.can_narrow() && self.build.binaries.len() > 1).then_some(index)
+        let [only] = self.binaries_with(test)?[..] else { return None };
+        (self.build.binaries[only].can_narrow() && self.build.binaries.len() > 1).then_some(only)
     }
 
     pub(super) fn build_failure(&self) -> Result<Option<Tail>, Error> {

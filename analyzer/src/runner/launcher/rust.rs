@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use self::unit::Execution;
 use super::parts::files::Folders;
+use crate::explore::schedule::Package;
 use crate::parallel::lock;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::cargo::process::Ending;
@@ -104,6 +105,17 @@ impl Target for RustTarget {
             false if lists_all => Presence::Absent,
             false => Presence::LeftOut,
         }
+    }
+
+    fn package(&self, binary: usize) -> Option<Package> {
+        self.suite.package_of(binary)
+    }
+
+    fn binaries_with(&self, test: &str) -> Option<Vec<usize>> {
+        let units = self.suite.units.iter().filter(|unit| unit.test.as_deref() == Some(test));
+        let binaries = Vec::from_iter(units.map(|unit| unit.binary));
+        // A program, or a test binary with a harness of its own, has tests that Cargo does not list.
+        if binaries.is_empty() { None } else { Some(binaries) }
     }
 
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {

@@ -47,8 +47,11 @@ impl fmt::Display for Line {
 pub(super) fn of(answer: &Answer) -> Vec<Line> {
     let (evidence, mut lines) = (&answer.evidence, Vec::<Line>::new());
     let mut add = |number: Option<u32>, state, cause: &str, detail: Option<String>| {
-        let is_same =
-            |line: &Line| number.is_some() && line.number == number || line.cause == cause && line.state == state;
+        // Two bugs can have the same words, such as those of a finding without a line.
+        let is_same = |line: &Line| match (line.number, number) {
+            (Some(earlier), Some(own)) => earlier == own,
+            _ => line.cause == cause && line.state == state,
+        };
         if !lines.iter().any(is_same) {
             lines.push(Line { number, state, cause: cause.into(), detail });
         }

@@ -1,0 +1,5 @@
+package b
+
+func Double(n int) int { return n + 2 }
+
+func Half(n int) int { return n - 2 }
