@@ -39,8 +39,10 @@ pub(crate) unsafe fn dispatch(number: usize, arguments: Arguments) -> isize {
     unsafe {
         match Baton::take() {
             Some(baton) if number == EXIT => baton.end_thread(id_address()),
-            Some(mut baton) => baton.with_paths(number, arguments, |baton| {
-                baton.on_machine(number, arguments, |baton| baton.simulate(number, arguments))
+            Some(mut baton) => baton.with_pids(number, arguments, |baton, arguments| {
+                baton.with_paths(number, arguments, |baton| {
+                    baton.on_machine(number, arguments, |baton| baton.simulate(number, arguments))
+                })
             }),
             None => kernel::call(number, arguments),
         }

@@ -52,6 +52,7 @@ macro_rules! system_calls {
 
 system_calls! {
     getrandom(buffer, length, flags) => GETRANDOM;
+    getpid() => GETPID;
     gettid() => GETTID;
     sched_yield() => SCHED_YIELD;
     clock_gettime(clock, time) => CLOCK_GETTIME;
@@ -178,6 +179,24 @@ unsafe extern "C" fn chdir(path: usize) -> c_int {
     Baton::take().into_iter().for_each(|mut baton| baton.use_working_directory(true));
     // SAFETY: the C function requires the same of its argument.
     unsafe { original(c"chdir", &ORIGINAL, [path]) }
+}
+
+/// The variadic argument of the original is passed in the same way.
+#[no_mangle]
+unsafe extern "C" fn fcntl(descriptor: usize, command: usize, argument: usize) -> c_int {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    if let Some(mut baton) = Baton::take() {
+        baton.note_lock(descriptor, command);
+    }
+    // SAFETY: the C function requires the same of its arguments.
+    unsafe { original(c"fcntl", &ORIGINAL, [descriptor, command, argument]) }
+}
+
+/// On a 64-bit system, it is another name of `fcntl`.
+#[no_mangle]
+unsafe extern "C" fn fcntl64(descriptor: usize, command: usize, argument: usize) -> c_int {
+    // SAFETY: the C function requires the same of its arguments.
+    unsafe { fcntl(descriptor, command, argument) }
 }
 
 /// What a new thread needs before it has the baton.

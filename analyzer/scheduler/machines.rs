@@ -8,7 +8,9 @@ mod disk;
 mod events;
 mod handlers;
 pub(crate) mod host;
+mod locked;
 mod operations;
+mod pids;
 mod requests;
 mod survey;
 mod undo;
@@ -20,6 +22,7 @@ use alloc::vec::Vec;
 use self::disk::{Disk, Gap};
 use self::handlers::Handlers;
 use self::host::Handle;
+use self::locked::LockedFiles;
 use self::undo::{Loss, Operation, Verb};
 use crate::baton::Baton;
 use crate::files::{FileType, WRITING, file_type};
@@ -79,6 +82,7 @@ pub(crate) struct Machines {
     /// The threads that are older than the nodes, and may work for any of them.
     shared_threads: Vec<ThreadId>,
     handlers: Handlers,
+    locked: LockedFiles,
     /// The working directory of the test, and the node whose directory has replaced it.
     home: Option<Handle>,
     visited: Option<usize>,
@@ -231,6 +235,7 @@ impl Simulation {
             let Node { disk, directory, .. } = &self.machines.nodes[node];
             match file_type(descriptor) {
                 _ if descriptor == directory.0 || disk.has_handle(descriptor) || self.has_copy(descriptor) => continue,
+                _ if self.machines.locked.has_handle(descriptor) => continue,
                 FileType::Socket(inode) if self.machines.sockets.get(&inode) == Some(&id) => {
                     self.delay_close(descriptor)
                 }
@@ -283,7 +288,7 @@ impl Baton {
             WRITE if self.is_foreign(a) => return c as isize,
             READ | CLOSE if self.is_foreign(a) => {}
             OPENAT if c & WRITING == 0 => {}
-            CLONE3 | SCHED_GETAFFINITY => {}
+            CLONE3 | SCHED_GETAFFINITY | PRLIMIT | READLINK | READLINKAT => {}
             _ => self.stop_if_killed(),
         }
         // SAFETY: the caller's promise.

@@ -26,6 +26,11 @@ pub(crate) mod calls {
         PWRITEV = 70, SYNC = 81, SETRLIMIT = 164, MSYNC = 227, SYNCFS = 267, COPY_FILE_RANGE = 285, PWRITEV2 = 287,
     }
 
+    crate::kernel::constants! { usize:
+        WAITID = 95, SETPRIORITY = 140, GETPRIORITY = 141, SETPGID = 154, GETPGID = 155, GETSID = 156, WAIT4 = 260,
+        PRLIMIT = 261,
+    }
+
     // The kernel lacks these, so the numbers are our own. `adapt` replaces those that the scheduler makes.
     crate::kernel::constants! { usize:
         OPEN = 1024, POLL = 1025, ACCESS = 1026, DUP2 = 1027, READLINK = 1028, EPOLL_WAIT = 1029, TIME = 1030,

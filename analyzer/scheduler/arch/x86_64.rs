@@ -25,6 +25,12 @@ pub(crate) mod calls {
         RENAMEAT2 = 316, SECCOMP = 317, GETRANDOM = 318, EXECVEAT = 322, STATX = 332,
     }
 
+    // These can name the process of a node.
+    crate::kernel::constants! { usize:
+        WAIT4 = 61, SETPGID = 109, GETPGID = 121, GETSID = 124, GETPRIORITY = 140, SETPRIORITY = 141, WAITID = 247,
+        READLINKAT = 267, PRLIMIT = 302,
+    }
+
     // Only the machines of a scenario need these.
     crate::kernel::constants! { usize:
         LSEEK = 8, PREAD = 17, MSYNC = 26, FLOCK = 73, FTRUNCATE = 77, CHDIR = 80, FCHDIR = 81, SETRLIMIT = 160,

@@ -62,7 +62,7 @@ impl Simulation {
     fn add_node(&mut self, directory: &[u8], owns_parent: bool) {
         if !self.machines.exist() {
             host::allow_more_descriptors();
-            crate::traps::watch_disks(WATCHED);
+            crate::traps::watch_disks(&[WATCHED, super::pids::WATCHED].concat());
             self.machines.home = Some(open(b"."));
             self.machines.shared_threads = self.threads.keys().copied().filter(|id| *id != self.running).collect();
         }
@@ -81,6 +81,7 @@ impl Simulation {
         let Node { directory, disk, .. } = &mut self.machines.nodes[node];
         host::create_directory(&disk.directory);
         *directory = open(&disk.directory);
+        self.renew_locked_files(self.machines.nodes[node].disk.directory.clone());
         self.forget_datagrams(node);
         self.machines.all.push(Machine { node, state: State::Up });
         let id = self.machines.all.len() as u64;

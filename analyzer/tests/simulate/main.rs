@@ -6,6 +6,7 @@
 
 mod adapters;
 mod builds;
+mod node_processes;
 mod nodes;
 mod panics;
 mod protocols;
