@@ -28,7 +28,7 @@ fn losses_of_power_are_checked_unless_c_uses_the_files() {
     let project = Project::new(folder("nodes_with_c"));
     // The status depends on whether the command counts the gap.
     let line = format!("{}; test $? != 1", run("power", "WritesInC"));
-    project.expect(&line, 0, "^ok +TestWritesInC\nnot checked: losses of power, because C code");
+    project.expect(&line, 0, "^ok +TestWritesInC\n^not checked: losses of power, because C code");
     project.expect(&run("power", "ComputesInC"), 1, "an acknowledged write is lost\nnot C code");
 }
 
@@ -37,7 +37,7 @@ fn losses_of_power_are_checked_unless_c_uses_the_files() {
 fn a_crash_releases_the_locks_of_c_and_reports_what_it_cannot_do() {
     let project = Project::new(folder("nodes_with_c"));
     project.expect(&run("kill", "LocksInC"), 0, "^1 passed\nnot C code");
-    project.expect(&run("kill", "StaticInC"), 1, "already open\nnot checked: a restart of the C code");
-    project.expect(&run("fuse", "WritesInC"), 0, "not checked: crashes during a call of C code");
+    project.expect(&run("kill", "StaticInC"), 1, "already open\n^not checked: a restart of the C code");
+    project.expect(&run("fuse", "WritesInC"), 0, "^not checked: crashes during a call of C code");
     project.expect(&run("kill", "SleepsInC"), 2, "cannot simulate: C code of a node sleeps");
 }
