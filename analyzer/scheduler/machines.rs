@@ -83,6 +83,7 @@ pub(crate) struct Machines {
     shared_threads: Vec<ThreadId>,
     handlers: Handlers,
     locked: LockedFiles,
+    have_own_pids: bool,
     /// The working directory of the test, and the node whose directory has replaced it.
     home: Option<Handle>,
     visited: Option<usize>,
@@ -92,6 +93,8 @@ pub(crate) struct Machines {
     watchers: BTreeMap<i32, usize>,
     /// Where each lock was acquired that a stopped thread holds.
     abandoned: BTreeMap<usize, Origin>,
+    /// The kernel's IDs of the stopped threads.
+    stopped: BTreeSet<u64>,
 }
 
 impl Machines {
@@ -165,6 +168,23 @@ impl Simulation {
             self.me().site.origin = origin;
             self.refuse(Refusal::SharedLock, 0);
         }
+        let futex = self.me().wait.map_or(0, |wait| wait.object);
+        if !self.is_killed(self.running) && self.is_abandoned_mutex_of_c(futex) {
+            self.refuse(Refusal::SharedLock, 0);
+        }
+    }
+
+    /// Whether a futex on which a thread waits is a `pthread_mutex_t` that a stopped thread holds, such as SQLite's.
+    fn is_abandoned_mutex_of_c(&self, futex: usize) -> bool {
+        const CONTENDED: u32 = 2;
+        const SMALLEST_PAGE: usize = 4096;
+        let is_on_one_page = futex % SMALLEST_PAGE + size_of::<[u32; 4]>() <= SMALLEST_PAGE;
+        if self.machines.stopped.is_empty() || !is_on_one_page {
+            return false;
+        }
+        // SAFETY: the words are on the page of the futex.
+        let Some([state, _depth, owner, users]) = (unsafe { load::<[u32; 4]>(futex) }) else { return false };
+        state == CONTENDED && users == 1 && self.machines.stopped.contains(&owner.into())
     }
 
     fn threads_of(&self, id: MachineId) -> Vec<ThreadId> {
@@ -203,11 +223,15 @@ impl Simulation {
         for thread in self.threads_of(id) {
             self.unblock(thread, true);
             self.queue.forget(thread);
-            self.threads.remove(&thread);
+            if let Some(stopped) = self.threads.remove(&thread) {
+                self.machines.stopped.insert(stopped.kernel_id);
+            }
         }
         for thread in Vec::from_iter(self.threads.keys().copied()) {
             let awaited = self.wait_values(thread).map(|[_, object, _]| object as usize);
-            if awaited.is_some_and(|lock| self.machines.abandoned.contains_key(&lock)) {
+            let futex = self.threads[&thread].wait.filter(|wait| wait.on == Awaited::Futex);
+            let waits_for_c = futex.is_some_and(|wait| self.is_abandoned_mutex_of_c(wait.object));
+            if waits_for_c || awaited.is_some_and(|lock| self.machines.abandoned.contains_key(&lock)) {
                 // It checks the lock when it waits again.
                 self.unblock(thread, false);
             }

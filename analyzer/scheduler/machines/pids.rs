@@ -47,7 +47,7 @@ impl Baton {
         mut arguments: Arguments,
         call: impl FnOnce(&mut Baton, Arguments) -> isize,
     ) -> isize {
-        if !self.machines.exist() {
+        if !self.machines.have_own_pids {
             return call(self, arguments);
         }
         if number == GETPID {

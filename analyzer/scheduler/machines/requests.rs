@@ -61,6 +61,8 @@ impl Simulation {
     /// Older releases of the crate put the directories of all nodes into one parent.
     fn add_node(&mut self, directory: &[u8], owns_parent: bool) {
         if !self.machines.exist() {
+            // The recorder of those releases would also name its trace after the ID of a node.
+            self.machines.have_own_pids = owns_parent;
             host::allow_more_descriptors();
             crate::traps::watch_disks(&[WATCHED, super::pids::WATCHED].concat());
             self.machines.home = Some(open(b"."));

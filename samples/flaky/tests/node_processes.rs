@@ -6,6 +6,7 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::sync::Mutex;
+use std::sync::atomic::AtomicU64;
 
 use peerscope::nodes::{Node, System};
 
@@ -18,6 +19,7 @@ unsafe extern "C" {
     safe fn kill(pid: u32, signal: i32) -> i32;
     safe fn getpgid(pid: u32) -> i32;
     fn waitpid(pid: u32, status: *mut i32, options: i32) -> i32;
+    fn pthread_mutex_lock(mutex: *const [AtomicU64; 6]) -> i32;
     fn fcntl(descriptor: i32, command: i32, ...) -> i32;
 }
 
@@ -54,7 +56,7 @@ fn probe(pid: u32, exists: bool) {
 }
 
 #[test]
-fn each_start_has_its_own_pid() {
+fn good_start_has_its_own_pid() {
     static PIDS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
     // The kernel gives the same answers for the test itself.
     probe(std::process::id(), true);
@@ -81,7 +83,7 @@ fn lock(file: &File) {
 }
 
 #[test]
-fn a_crash_releases_a_lock_that_is_kept_by_inode() {
+fn good_crash_releases_a_lock_that_is_kept_by_inode() {
     const HOLE: u64 = 1 << 36;
     run(|node| {
         let path = node.dir().join("lock");
@@ -98,5 +100,19 @@ fn a_crash_releases_a_lock_that_is_kept_by_inode() {
         file.read_exact_at(&mut end, HOLE).unwrap();
         assert_eq!(&end, b"end");
         assert_eq!(fs::metadata(link).unwrap().ino(), file.metadata().unwrap().ino());
+    });
+}
+
+#[test]
+fn shared_mutex_of_c() {
+    #[repr(align(64))]
+    struct Aligned([AtomicU64; 6]);
+    static MUTEX: Aligned = Aligned([const { AtomicU64::new(0) }; 6]);
+    run(|node| {
+        if node.id() == 0 {
+            // SAFETY: zeros are an unlocked `pthread_mutex_t`, which is no larger.
+            unsafe { pthread_mutex_lock(&MUTEX.0) };
+            std::thread::park();
+        }
     });
 }

@@ -336,7 +336,7 @@ impl Builder {
                 start: Some(os::rfc3339(SystemTime::now())),
                 host: os::host(),
                 boot: os::boot(),
-                pid: Some(u64::from(std::process::id())),
+                pid: Some(u64::from(os::process_id())),
                 clock: Some("monotonic".into()),
                 one_writer: false,
                 meta: Vec::new(),

@@ -98,7 +98,7 @@ impl Found {
             return Ok(Found::NoTrace);
         }
         let is_ours = FileHead::decode(&begin).is_ok_and(|head| {
-            let (pid, boot) = (Some(u64::from(std::process::id())), os::boot());
+            let (pid, boot) = (Some(u64::from(os::process_id())), os::boot());
             head.header.pid == pid && boot.is_some() && head.header.boot == boot
         });
         // Process ids are reused. In a container, every run may even get the same one.
@@ -119,7 +119,7 @@ impl Found {
 /// `run.4711.2.pscope`.
 fn other_name(path: &Path, names: &mut u32) -> PathBuf {
     let mut name = path.file_stem().unwrap_or_default().to_owned();
-    let id = std::process::id().to_string();
+    let id = os::process_id().to_string();
     if name.to_string_lossy().split('.').any(|part| part == id) {
         // The name already contains the id, so a number is needed to make it unique.
         *names = (*names).max(1);

@@ -447,6 +447,17 @@ pub(crate) fn rfc3339(time: SystemTime) -> String {
     format!("{year:04}-{month:02}-{day:02}T{:02}:{:02}:{:02}Z", rest / 3600, rest / 60 % 60, rest % 60)
 }
 
+/// The kernel's ID of this process, by which the command finds its trace. A simulated node has a larger, made-up one.
+pub(super) fn process_id() -> u32 {
+    const LARGEST_ON_LINUX: u32 = 1 << 22;
+    let id = std::process::id();
+    if !cfg!(target_os = "linux") || id <= LARGEST_ON_LINUX {
+        return id;
+    }
+    let link = std::fs::read_link("/proc/self").unwrap_or_default();
+    link.to_string_lossy().parse().unwrap_or(id)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -79,7 +79,7 @@ fn expand(pattern: &str) -> PathBuf {
     let mut rest = pattern.chars();
     while let Some(character) = rest.next() {
         match (character, rest.clone().next()) {
-            ('%', Some('p')) => path.push_str(&std::process::id().to_string()),
+            ('%', Some('p')) => path.push_str(&super::os::process_id().to_string()),
             ('%', Some('n')) => path.push_str(&program()),
             ('%', Some('%')) => path.push('%'),
             _ => {
