@@ -7,7 +7,7 @@ use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
 use rustc_hash::FxHashMap;
 
-use super::message::{Arguments, Results, mentions};
+use super::message::{Arguments, Results, assumed_term, mentions};
 use super::{Index, Link, Reply, Request, Round, Rounds, Sender};
 use crate::facts::Facts;
 use crate::model::{EventId, MessageId, PeerId, Trace};
@@ -188,7 +188,9 @@ impl Collector<'_> {
             let is_transfer = ["timeout", "transfer"].iter().any(|word| mentions(arguments.method, word));
             return self.rounds.transfers.extend(is_transfer.then_some(sent));
         };
-        let Some(term) = arguments.term.or(scope.term) else { return self.incomplete(peer, request) };
+        let Some(term) = arguments.term.or_else(|| assumed_term(trace.event(sent))) else {
+            return self.incomplete(peer, request);
+        };
         // A request for another term than the sender's is a leftover retry or a pre-vote.
         if scope.term.is_some_and(|current| current != term) {
             return;

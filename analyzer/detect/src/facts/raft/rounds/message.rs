@@ -6,6 +6,7 @@ use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend, RpcRecv, RpcReply, RpcReturn, RpcSend};
 
 use super::Request;
+use crate::facts::sync::sockets::is_over_connection;
 use crate::model::Event;
 
 /// Whether the events of one RPC or message show a heartbeat that carried no entries, was not rejected, and reached
@@ -30,6 +31,14 @@ pub fn is_plain_heartbeat<'t>(events: impl IntoIterator<Item = Event<'t>>) -> bo
 pub(super) fn mentions(method: Option<&str>, word: &str) -> bool {
     method
         .is_some_and(|name| name.as_bytes().windows(word.len()).any(|part| part.eq_ignore_ascii_case(word.as_bytes())))
+}
+
+/// The term to assume for a request whose `msg_term` is not recorded, which is its sender's.
+///
+/// A call over a connection has none. It is recorded when it leaves, and may have waited for its connection since an
+/// earlier term.
+pub(crate) fn assumed_term(send: Event<'_>) -> Option<Term> {
+    if is_over_connection(send) { None } else { send.term() }
 }
 
 /// The arguments of a request.

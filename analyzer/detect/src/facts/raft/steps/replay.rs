@@ -10,7 +10,7 @@ use rustc_hash::FxHashMap;
 use super::step::{Handled, RaftRole, Sent, State, Step};
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::raft::rounds::Request;
-use crate::facts::raft::rounds::message::{Arguments, Results};
+use crate::facts::raft::rounds::message::{Arguments, Results, assumed_term};
 use crate::facts::trace::lives::{Lives, Turn};
 use crate::facts::{Facts, canonical_role};
 use crate::model::{Dense, Event, EventId, LineId, MessageId, PeerId, RpcId};
@@ -135,7 +135,7 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
         self.communicate(peer, event);
         let mut arguments = Arguments::default().with(event);
         let Some(request) = arguments.request() else { return };
-        arguments.term = arguments.term.or(event.term());
+        arguments.term = arguments.term.or_else(|| assumed_term(event));
         let state = self.peers[peer.index()].state;
         if request == Request::Vote {
             (self.visit)(&Step { request: Some(arguments), ..Step::new(peer, event.id(), state) });

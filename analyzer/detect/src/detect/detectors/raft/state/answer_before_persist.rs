@@ -18,6 +18,7 @@ use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::exchanges::{is_command, is_named, is_prevote, last_of_request};
+use crate::facts::raft::rounds::message::assumed_term;
 use crate::model::{Dense, Event, EventId, LineId, PeerId};
 
 /// The declaration.
@@ -221,7 +222,8 @@ impl Walk<'_, '_> {
                     self.unrecorded.push(peer);
                 }
                 // The vote is for the request's term: some handlers fill in the reply's term before they adopt it.
-                let term = rpc.and_then(|rpc| rpc.msg_term.or_else(|| trace.event(rpc.send?).term())).or(body.msg_term);
+                let term =
+                    rpc.and_then(|rpc| rpc.msg_term.or_else(|| assumed_term(trace.event(rpc.send?)))).or(body.msg_term);
                 let granted = body.granted.filter(|_| !is_prevote(method));
                 let success = body.success.filter(|_| !is_command(method));
                 memory.answers(sent, granted, || Some((to?, term)), success, || confirmed);

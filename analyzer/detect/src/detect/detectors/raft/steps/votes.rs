@@ -11,7 +11,7 @@ use crate::describe::raft::change_text;
 use crate::detect::finding::Object;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::Request;
-use crate::facts::raft::rounds::message::Results;
+use crate::facts::raft::rounds::message::{Results, assumed_term};
 use crate::facts::raft::steps::Step;
 use crate::model::{EventId, PeerId};
 
@@ -28,7 +28,7 @@ impl Contacts {
             *known = event.min(*known);
         };
         for rpc in facts.rpcs().all() {
-            let term = rpc.msg_term.or_else(|| trace.event(rpc.send?).term());
+            let term = rpc.msg_term.or_else(|| assumed_term(trace.event(rpc.send?)));
             rpc.recvs.iter().for_each(|recv| note(*recv, rpc.caller, term));
             if let Some(returned) = rpc.return_.filter(|_| rpc.outcome.is_none_or(|outcome| outcome == "ok")) {
                 let term = Results::default().with(trace.event(returned)).term;

@@ -328,6 +328,22 @@ fn a_deposed_leader_sends_its_new_term() {
 }
 
 #[test]
+fn a_call_over_a_connection_does_not_have_the_term_in_which_it_leaves() {
+    let mut run = Run::new();
+    // Peer 1 has built this request in term 1. It leaves in term 2, in which peer 1 follows.
+    let late = json!({"method": "POST /appendentries", "protocol": "http"});
+    run.call(1, 2, late.clone(), &[], json!({"status": 200}));
+    // Peer 2 must ignore that term, although its sender is ahead by now.
+    run.act(1, &[term(3)]);
+    run.call(1, 2, late, &[], json!({"status": 200}));
+    assert_eq!(run.findings("fail"), [""; 0]);
+
+    run.call(1, 2, json!({"method": "AppendEntries", "protocol": "net/rpc", "msg_term": 2}), &[], accepted(true));
+    let found = run.findings("fail");
+    assert!(found.iter().any(|title| title.ends_with("with term 2, which it never led")), "{found:?}");
+}
+
+#[test]
 fn a_follower_that_overwrites_the_leaders_entries_is_blamed_in_a_passing_test() {
     let mut run = Run::new();
     run.call(0, 2, request(2, (1, 1), 1, 0), &[append(2, &[2])], accepted(true));
