@@ -37,3 +37,23 @@ fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
         "PEERSCOPE_PLAN=$PWD/plan peerscope run -o $OUT --simulate --seed 1 -- cargo test && peerscope log $OUT";
     run(delayed, &[("IDEAL_BUG", "locks")]).expect(0, &["what=delay", "1 passed"]);
 }
+
+#[test]
+#[ignore = "builds the peerscope crate"]
+fn a_peer_that_is_about_to_crash_causes_no_storm_of_retries() {
+    let directory = tempfile::tempdir().unwrap();
+    let recorder = sample().join("../../trace-macros").canonicalize().unwrap();
+    let manifest = format!(
+        "[package]\nname = 'lab'\nedition = '2024'\n[lib]\npath = 'lib.rs'\ndoctest = false\n[dependencies]\n\
+         peerscope = {{ path = {recorder:?}, default-features = false, features = ['scenario'] }}"
+    );
+    let plan = "peerscope-plan 1 1\neffect=step\taction=crash-on-write\twho=1\tamount=1\tfor=0\n\
+        effect=step\taction=commands\twho=0\tamount=1\tfor=5000000000\n";
+    for (name, text) in [("Cargo.toml", &*manifest), ("lib.rs", include_str!("scenarios/ideal.rs")), ("plan", plan)] {
+        fs::write(directory.path().join(name), text).unwrap();
+    }
+    let run = "PEERSCOPE_PLAN=$PWD/plan peerscope run -o $OUT --simulate --seed 1 -- cargo test -- --nocapture";
+    let done = shell(&format!("cd {:?} && {run}", directory.path()), &[("IDEAL_BUG", "retries")]).expect(0, &[]);
+    let requests: u8 = done.line("has served ").trim_end_matches(" requests").parse().unwrap();
+    assert!((2..20).contains(&requests), "{}", done.text);
+}

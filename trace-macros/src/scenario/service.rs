@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::panic::Location;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread::Thread;
+use std::thread::{self, Thread};
 use std::time::Duration;
 
 use super::delays::{Delay, Lateness, Leg};
@@ -11,6 +11,10 @@ use super::delays::{Delay, Lateness, Leg};
 /// A sender may send nothing else until it has its reply, so a stale one waits for only this many polls.
 const STALE_POLLS: usize = 80;
 const STALE_POLL_TIME: Duration = Duration::from_millis(50);
+/// The driver usually crashes a peer before it has lost more replies than this.
+const USUAL_LOST_REPLIES: u64 = 4;
+/// How long each further one takes. A call to a crashed peer takes time too, so a caller may retry it at once.
+const LOST_REPLY_TIME: Duration = Duration::from_millis(20);
 
 /// What all services share.
 #[derive(Debug, Default)]
@@ -75,6 +79,8 @@ pub(super) struct Machine {
     pub(super) changes_until_crash: u64,
     /// Its peer has lost its last reply. The service goes on until the driver has crashed that peer.
     pub(super) is_crashing: bool,
+    /// How many replies it has lost since.
+    lost_replies: u64,
     /// What the disk held at its latest reply since that was planned.
     pub(super) disk: Option<Vec<u8>>,
 }
@@ -220,11 +226,13 @@ impl Service {
 
     /// Call this when a handler of its peer has returned. `disk` reads what that peer has persisted.
     ///
-    /// If it returns true, the reply must be lost. [`Cluster::crash`](super::Cluster::crash) follows.
+    /// If it returns true, the reply must be lost. [`Cluster::crash`](super::Cluster::crash) follows. This may block for
+    /// some time until then.
     pub fn crashes_before_reply(&self, disk: impl FnOnce() -> Vec<u8>) -> bool {
         let is_planned = self.shared.lock().machines[self.machine].changes_until_crash > 0;
         let disk = is_planned.then(disk);
-        let all = &mut *self.shared.lock();
+        let mut guard = self.shared.lock();
+        let all = &mut *guard;
         let machine = &mut all.machines[self.machine];
         if machine.changes_until_crash > 0 && machine.disk.is_some() && disk.is_some() && machine.disk != disk {
             machine.changes_until_crash -= 1;
@@ -232,7 +240,17 @@ impl Service {
             all.driver.iter().for_each(Thread::unpark);
         }
         machine.disk = disk;
-        machine.is_crashing
+        if !machine.is_crashing {
+            return false;
+        }
+        machine.lost_replies += 1;
+        if machine.lost_replies > USUAL_LOST_REPLIES {
+            // The driver is inside a call of a peer, or such a call has parked and so consumed the first wake-up.
+            all.driver.iter().for_each(Thread::unpark);
+            drop(guard);
+            thread::sleep(LOST_REPLY_TIME);
+        }
+        true
     }
 
     /// Returns its state.

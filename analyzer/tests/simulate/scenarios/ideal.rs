@@ -37,6 +37,12 @@ impl Cluster for Ideal {
             let lock = std::sync::Mutex::new(());
             std::thread::spawn(move || (0..100).for_each(|_| drop(lock.lock()))).join().unwrap();
         }
+        if let ("retries", 1, Some(follower)) = (&*self.bug, command, self.services[1].clone()) {
+            std::thread::spawn(move || retry_at_once(&follower));
+            // This parks the driver's thread, as a call into an event loop does.
+            let (_sender, answer) = std::sync::mpsc::channel::<()>();
+            _ = answer.recv_timeout(Duration::from_millis(100));
+        }
         self.log.push(command);
         for (service, snapshot) in self.services.iter().zip(&mut self.snapshots) {
             let Some(service) = service else { continue };
@@ -52,6 +58,16 @@ impl Cluster for Ideal {
     fn set_fault(&mut self, _: Fault, _: bool) -> bool {
         true
     }
+}
+
+/// Sends requests that change the disk of a peer, without a pause, until that has crashed.
+fn retry_at_once(peer: &Service) {
+    let mut requests = 0_u8;
+    while peer.is_running() && requests < 100 {
+        requests += 1;
+        peer.crashes_before_reply(|| vec![requests]);
+    }
+    println!("the peer has served {requests} requests");
 }
 
 #[test]
