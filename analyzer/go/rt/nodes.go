@@ -56,7 +56,7 @@ type Node struct {
 }
 
 // Port returns the node's port with this number, from 0.
-func (n *Node) Port(number int) int { return 21000 + 100*number + n.ID }
+func (n *Node) Port(number int) int { return firstPort + portsApart*number + n.ID }
 
 // Addr returns the loopback address with that port.
 func (n *Node) Addr(number int) string { return "127.0.0.1:" + strconv.Itoa(n.Port(number)) }

@@ -169,6 +169,7 @@ func (h *host) crash() {
 	h.recordFault("crash", h)
 	h.fuse = fuse{}
 	if h.losesPower {
+		h.dropUnsent()
 		h.losePower()
 	}
 	h.process.kill()

@@ -19,6 +19,8 @@ const (
 	untilHealed = int64(1000 * time.Hour)
 	// Beyond this many writes within twenty timeouts, the network is congested. A livelock would otherwise take minutes.
 	uncongestedWrites = 2500
+	// See Node.Port.
+	firstPort, portsApart = 21000, 100
 )
 
 type links struct {
@@ -28,6 +30,10 @@ type links struct {
 	ends   []*runtime.PeerscopeSocket // Both ends of each connection between two nodes.
 
 	period, writes uint64
+
+	expiry   *time.Timer // Fires when the next connection may time out.
+	expiryAt uint64
+	linkGaps table[bool] // By the hash of their text.
 }
 
 type linkDelays struct {
@@ -39,8 +45,17 @@ func (w *world) connect() {
 	for id := range w.noise {
 		w.noise[id] = w.dice("link", id)
 	}
-	runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket, runtime.PeerscopeOnConnect = w.onSend, w.onSocket, w.onConnect
+	runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket = w.onSend, w.onSocket
+	runtime.PeerscopeOnConnect, runtime.PeerscopeOnOption = w.onConnect, w.onOption
 }
+
+func (w *world) disconnect() {
+	runtime.PeerscopeOnConnect, runtime.PeerscopeOnOption = nil, nil
+	w.cancelExpiry()
+}
+
+// worksBothWays reports whether a node can get a reply from another.
+func (w *world) worksBothWays(a, b int) bool { return !w.isCut[a][b] && !w.isCut[b][a] }
 
 // linkOf returns the ids of two different nodes.
 func linkOf(from, to *runtime.PeerscopeNode) (sender, receiver int, ok bool) {
@@ -51,15 +66,29 @@ func linkOf(from, to *runtime.PeerscopeNode) (sender, receiver int, ok bool) {
 	return a.id, b.id, true
 }
 
-func (w *world) onConnect(from, to *runtime.PeerscopeNode) int64 {
-	if a, b, ok := linkOf(from, to); ok && (w.isCut[a][b] || w.isCut[b][a]) {
-		return int64(w.Timeout)
+func (w *world) onConnect(from *runtime.PeerscopeNode, server *runtime.PeerscopeSocket, port int) int64 {
+	sender, receiver := hostOf(from), w.hostOfPort(port)
+	if server != nil {
+		receiver = hostOf(server.Node)
 	}
-	return 0
+	if sender == nil || receiver == nil || w.worksBothWays(sender.id, receiver.id) {
+		return 0
+	}
+	return int64(w.Timeout)
+}
+
+// hostOfPort returns the node whose method Port gives this port, or nil.
+func (w *world) hostOfPort(port int) *host {
+	id := (port - firstPort) % portsApart
+	if port < firstPort || id >= w.Nodes {
+		return nil
+	}
+	return w.hosts[id]
 }
 
 func (w *world) onSocket(event runtime.PeerscopeSocketEvent, s *runtime.PeerscopeSocket) {
 	onSocket(event, s)
+	w.noteSocketGaps(event, s)
 	if event == runtime.PeerscopeRead {
 		if recordArrivals(s); s.Node == &w.clients.simulated && s.Peer != nil {
 			w.answering = hostOf(s.Peer.Node)
@@ -81,6 +110,9 @@ func (w *world) onSend(from, to *runtime.PeerscopeSocket, bytes []byte) (fault r
 	if a, b, ok := linkOf(from.Node, to.Node); ok {
 		fault.Late, fault.IsLost = int64(w.latency(a, b)), w.isCut[a][b]
 		wakeAfter(to, fault.Late)
+		if !from.IsDatagram && !w.worksBothWays(a, b) {
+			w.noteUnacknowledged(from, !w.isCut[a][b])
+		}
 	}
 	return fault
 }
@@ -111,6 +143,11 @@ func (w *world) latency(from, to int) time.Duration {
 // its own time.
 func (w *world) updateHold(end *runtime.PeerscopeSocket) {
 	from, to, _ := linkOf(end.Peer.Node, end.Node)
+	if isCut := !w.worksBothWays(from, to); isCut != end.IsCut() {
+		end.SetCut(isCut)
+		state := socketOf(end)
+		state.heardAt, state.unacknowledgedSince = now(), 0
+	}
 	if w.isCut[from][to] {
 		end.Hold(untilHealed)
 	} else if end.HeldFor() > untilHealed/2 && !end.IsClosed() {
@@ -128,6 +165,16 @@ func (w *world) setCuts(cuts [maxNodes][maxNodes]bool) {
 	for _, end := range w.ends {
 		w.updateHold(end)
 	}
+	w.expireConnections()
+}
+
+// dropUnsent precedes a loss of power, after which the node cannot send again what a cut link has held back.
+func (h *host) dropUnsent() {
+	for _, end := range h.ends {
+		if end.Peer.Node == &h.process.simulated {
+			end.DropHeld()
+		}
+	}
 }
 
 func (w *world) heal() { w.setCuts([maxNodes][maxNodes]bool{}) }
@@ -136,7 +183,7 @@ func (w *world) heal() { w.setCuts([maxNodes][maxNodes]bool{}) }
 func (w *world) isCutOff(h *host) bool {
 	reached := 0
 	for other := range w.hosts {
-		if !w.isCut[h.id][other] && !w.isCut[other][h.id] {
+		if w.worksBothWays(h.id, other) {
 			reached++
 		}
 	}

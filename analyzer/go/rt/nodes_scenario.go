@@ -135,6 +135,7 @@ func (w *world) addHosts(root string) {
 // end stops all processes, and restores what the test had before.
 func (w *world) end(onSend sendHook, onSocket socketHook) {
 	w.stopWatchingC()
+	w.disconnect()
 	w.clients.kill()
 	for _, h := range w.hosts {
 		if h.isUp() {

@@ -29,6 +29,9 @@ type netSocket struct {
 	isOfClient  bool // A client of a scenario is at its other end.
 	isGRPC      bool
 	restOfFrame int // How much of its current HTTP/2 frame it has yet to write.
+
+	// While its link to another node is cut, the times at which it has last heard from the other end, and first written.
+	heardAt, unacknowledgedSince uint64
 }
 
 // socketWait is a goroutine that is parked on a socket.

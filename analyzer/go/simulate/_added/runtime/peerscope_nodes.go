@@ -50,50 +50,13 @@ func PeerscopeFollow(descriptor uint64) {
 	}
 }
 
-// PeerscopeOnConnect is set by a scenario. It returns how long to wait for a link between two nodes, or 0.
-var PeerscopeOnConnect func(from, to *PeerscopeNode) int64
-
-// PeerscopeConnectDelay returns that time for a TCP connection to an address.
-func PeerscopeConnectDelay(descriptor int, to PeerscopeAddress) int64 {
-	s := PeerscopeSocketOf(uintptr(descriptor))
-	if s == nil || s.Node == nil || s.IsDatagram {
-		return 0
-	}
-	if to.isWildcard() {
-		to = to.loopback()
-	}
-	if listener := s.find(to); listener != nil {
-		return PeerscopeOnConnect(s.Node, listener.Node)
-	}
-	return 0
-}
-
-// CloseSockets does what the kernel does at the end of a process.
+// CloseSockets does what the kernel does at the end of a process. The descriptors stay in use, because a goroutine of
+// another node may have one, and must not reach a new socket through it.
 func (n *PeerscopeNode) CloseSockets() {
 	for _, s := range simSockets.open {
-		if s != nil && s.Node == n {
+		if s != nil && s.Node == n && !s.isClosed {
 			s.pd = nil
 			s.release()
 		}
 	}
 }
-
-// Break resets a connection at both ends, and drops what has not been read. It returns false if that had ended already.
-func (s *PeerscopeSocket) Break() bool {
-	if s.isClosed || s.Peer.isClosed || s.isAtEnd && s.cannotWrite {
-		return false
-	}
-	for _, end := range [2]*PeerscopeSocket{s, s.Peer} {
-		end.inbox, end.lastIn, end.queued = nil, nil, 0
-		end.reset()
-	}
-	return true
-}
-
-// Hold hides from a socket all that the other end sends or does, for this many nanoseconds.
-func (s *PeerscopeSocket) Hold(duration int64) { s.heldUntil = faketime + duration }
-
-// HeldFor returns the rest of that time. It is negative once that has passed.
-func (s *PeerscopeSocket) HeldFor() int64 { return s.heldUntil - faketime }
-
-func (s *PeerscopeSocket) IsClosed() bool { return s.isClosed }

@@ -62,8 +62,14 @@ func (s *PeerscopeSocket) wake(mode int32) {
 	netpollAdjustWaiters(delta)
 }
 
-// Wake is called when a late packet is due.
-func (s *PeerscopeSocket) Wake() { s.wake('r') }
+// Wake is called when a late packet is due, or a hold ends.
+func (s *PeerscopeSocket) Wake() {
+	s.catchUp()
+	s.wake('r')
+	if s.Peer != nil && s.Peer.isClosed {
+		s.wake('w')
+	}
+}
 
 func (s *PeerscopeSocket) wakeBothEnds() {
 	s.wake('r')

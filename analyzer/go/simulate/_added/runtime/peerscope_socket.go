@@ -12,6 +12,7 @@ const (
 	simEAGAIN, simEINVAL, simEPIPE                     = 11, 22, 32
 	simEDESTADDRREQ, simEMSGSIZE, simEADDRINUSE        = 89, 90, 98
 	simECONNRESET, simENOTCONN, simECONNREFUSED        = 104, 107, 111
+	simETIMEDOUT                                       = 110
 	simFirstPort, simPorts                             = 32768, 28232 // Linux's ephemeral ports.
 	simSocketBuffer, simTCPSendBuffer, simTCPRcvBuffer = 212992, 2560 << 10, 128 << 10
 )
@@ -51,7 +52,7 @@ type PeerscopeSocket struct {
 	inbox     *simPacket
 	lastIn    *simPacket
 	tagged    *simPacket // Where TakeTag continues.
-	heldUntil int64
+	link      simLink
 	queued    int              // The bytes in its inbox.
 	backlog   *PeerscopeSocket // The first connection that a listener has not accepted, or the next such one.
 	nextBound *PeerscopeSocket
@@ -88,6 +89,7 @@ var simSockets struct {
 	open  []*PeerscopeSocket // By descriptor.
 	free  int                // No descriptor below it is free.
 	bound *PeerscopeSocket
+	freed *PeerscopeSocket // The closed listeners of nodes, the latest first. Their addresses still lead to those nodes.
 	count uint64
 }
 
@@ -314,11 +316,13 @@ func (s *PeerscopeSocket) Accept() (end *PeerscopeSocket, errno int) {
 // Shutdown ends one or both directions of a connection.
 func (s *PeerscopeSocket) Shutdown(reading, writing bool) (errno int) {
 	PeerscopeStep()
+	s.catchUp()
 	if s.Peer == nil || !s.IsUnix && s.cannotWrite && s.isAtEnd {
 		return simENOTCONN
 	}
 	if s.cannotRead = s.cannotRead || reading; writing {
-		s.cannotWrite, s.Peer.isAtEnd = true, true
+		s.cannotWrite = true
+		s.Peer.receiveEnd()
 	}
 	s.wakeBothEnds()
 	return 0
@@ -341,29 +345,44 @@ func (s *PeerscopeSocket) Close() {
 	if s.isConnected || s.isListening {
 		PeerscopeStep()
 	}
-	if s.release(); s.isConnected || s.isListening {
+	index := s.Descriptor - PeerscopeFirstSocket
+	simSockets.open[index] = nil
+	simSockets.free = min(simSockets.free, index)
+	if s.isClosed {
+		return // Its node has crashed.
+	}
+	s.release()
+	if s.isConnected || s.isListening {
 		s.report(PeerscopeClosed)
 	}
 }
 
+// release frees the socket's address, and ends its connections.
 func (s *PeerscopeSocket) release() {
-	index := s.Descriptor - PeerscopeFirstSocket
-	simSockets.open[index], simSockets.free, s.isClosed = nil, min(simSockets.free, index), true
+	s.isClosed = true
 	for link := &simSockets.bound; s.isBound && *link != nil; link = &(*link).nextBound {
 		if *link == s {
 			*link = s.nextBound
 			break
 		}
 	}
+	if s.isListening && s.Node != nil {
+		s.nextBound = simSockets.freed
+		simSockets.freed = s
+	}
 	for end := s.backlog; end != nil; end = end.backlog {
 		end.isClosed = true
-		end.Peer.reset()
+		end.Peer.receiveReset()
 	}
+	s.backlog = nil
 	if s.Peer != nil && (s.hasPacket() || s.ResetsOnClose) {
-		s.Peer.reset()
+		s.Peer.receiveReset()
 	} else if s.Peer != nil {
-		s.Peer.isAtEnd = true
+		s.Peer.receiveEnd()
 		s.wakeBothEnds()
 	}
-	s.inbox, s.lastIn, s.queued, s.backlog = nil, nil, 0, nil
+	// Across a cut link, those bytes still fill the sender's buffer.
+	if !s.link.isCut {
+		s.inbox, s.lastIn, s.queued = nil, nil, 0
+	}
 }

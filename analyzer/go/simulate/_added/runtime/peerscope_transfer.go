@@ -72,7 +72,7 @@ func simCopy(to, from []byte) int {
 }
 
 func (s *PeerscopeSocket) hasPacket() bool {
-	return s.inbox != nil && max(s.inbox.readyAt, s.heldUntil) <= faketime
+	return s.inbox != nil && s.hasArrived(s.inbox)
 }
 
 // TakeTag returns the next tag of a write of which the latest read has returned the first bytes, or nil.
@@ -92,6 +92,7 @@ func (s *PeerscopeSocket) takeError() (errno int) {
 // that no simulated socket has that address.
 func (s *PeerscopeSocket) Send(bytes []byte, to *PeerscopeAddress) (n, errno int, isUnheard bool) {
 	PeerscopeStep()
+	s.catchUp()
 	switch {
 	case s.err != 0:
 		return 0, s.takeError(), false
@@ -114,12 +115,19 @@ func (s *PeerscopeSocket) Send(bytes []byte, to *PeerscopeAddress) (n, errno int
 
 func (s *PeerscopeSocket) sendStream(bytes []byte) (n, errno int) {
 	to := s.Peer
+	getsReplies := !s.link.isCut && !s.isHeld()
 	switch {
-	case to == nil || s.cannotWrite || s.IsUnix && (to.isClosed || to.cannotRead):
+	case to == nil || s.cannotWrite:
+		return 0, simEPIPE
+	case s.IsUnix && getsReplies && (to.isClosed || to.cannotRead):
 		return 0, simEPIPE
 	case len(bytes) == 0:
 		return 0, 0
-	case to.isClosed:
+	case to.isClosed && getsReplies && to.inbox != nil:
+		// The other end has refused what was written while the link was cut.
+		s.cannotWrite = true
+		return 0, simEPIPE
+	case to.isClosed && getsReplies:
 		// TCP learns only from the reply to this write that the other end is gone.
 		s.cannotWrite = true
 		return len(bytes), 0
@@ -137,6 +145,10 @@ func (s *PeerscopeSocket) sendStream(bytes []byte) (n, errno int) {
 		s.reset()
 		to.reset()
 		return 0, s.takeError()
+	}
+	if to.link.hasTimedOut {
+		to.queued += len(bytes) // It takes no more bytes, so they stay in the sender's buffer.
+		return len(bytes), 0
 	}
 	if fault.SplitAt > 0 {
 		to.deliver(bytes[:fault.SplitAt], s.Local, fault.Late).endsRead = true
@@ -158,7 +170,7 @@ func (s *PeerscopeSocket) sendDatagram(bytes []byte, address PeerscopeAddress) (
 	case to == nil && s.IsUnix:
 		return 0, simECONNREFUSED, true
 	case to == nil || to.isConnected && !to.IsUnix && to.Remote != from:
-		if s.isConnected {
+		if s.isConnected && s.linkDelay(address) == 0 {
 			s.err = simECONNREFUSED
 			s.wake('r')
 		}
@@ -179,12 +191,13 @@ func (s *PeerscopeSocket) sendDatagram(bytes []byte, address PeerscopeAddress) (
 // Receive reads what has arrived, or one datagram, whose full size it also returns. With peek, it leaves that there.
 func (s *PeerscopeSocket) Receive(buffer []byte, peek bool) (n, size int, from PeerscopeAddress, errno int) {
 	PeerscopeStep()
+	s.catchUp()
 	switch {
 	case !s.IsDatagram && s.Peer == nil:
 		return 0, 0, from, simENOTCONN
 	case s.hasPacket():
 		from, size = s.inbox.from, len(s.inbox.bytes)
-	case s.inbox != nil || s.heldUntil > faketime:
+	case s.inbox != nil:
 		return 0, 0, from, simEAGAIN
 	case s.err != 0:
 		return 0, 0, from, s.takeError()

@@ -59,6 +59,9 @@ func simSetOption(s *simSocket, name simOptionName, bytes []byte) {
 		simRefuse("the program uses multicast")
 	}
 	s.Options = &runtime.PeerscopeOption{Name: name, Value: value, Earlier: s.Options}
+	if runtime.PeerscopeOnOption != nil {
+		runtime.PeerscopeOnOption(s)
+	}
 }
 
 //go:norace

@@ -93,7 +93,7 @@ func (c *simCall) execute(trap, a1 uintptr) (n, errno int) {
 		return 0, simSync(a1)
 	}
 	s, p, size := runtime.PeerscopeSocketOf(a1), &c.pointers, &c.numbers
-	if s == nil {
+	if s == nil || s.IsClosed() && trap != SYS_CLOSE {
 		return 0, int(EBADF)
 	}
 	switch trap {
