@@ -135,7 +135,7 @@ impl Simulation {
         unsafe { kernel::call(kernel::WRITE, [descriptor as usize, input(&1_u64), 8]) };
         let periodic = self.clock.alarms.get(&descriptor).filter(|alarm| alarm.period != 0);
         self.schedule_alarm(descriptor, periodic.map_or(NEVER, |alarm| alarm.due.saturating_add(alarm.period)));
-        for thread in self.descriptors.ready_waiters() {
+        for thread in self.ready_waiters() {
             self.unblock(thread, true);
         }
     }

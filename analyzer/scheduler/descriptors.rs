@@ -18,6 +18,7 @@ const READABLE: i16 = 1;
 pub(crate) const WRITABLE: i16 = 4;
 pub(crate) const DONT_WAIT: usize = 0x40;
 const WAIT_FOR_ALL: usize = 0x100;
+const RETRY_PAUSE_NS: u64 = 1_000_000;
 
 /// `struct pollfd`.
 #[repr(C)]
@@ -73,26 +74,37 @@ pub(crate) struct Descriptors {
     pub(crate) waiters: BTreeMap<ThreadId, Vec<Poll>>,
 }
 
-impl Descriptors {
+impl Simulation {
+    /// Polls without waiting. A socket whose backlog is full takes no write, although the kernel's buffer may have room.
+    fn poll_once(&self, all: &mut [Poll]) -> isize {
+        let mut count = poll_now(all);
+        for poll in all {
+            let ends_wait_to_write = poll.wanted & WRITABLE != 0 && poll.found != 0;
+            if ends_wait_to_write && self.is_full(poll.descriptor as usize) {
+                poll.found &= poll.wanted & !WRITABLE;
+                count -= isize::from(poll.found == 0);
+            }
+        }
+        count
+    }
+
     pub(crate) fn ready_waiters(&self) -> Vec<ThreadId> {
         // One call can check as many descriptors as a process may have.
         const BATCH: usize = 256;
-        let mut all = Vec::from_iter(self.waiters.values().flatten().copied());
-        all.chunks_mut(BATCH).for_each(|batch| _ = poll_now(batch));
-        let threads = self.waiters.iter().flat_map(|(thread, own)| own.iter().map(|_| *thread));
+        let mut all = Vec::from_iter(self.descriptors.waiters.values().flatten().copied());
+        all.chunks_mut(BATCH).for_each(|batch| _ = self.poll_once(batch));
+        let threads = self.descriptors.waiters.iter().flat_map(|(thread, own)| own.iter().map(|_| *thread));
         let mut ready = Vec::from_iter(threads.zip(all).filter(|(_, poll)| poll.found != 0).map(|(thread, _)| thread));
         ready.dedup();
         ready
     }
-}
 
-impl Simulation {
     /// Follows a call that may have made a descriptor ready.
     pub(crate) fn wake_pollers(&mut self) {
         self.changed_at = self.steps;
         self.tasks.has_unseen_input = true;
         self.deliver();
-        self.descriptors.ready_waiters().into_iter().for_each(|thread| self.wake(thread));
+        self.ready_waiters().into_iter().for_each(|thread| self.wake(thread));
     }
 }
 
@@ -100,7 +112,7 @@ impl Baton {
     /// Returns the number of descriptors that are ready, or 0 at the deadline.
     pub(crate) fn poll(&mut self, all: &mut [Poll], deadline: u64) -> isize {
         loop {
-            let (result, running) = (poll_now(all), self.running);
+            let (result, running) = (self.poll_once(all), self.running);
             if result != 0 || deadline <= self.queue.now {
                 return result;
             }
@@ -195,6 +207,14 @@ impl Baton {
                 {
                     continue;
                 }
+            } else if result == EAGAIN && is_output && self.is_retried_in_vain(descriptor) {
+                // `epoll` reports the kernel's socket as writable. Without a pause, the caller would spin for long.
+                let until = self.queue.now + RETRY_PAUSE_NS;
+                self.block(Awaited::Time, 0, until);
+            }
+            let fails_midway = done > 0 && result < 0 && result != EAGAIN;
+            if let (true, Some(inode)) = (fails_midway, socket) {
+                self.postpone_error(inode, result);
             }
             return if done > 0 { done + result.max(0) } else { result };
         }

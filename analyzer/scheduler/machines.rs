@@ -115,6 +115,14 @@ impl Machines {
         self.all.iter().rev().any(|machine| machine.state != State::Down)
     }
 
+    /// A connection belongs to the machine of its listener, whichever thread accepts it.
+    pub(crate) fn inherit_socket(&mut self, listener: u64, accepted: u64) {
+        if self.exist() {
+            let owner = self.sockets.get(&listener).copied().unwrap_or(0);
+            self.sockets.insert(accepted, owner);
+        }
+    }
+
     fn note_interest(&mut self, epoll: usize, operation: usize, descriptor: usize) {
         match operation as u32 as usize {
             EPOLL_DELETE => self.watchers.remove(&(descriptor as i32)),
@@ -319,7 +327,7 @@ impl Baton {
         let result = unsafe { self.use_disk(number, arguments, &mut call) };
         if matches!(number, SOCKET | ACCEPT | ACCEPT4) && result >= 0 {
             if let FileType::Socket(inode) = file_type(result as usize) {
-                self.machines.sockets.insert(inode, id);
+                self.machines.sockets.entry(inode).or_insert(id);
             }
         }
         result

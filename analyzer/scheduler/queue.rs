@@ -74,6 +74,8 @@ pub(crate) enum Timer {
     Socket,
     /// The last threads of a killed node stop.
     Machine(usize),
+    /// A connection over a cut link may time out.
+    Silence,
 }
 
 pub(crate) enum Next {

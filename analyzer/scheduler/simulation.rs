@@ -406,6 +406,7 @@ impl Simulation {
             Timer::Task(task) => self.release_task(task),
             Timer::Socket => self.deliver_late(),
             Timer::Machine(machine) => self.take_down(machine),
+            Timer::Silence => self.expire_connections(),
         }
         // Each check follows a chain of threads, and one in a few timers is soon enough.
         let leaders = self.owners.leaders();

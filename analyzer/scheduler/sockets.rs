@@ -7,8 +7,10 @@ mod address;
 mod arrows;
 mod backlog;
 mod dialing;
+mod gaps;
 mod links;
 mod messages;
+mod timeouts;
 mod transfer;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -46,12 +48,14 @@ const OFFLOADS: [(usize, usize); 2] = [(17, 103), (17, 104)];
 /// The levels and options that join a multicast group.
 const MULTICAST: [(usize, usize); 3] = [(0, 35), (0, 39), (41, 20)];
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 struct Socket {
     /// Counts the sockets. Unlike that of inodes, their order is the same in each run.
     number: u64,
     family: u16,
     kind: usize,
+    /// The node that has opened it, or its listener. Any thread may use it.
+    node: Option<usize>,
     /// Where the server of a stream has begun to listen.
     server: Site,
     local: Option<Address>,
@@ -60,6 +64,14 @@ struct Socket {
     options: BTreeMap<(usize, usize), Vec<u8>>,
     /// Whether a write to a closed connection fails. In TCP, the first one succeeds.
     knows_of_close: bool,
+    /// Whether it has written while its link was cut. If the other end is closed, the reply comes when the link heals.
+    awaits_reply: bool,
+    /// Linux reports the failure of a connection once, and then the end of the stream.
+    has_reported_error: bool,
+    /// That failure, if it has ended a call that could only return its count of bytes.
+    postponed_error: Option<isize>,
+    /// Whether its next call fails, because no socket has taken its latest datagram.
+    is_refused: bool,
     /// Is set if it connects two nodes.
     end: Option<End>,
 }
@@ -90,8 +102,10 @@ pub(crate) struct Sockets {
     all: BTreeMap<u64, Socket>,
     assigned_ports: u16,
     used_ports: BTreeSet<u16>,
-    /// The names to which the program has bound Unix sockets of its own.
-    unix_names: BTreeSet<Vec<u8>>,
+    /// The names to which the program has bound Unix sockets of its own, and the nodes that have done that.
+    unix_names: BTreeMap<Vec<u8>, BTreeSet<usize>>,
+    /// The texts of the gaps that are recorded.
+    gaps: BTreeSet<&'static str>,
     backlogs: BTreeMap<Route, Backlog>,
     /// The last site that has listened on each port, and the lines of those whose connections have had a write.
     servers: BTreeMap<u16, Site>,
@@ -184,12 +198,8 @@ impl Simulation {
         let real = if is_internet { [UNIX.into(), flags, 0] } else { [family.into(), flags, protocol] };
         // SAFETY: no pointers.
         let descriptor = unsafe { kernel::call(kernel::SOCKET, real) };
-        let (number, server, local, remote, options, knows_of_close, end) = Default::default();
         if is_internet {
-            self.adopt(
-                descriptor,
-                Socket { number, family, kind, server, local, remote, options, knows_of_close, end },
-            );
+            self.adopt(descriptor, Socket { family, kind, node: self.node(), ..Socket::default() });
         }
         descriptor
     }
@@ -225,9 +235,12 @@ impl Simulation {
         self.note_use(&name);
         if number == kernel::BIND {
             self.note_bound(&name);
-            self.sockets.unix_names.insert(name);
+            let node = self.node();
+            self.sockets.unix_names.entry(name).or_default().extend(node);
+        } else if self.sockets.unix_names.contains_key(&name) {
+            self.note_unix_use(&name);
         // SAFETY: the name ends with a zero.
-        } else if !self.sockets.unix_names.contains(&name) && (*first == 0 || unsafe { exists(&name) }) {
+        } else if *first == 0 || unsafe { exists(&name) } {
             self.refuse(Refusal::ForeignAddress, number);
         }
     }
@@ -249,7 +262,7 @@ impl Simulation {
             if result == 0 {
                 socket.local = Some(address);
                 self.sockets.used_ports.insert(address.port);
-                self.sockets.links.hosts.extend(self.node().map(|node| (address.name(), node)));
+                self.sockets.links.hosts.extend(socket.node.map(|node| (address.name(), node)));
             }
             if result != EADDRINUSE {
                 return result;
@@ -277,7 +290,8 @@ impl Simulation {
         let connect = |_: &mut Simulation, name: &Name| unsafe {
             kernel::call(kernel::CONNECT, [descriptor, input(name), name.len()])
         };
-        let link = self.link_to(remote).filter(|_| socket.kind == STREAM && socket.remote.is_none());
+        let is_new_stream = socket.kind == STREAM && socket.remote.is_none();
+        let link = if is_new_stream { self.link_to(socket, remote).or(self.cut_link_to(socket, remote)) } else { None };
         let result = match socket.kind {
             _ if link.is_some_and(|link| !self.sockets.links.is_open(link)) => EINPROGRESS,
             STREAM => without_blocking(descriptor, || self.reach(remote, connect)).0,
@@ -317,14 +331,17 @@ impl Simulation {
     /// # Safety
     /// The arguments must be valid for the call.
     unsafe fn option(&mut self, socket: &mut Socket, number: usize, arguments: Arguments) -> isize {
-        let [_, level, name, value, length, _] = arguments;
+        let [descriptor, level, name, value, length, _] = arguments;
         let (option, is_set) = ((level as u32 as usize, name as u32 as usize), number == kernel::SETSOCKOPT);
         // SAFETY: the caller's promise. The stored values are valid for their lengths.
         unsafe {
-            if let Some(error) = self.sockets.links.error(socket).filter(|_| !is_set && option == (SOL_SOCKET, ERROR)) {
-                kernel::store(value, -error as i32);
-                return 0;
-            } else if option.0 == SOL_SOCKET && REAL_OPTIONS.contains(&option.1) {
+            if !is_set && option == (SOL_SOCKET, ERROR) {
+                if let Some(error) = self.sockets.links.error(socket, descriptor) {
+                    kernel::store(value, -error as i32);
+                    return 0;
+                }
+            }
+            if option.0 == SOL_SOCKET && REAL_OPTIONS.contains(&option.1) {
                 return kernel::call(number, arguments);
             } else if OFFLOADS.contains(&option) {
                 return ENOPROTOOPT;
@@ -340,7 +357,11 @@ impl Simulation {
             }
             let result = kernel::call(number, [model, level, name, value, length]);
             kernel::close(model as i32);
-            socket.options.extend((is_set && result == 0).then(|| (option, new.to_vec())));
+            if is_set && result == 0 {
+                socket.options.insert(option, new.to_vec());
+                self.note_ignored_option(socket, option, new);
+                self.watch_expiry(socket);
+            }
             result
         }
     }
@@ -360,6 +381,9 @@ impl Simulation {
             let local =
                 listener.local.map(|it| if it == it.specified() { it } else { Address { ip: remote.ip, ..it } });
             self.adopt(result, Socket { local, remote: Some(remote), end, ..listener.clone() });
+            if let Some((listener, accepted)) = inode_of(descriptor).zip(inode_of(result as usize)) {
+                self.machines.inherit_socket(listener, accepted);
+            }
         }
         result
     }

@@ -22,7 +22,7 @@ impl Simulation {
     }
 
     /// Records an event of the test's own thread.
-    pub(super) fn report(&mut self, origin: Origin, machine: MachineId, kind: &str, fields: &[[&str; 2]]) {
+    pub(crate) fn report(&mut self, origin: Origin, machine: MachineId, kind: &str, fields: &[[&str; 2]]) {
         self.record_event(self.owners.first_leader(), origin, machine, &encode(kind, fields));
     }
 

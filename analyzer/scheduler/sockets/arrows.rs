@@ -81,9 +81,8 @@ impl Simulation {
         self.sockets.arrows.datagrams.entry((link.1, digest(data))).or_default().extend(arrives.then_some(message));
     }
 
-    pub(super) fn note_datagram_received(&mut self, data: &[u8]) {
-        let message =
-            self.node().and_then(|node| self.sockets.arrows.datagrams.get_mut(&(node, digest(data)))?.pop_front());
+    pub(super) fn note_datagram_received(&mut self, node: Option<usize>, data: &[u8]) {
+        let message = node.and_then(|node| self.sockets.arrows.datagrams.get_mut(&(node, digest(data)))?.pop_front());
         message.into_iter().for_each(|it| self.record_message(Kind::Receive, it, 0));
     }
 

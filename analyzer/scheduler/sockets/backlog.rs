@@ -8,6 +8,7 @@ use alloc::collections::btree_map::Entry;
 use alloc::vec::Vec;
 
 use super::address::Name;
+use super::inode_of;
 use super::links::Link;
 use crate::kernel::{self, EAGAIN, input};
 use crate::machines::host::Handle;
@@ -32,6 +33,8 @@ pub(super) struct Backlog {
     /// Each with the time before which it must not arrive.
     writes: VecDeque<(u64, Vec<u8>)>,
     bytes: usize,
+    /// The writes that have found it full since it last delivered anything.
+    refused_writes: u32,
     /// The kind of `shutdown` that follows the last write.
     pub(super) shutdown: Option<usize>,
 }
@@ -55,6 +58,7 @@ impl Backlog {
             };
             data.drain(..sent);
             self.bytes -= sent;
+            self.refused_writes = 0;
             if data.is_empty() {
                 self.writes.pop_front();
             }
@@ -89,12 +93,14 @@ impl Simulation {
                     resumes_at: 0,
                     writes: VecDeque::new(),
                     bytes: 0,
+                    refused_writes: 0,
                     shutdown: None,
                 })
             }
         };
         let is_stream = route.1.is_none();
         if backlog.bytes >= MAX_BYTES || !is_stream && backlog.writes.len() >= MAX_DATAGRAMS {
+            backlog.refused_writes = backlog.refused_writes.saturating_add(1);
             return EAGAIN;
         }
         let data = if is_stream { &data[..data.len().min(MAX_BYTES - backlog.bytes)] } else { data };
@@ -105,6 +111,22 @@ impl Simulation {
         }
         self.queue.timers.extend((due > self.queue.now).then_some((due, Timer::Socket)));
         data.len() as isize
+    }
+
+    /// Whether `descriptor` is a stream that takes no more bytes.
+    pub(crate) fn is_full(&self, descriptor: usize) -> bool {
+        self.stream_backlog(descriptor).is_some_and(|backlog| backlog.bytes >= MAX_BYTES)
+    }
+
+    /// Whether the program keeps writing to a stream that is full, instead of waiting for a change.
+    pub(crate) fn is_retried_in_vain(&self, descriptor: usize) -> bool {
+        const USUAL_RETRIES: u32 = 16;
+        self.stream_backlog(descriptor).is_some_and(|backlog| backlog.refused_writes > USUAL_RETRIES)
+    }
+
+    fn stream_backlog(&self, descriptor: usize) -> Option<&Backlog> {
+        let socket = self.sockets.all.get(&inode_of(descriptor)?)?;
+        self.sockets.backlogs.get(&(socket.number, None))
     }
 
     /// Follows a call that may have made room in a socket.
@@ -123,7 +145,7 @@ impl Simulation {
 
     pub(crate) fn deliver_late(&mut self) {
         self.deliver();
-        for thread in self.descriptors.ready_waiters() {
+        for thread in self.ready_waiters() {
             self.unblock(thread, false);
         }
     }

@@ -9,11 +9,12 @@ use alloc::vec::Vec;
 
 use super::address::{Address, Name, UNIX};
 use super::links::End;
+use super::timeouts::DIAL_NS;
 use super::{STREAM, inode_of};
 use crate::baton::Baton;
 use crate::descriptors::{DONT_WAIT, WRITABLE, is_hung_up, is_writable, without_blocking};
-use crate::kernel::{self, ECONNREFUSED, EINPROGRESS, input};
-use crate::machines::host::Handle;
+use crate::kernel::{self, ECONNREFUSED, EINPROGRESS, ETIMEDOUT, input};
+use crate::machines::host::{self, Handle};
 use crate::queue::NEVER;
 use crate::simulation::Simulation;
 
@@ -24,6 +25,7 @@ pub(super) struct Dial {
     remote: Address,
     /// The number of bytes that fill the client's buffer.
     filler: usize,
+    pub(super) gives_up_at: u64,
 }
 
 impl Dial {
@@ -51,7 +53,21 @@ impl Simulation {
             Handle(usize::try_from(accepted).unwrap_or_else(|_| kernel::give_up("it has no descriptor left")));
         let dials = &mut self.sockets.links.dials;
         dials.retain(|_, dial| !dial.is_waiting() || !is_hung_up(dial.server_end.0 as i32));
-        dials.insert(end.connection, Dial { server_end, remote, filler });
+        let gives_up_at = self.queue.now + DIAL_NS;
+        dials.insert(end.connection, Dial { server_end, remote, filler, gives_up_at });
+        self.expire_by(gives_up_at);
+    }
+
+    /// Fails each `connect` that has waited for too long.
+    pub(super) fn expire_dials(&mut self) {
+        let links = &mut self.sockets.links;
+        links.dials.retain(|id, dial| {
+            let has_expired = dial.is_waiting() && dial.gives_up_at <= self.queue.now;
+            if has_expired {
+                links.connections[*id].error = Some(ETIMEDOUT);
+            }
+            !has_expired
+        });
     }
 
     /// Follows the healing of a link.
@@ -80,6 +96,32 @@ impl Simulation {
         }
     }
 
+    /// Precedes the closing of a socket. If that is a listener, the kernel would at once reset the connections that it has
+    /// not accepted, even across a cut link.
+    pub(super) fn delay_resets_of_listener(&mut self, descriptor: usize) {
+        let Some(inode) = inode_of(descriptor) else { return };
+        let Some(listener) = self.sockets.all.get(&inode).cloned() else { return };
+        let links = &self.sockets.links;
+        let mut waiting = links.arriving.values().map(|id| links.connections[*id].link);
+        let has_cut_client =
+            waiting.any(|(client, server)| listener.node == Some(server) && links.cut.contains(&(server, client)));
+        if listener.kind != STREAM || listener.remote.is_some() || !has_cut_client {
+            return;
+        }
+        let stays_open = host::descriptors().into_iter().any(|it| it != descriptor && inode_of(it) == Some(inode));
+        if stays_open {
+            return;
+        }
+        loop {
+            // SAFETY: no pointers.
+            let accept = || unsafe { self.accept(&listener, kernel::padded([descriptor])) };
+            let Ok(accepted) = usize::try_from(without_blocking(descriptor, accept).0).map(Handle) else { return };
+            if let Some((number, end)) = self.end_of(accepted.0) {
+                self.give_up(accepted.0, number, end);
+            }
+        }
+    }
+
     /// Follows an `accept` from the socket called `name`. Returns the new end and its client, if that is another node.
     pub(super) fn accept_node(&mut self, descriptor: usize, name: &Name, flags: usize) -> Option<(End, Address)> {
         const SET_FLAGS: usize = 4;
@@ -104,7 +146,8 @@ impl Baton {
             return EINPROGRESS;
         }
         self.wait_for(descriptor, WRITABLE, NEVER);
-        inode_of(descriptor).and_then(|inode| self.sockets.links.error(self.sockets.all.get(&inode)?)).unwrap_or(0)
+        let socket = inode_of(descriptor).and_then(|inode| self.sockets.all.get(&inode));
+        socket.and_then(|socket| self.sockets.links.error(socket, descriptor)).unwrap_or(0)
     }
 }
 

@@ -4,10 +4,10 @@
 use alloc::vec::Vec;
 
 use super::address::{Address, Name};
-use super::{STREAM, Socket};
-use crate::descriptors::{is_hung_up, is_output};
-use crate::kernel::{self, Arguments, array, input, output, store};
-use crate::kernel::{EAGAIN, ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE};
+use super::{DATAGRAM, ERROR, STREAM, Socket, is_bound};
+use crate::descriptors::{DONT_WAIT, is_hung_up, is_output};
+use crate::kernel::{self, Arguments, SOL_SOCKET, array, input, output, store};
+use crate::kernel::{EAGAIN, ECONNREFUSED, ECONNRESET, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE};
 use crate::protocol::{Header, Kind, Refusal, mix};
 use crate::simulation::Simulation;
 
@@ -35,6 +35,7 @@ impl Simulation {
                 kernel::call(number, arguments)
             };
         };
+        self.note_foreign_socket(&socket);
         // SAFETY: the caller's promise.
         let result = unsafe {
             match number {
@@ -42,6 +43,7 @@ impl Simulation {
                 kernel::ACCEPT4 if socket.knows_of_close => EINVAL,
                 kernel::ACCEPT4 => self.accept(&socket, arguments),
                 _ if socket.kind == STREAM => self.transfer_on_stream(&mut socket, number, arguments),
+                _ if core::mem::take(&mut socket.is_refused) => ECONNREFUSED,
                 kernel::SENDTO => self.send_datagram(&mut socket, arguments),
                 kernel::WRITE => self.send_datagram(&mut socket, kernel::padded([descriptor, buffer, length])),
                 kernel::SENDMSG | kernel::RECVMSG => self.transfer_message(&mut socket, number, arguments),
@@ -55,7 +57,7 @@ impl Simulation {
             Some(end) => self.note_received(end, result as usize),
             None if socket.kind != STREAM && matches!(number, kernel::READ | kernel::RECVFROM) => {
                 // SAFETY: the caller's promise.
-                self.note_datagram_received(unsafe { array(buffer, length.min(result as usize)) });
+                self.note_datagram_received(socket.node, unsafe { array(buffer, length.min(result as usize)) });
             }
             None if socket.remote.is_some() && self.node().is_some() => self.note_request(),
             None => {
@@ -87,10 +89,8 @@ impl Simulation {
                         store(address_length, 0_u32);
                     }
                     match kernel::call(number, [descriptor, buffer, length, flags]) {
-                        // Linux reports a reset once, and then the end of the stream.
-                        0 if !socket.knows_of_close => {
-                            self.sockets.links.error(socket).inspect(|_| socket.knows_of_close = true).unwrap_or(0)
-                        }
+                        0 => self.take_error(socket, descriptor).unwrap_or(0),
+                        ECONNRESET => socket.fail(ECONNRESET),
                         result => result,
                     }
                 }
@@ -98,13 +98,28 @@ impl Simulation {
         }
     }
 
+    /// Returns why a connection between nodes has failed, unless the program knows that already.
+    fn take_error(&self, socket: &mut Socket, descriptor: usize) -> Option<isize> {
+        if socket.has_reported_error {
+            return socket.postponed_error.take();
+        }
+        let error = self.sockets.links.error(socket, descriptor)?;
+        Some(socket.fail(error))
+    }
+
+    /// Leaves an error for the next call on a stream, because this call has already transferred some bytes.
+    pub(crate) fn postpone_error(&mut self, inode: u64, error: isize) {
+        if let Some(socket) = self.sockets.all.get_mut(&inode) {
+            socket.postponed_error = Some(error);
+        }
+    }
+
     fn write_stream(&mut self, socket: &mut Socket, descriptor: usize, data: &[u8]) -> isize {
         const WITHOUT_SIGNAL: usize = 0x4000;
-        if socket.knows_of_close {
-            return EPIPE;
-        } else if let Some(error) = self.sockets.links.error(socket) {
-            socket.knows_of_close = true;
+        if let Some(error) = self.take_error(socket, descriptor) {
             return error;
+        } else if socket.knows_of_close {
+            return EPIPE;
         }
         let (route, (early, late_ns)) = ((socket.number, None), self.disturb(socket, data.len()));
         let (mut result, link) = (EAGAIN, socket.end.map(|end| end.link));
@@ -114,12 +129,26 @@ impl Simulation {
             // SAFETY: the data is valid for its length.
             result = unsafe { kernel::call(kernel::SENDTO, [descriptor, input(data), early, WITHOUT_SIGNAL]) };
         }
-        if result == EPIPE {
-            // If the other end has only stopped reading, TCP takes all further writes too.
-            socket.knows_of_close = is_hung_up(descriptor as i32);
-            return data.len() as isize;
-        } else if result < 0 && result != EAGAIN {
-            return result;
+        let is_cut = link.is_some_and(|link| !self.sockets.links.is_open(link));
+        match result {
+            // The other end was closed before it had read everything.
+            EPIPE if take_kernel_error(descriptor) == ECONNRESET => return socket.fail(ECONNRESET),
+            // Only the reply to a write shows that the other end is closed, and that cannot cross the link.
+            EPIPE if is_cut => {}
+            EPIPE if socket.awaits_reply => return socket.fail(EPIPE),
+            EPIPE => {
+                // If the other end has only stopped reading, TCP takes all further writes too.
+                socket.knows_of_close = is_hung_up(descriptor as i32);
+                return data.len() as isize;
+            }
+            EAGAIN | 0.. => {}
+            error => return error,
+        }
+        if is_cut {
+            socket.awaits_reply = true;
+            self.note_unacknowledged(socket);
+        } else if !self.sockets.backlogs.contains_key(&route) {
+            socket.awaits_reply = false;
         }
         let (mut done, now) = (result.max(0) as usize, self.queue.now);
         let arrival = link.map(|link| now + self.latency(link));
@@ -169,7 +198,7 @@ impl Simulation {
             return EMSGSIZE;
         }
         self.bind_if_unbound(descriptor, socket, None);
-        if let Some(link) = self.link_to(remote) {
+        if let Some(link) = self.link_to(socket, remote) {
             let links = &self.sockets.links;
             let name = remote.receivers().map(Address::name).into_iter().find(|name| links.hosts.contains_key(name));
             // A link that is cut or full drops datagrams.
@@ -178,6 +207,9 @@ impl Simulation {
             let data = unsafe { array(buffer, length) };
             let arrives = !is_cut && self.keep((descriptor, (socket.number, name), Some(link)), data, due) >= 0;
             self.note_datagram_sent(link, data, arrives);
+            if socket.remote.is_some() && !remote.receivers().into_iter().any(|it| is_bound(DATAGRAM, it)) {
+                self.refuse_datagram(socket, descriptor, remote);
+            }
             return length as isize;
         }
         // SAFETY: the caller's promise, and the name is valid for its length.
@@ -190,12 +222,47 @@ impl Simulation {
             if result == EAGAIN { own.keep((descriptor, route, None), array(buffer, length), 0) } else { result }
         };
         match self.reach(remote, send) {
-            // Linux would fail a later call, and wake those that wait.
-            ECONNREFUSED if socket.remote.is_some() => self.refuse(Refusal::SocketFeature, kernel::SENDTO),
-            ECONNREFUSED => length as isize,
+            ECONNREFUSED => {
+                self.refuse_datagram(socket, descriptor, remote);
+                length as isize
+            }
             result => result,
         }
     }
+
+    /// Follows a datagram that no socket takes. If its sender is connected, Linux fails the next call of that.
+    fn refuse_datagram(&self, socket: &mut Socket, descriptor: usize, remote: Address) {
+        if socket.remote != Some(remote.specified()) || self.cut_link_to(socket, remote).is_some() {
+            return;
+        }
+        socket.is_refused = true;
+        // A datagram from the socket itself wakes those that wait. A connected socket then drops it.
+        let mut name = Name::default();
+        // SAFETY: the name is valid for its length.
+        unsafe {
+            kernel::call(kernel::GETSOCKNAME, [descriptor, output(&mut name), output(&mut 26_u32)]);
+            kernel::call(kernel::SENDTO, [descriptor, 0, 0, DONT_WAIT, input(&name), name.len()]);
+        }
+    }
+}
+
+impl Socket {
+    /// Notes that the program gets the error that has ended its connection.
+    fn fail(&mut self, error: isize) -> isize {
+        self.has_reported_error = true;
+        self.knows_of_close = true;
+        error
+    }
+}
+
+/// Returns and clears the pending error of the Unix socket, or 0.
+fn take_kernel_error(descriptor: usize) -> isize {
+    let mut error = 0_i32;
+    // SAFETY: the buffer is valid for its length.
+    unsafe {
+        kernel::call(kernel::GETSOCKOPT, [descriptor, SOL_SOCKET, ERROR, output(&mut error), output(&mut 4_u32)])
+    };
+    -(error as isize)
 }
 
 /// # Safety

@@ -37,7 +37,7 @@ fn a_node_is_a_machine() {
     let traces = "for trace in \"$OUT\"/*.pscope; do peerscope convert \"$trace\" -; done";
     let append = format!("the write to `appended` at {} is lost", line("the append"));
     let job = format!("the creation of `state` at {} is lost", line("the job"));
-    let done = with_steps("good_", traces).expect(0, &["7 passed", &append, &job, "outside a node's directory"]);
+    let done = with_steps("good_", traces).expect(0, &["8 passed", &append, &job, "outside a node's directory"]);
     for parts in [
         ["msg.send", r#""peer":"1""#, &line("the message")],
         ["msg.recv", r#""peer":"0""#, "TCP"],

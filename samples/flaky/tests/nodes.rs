@@ -150,6 +150,31 @@ fn good_tcp_waits_for_its_link() {
 }
 
 #[test]
+fn good_tcp_takes_a_write_that_is_larger_than_its_buffers() {
+    const BYTES: usize = 30 << 20;
+    #[tokio::main]
+    async fn start(node: &Node) {
+        if node.id() == 0 {
+            let (mut stream, _) = TcpListener::bind(node.addr(0)).await.unwrap().accept().await.unwrap();
+            let count = tokio::io::copy(&mut stream, &mut tokio::io::sink()).await.unwrap();
+            return see(format!("{count} bytes"));
+        }
+        let mut stream = TcpStream::connect(node.addrs(0)[0]).await.unwrap();
+        // The link is cut by then, and heals before the reset.
+        tokio::time::sleep(LONG).await;
+        let since = Instant::now();
+        stream.write_all(&vec![0; BYTES]).await.unwrap();
+        see(if since.elapsed() > PAUSE { "a wait for the link" } else { "no wait" });
+    }
+    let start = |node: &Node| {
+        if node.restarts() == 0 {
+            start(node)
+        }
+    };
+    assert_eq!(seen_in(system(start).nodes(2)), format!("{BYTES} bytes, a wait for the link"));
+}
+
+#[test]
 fn good_udp_is_dropped_by_a_partition() {
     let start = |node: &Node| {
         let (socket, mut buffer) = (UdpSocket::bind(node.addr(0)).unwrap(), [0]);
