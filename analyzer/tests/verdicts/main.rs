@@ -8,6 +8,7 @@
 mod bug_list;
 mod disk;
 mod go_checks;
+mod links;
 mod nodes;
 mod nodes_process;
 mod project;
