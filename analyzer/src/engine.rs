@@ -2,8 +2,10 @@
 //!
 //! A [`campaign`] is the only loop that runs tests. It asks a strategy for each run: the search of a [`suite`], a
 //! [`series`] of runs of a whole command, or the runs of a soak. The tests are behind the trait `Target` of the runner,
-//! and the plans come from `explore`. The [`judge`] decides what the runs have shown.
+//! and the plans come from `explore`. The [`judge`] decides what the runs have shown, and reads in the [`account`]
+//! what they have not checked.
 
+pub(crate) mod account;
 pub(crate) mod bugs;
 pub(crate) mod campaign;
 mod cause;

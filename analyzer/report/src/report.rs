@@ -38,9 +38,10 @@ mod style;
 pub mod template;
 pub(crate) mod text;
 pub mod twin;
+#[doc(hidden)]
+pub mod unchecked;
 mod unseen;
 pub mod values;
-#[doc(hidden)]
 pub mod verdicts;
 
 use std::io::{self, Write};

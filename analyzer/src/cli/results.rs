@@ -13,13 +13,15 @@ use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
 use peerscope_analyzer::report::twin::Flaky;
 use peerscope_analyzer::report::verdicts::Verdict;
-use peerscope_analyzer::report::{Options, Report, duration};
+use peerscope_analyzer::report::{GapNote, Options, Report, duration};
+use peerscope_detect::detect::gaps::inferred;
 
 use self::repeat::Repeat;
 use super::args::launch::When;
 use crate::cli::{Exit, Failure, output};
 use crate::engine;
 use crate::engine::campaign::Done;
+use crate::engine::suite::rules::RuleGaps;
 use crate::facts::Facts;
 use crate::parallel::lock;
 use crate::runner::captured::{OUTPUT, Tail};
@@ -55,6 +57,10 @@ pub(crate) struct Results {
     tail: Tail,
     lines: Vec<Line>,
     has_failure: bool,
+    /// Whether a simulation was asked for, and has left a whole part of a test unchecked.
+    has_unchecked_part: bool,
+    /// Whether a rule has had events, and could check none of them.
+    has_unchecked_rule: bool,
     replays: Vec<Replay>,
     detailed: Option<Detailed>,
     source_root: Option<PathBuf>,
@@ -96,7 +102,24 @@ impl Results {
             let harmless = outcome.reports.iter_mut().filter(|report| report.worst() == Some(Severity::Info));
             harmless.for_each(|report| report.findings.clear());
         }
-        Ok(Results { outcome, tail, lines, has_failure, replays, detailed, source_root: options.source_root.clone() })
+        let has_unchecked_part = session.options.simulate && outcome.unchecked_in_tests().next().is_some();
+        let mut rules = RuleGaps::default();
+        for report in &outcome.reports {
+            rules.add(report, options);
+        }
+        let has_unchecked_rule = rules.unchecked().next().is_some();
+        let source_root = options.source_root.clone();
+        Ok(Results {
+            outcome,
+            tail,
+            lines,
+            has_failure,
+            has_unchecked_part,
+            has_unchecked_rule,
+            replays,
+            detailed,
+            source_root,
+        })
     }
 
     /// The results of a run of a search, which is first repeated with its `values` recorded.
@@ -141,6 +164,10 @@ impl Results {
                 "a test that fails only in simulation may have a rare bug; if it needs a real machine, run `peerscope search --accept` once",
             ),
             End::Status(0) if !self.outcome.left_out.is_empty() => Some("no errors found, but not all tests ran"),
+            End::Status(0) if self.has_unchecked_part => {
+                Some("no errors found, but a part of a test could not be checked")
+            }
+            End::Status(0) if self.has_unchecked_rule => Some("no errors found, but a rule could not be checked"),
             _ => None,
         }
     }
@@ -293,6 +320,19 @@ impl Results {
             writeln!(out, "not checked: {} without events", Escaped(tests))?;
         }
         self.outcome.notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(clip(note, 600))))?;
+        let mut gaps = self.gaps(verbose).into_iter();
+        for gap in gaps.by_ref().take(if verbose { usize::MAX } else { MAX_GAPS }) {
+            let separator = if gap.advice.is_empty() { "" } else { "; " };
+            writeln!(out, "not checked: {}{separator}{}", Escaped(clip(&gap.why, 600)), gap.advice)?;
+        }
+        match gaps.count() {
+            0 => Ok(()),
+            more => writeln!(out, "not checked: {more} more (see --verbose)"),
+        }
+    }
+
+    /// Returns the different gaps of its reports. Those that decide the exit status come first.
+    fn gaps(&self, verbose: bool) -> Vec<&GapNote> {
         let mut seen = BTreeSet::new();
         let gaps = self.outcome.reports.iter().enumerate();
         let gaps = gaps.flat_map(|(index, report)| report.gaps.iter().map(move |gap| (index, gap)));
@@ -303,15 +343,15 @@ impl Results {
             let is_first = gap.detector == INSTRUMENTATION || *first.entry(gap.detector).or_insert(index) == index;
             (is_first || !is_per_detector).then_some(gap)
         });
-        let mut gaps = gaps.filter(|gap| seen.insert(&gap.why));
-        for gap in gaps.by_ref().take(if verbose { usize::MAX } else { MAX_GAPS }) {
-            let separator = if gap.advice.is_empty() { "" } else { "; " };
-            writeln!(out, "not checked: {}{separator}{}", Escaped(clip(&gap.why, 600)), gap.advice)?;
-        }
-        match gaps.count() {
-            0 => Ok(()),
-            more => writeln!(out, "not checked: {more} more (see --verbose)"),
-        }
+        let mut gaps = Vec::from_iter(gaps.filter(|gap| seen.insert(&gap.why)));
+        gaps.sort_by_key(|gap| !self.outcome.unchecked_in_tests().any(|part| part.text == gap.why));
+        gaps
+    }
+
+    /// Counts the lesser gaps, as the last line of a search does.
+    fn count_gaps(&self) -> usize {
+        let of_reports = self.gaps(false).iter().filter(|gap| gap.why != inferred::WHY).count();
+        of_reports + self.outcome.real_time.len() + usize::from(self.outcome.silent.is_some())
     }
 
     fn summary(&self) -> String {
@@ -329,7 +369,11 @@ impl Results {
         let end = self.obstacle().map(str::to_owned).unwrap_or_else(|| match self.outcome.end {
             End::Status(0) if self.has_failure => "the command passed, but the check failed".into(),
             End::Status(0) if self.is_irreproducible() => "the command passed, but its replay differed".into(),
-            End::Status(0) => "no errors found".into(),
+            End::Status(0) => match self.count_gaps() {
+                0 => "no errors found".into(),
+                1 => "no errors found; 1 coverage gap".into(),
+                count => format!("no errors found; {count} coverage gaps"),
+            },
             End::Status(_) if self.outcome.reports.is_empty() => {
                 format!("the command failed ({}) and recorded nothing", self.outcome.end)
             }

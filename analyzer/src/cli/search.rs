@@ -1,6 +1,7 @@
 //! `peerscope search`: searches each test of a suite for failures, for a given time.
 
 mod accepted;
+mod account;
 mod baseline;
 pub(super) mod bugs;
 mod causes;
@@ -51,10 +52,11 @@ Examples:
   peerscope search --changed-since origin/main --report junit=flaky.xml -- cargo nextest run
 
 Exit status:
-  0    no test failed, apart from known failures
+  0    no test failed, apart from known failures; the last line counts any coverage gaps
   1    a test is flaky, or fails in every run
-  2    a test never finished a run, passes only in real time, or always reaches unimplemented Rust
-       code; invalid arguments; or the tests cannot be built
+  2    a test, the scenarios, a kind of fault or a rule could not be checked; invalid arguments; or the
+       tests cannot be built
+  3    with --strict: no test failed, but the search has coverage gaps
   130  interrupted before any test failed";
 
 /// Find the flaky tests of a Go or Rust suite, or the rare bugs of a Raft lab
@@ -111,6 +113,9 @@ pub(super) struct Args {
     #[arg(long, conflicts_with = "save", help_heading = "Known failures")]
     accept: bool,
 
+    /// Exit with status 3 if no test has failed, but the search has coverage gaps
+    #[arg(long, help_heading = "Output")]
+    strict: bool,
     /// Keep failed runs in this new or empty directory [default: one in the cache]
     #[arg(short, long, value_name = "DIR", help_heading = "Output")]
     output: Option<PathBuf>,
@@ -163,6 +168,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let revision = versions::revision();
     let is_short = args.format == Format::Text && io::stdout().is_terminal();
     let report = |mut summary: Summary| {
+        summary.is_strict = args.strict;
         // With a seed, a stored report does not depend on earlier searches.
         let listed =
             open::update(&mut summary, revision.as_ref(), &args.key_of_faults(), args.seed.is_none() || is_short);

@@ -55,7 +55,8 @@ Examples:
 Exit status:
   0    the command passed, with no errors or denied findings
   1    the command failed or hung, or there are errors or denied findings
-  2    invalid arguments, the tests could not be built, started or simulated, or a test was not recorded or is undecided
+  2    invalid arguments, the tests could not be built, started or simulated, or a test was not recorded, is undecided
+       or has a part that could not be checked
   130  interrupted before any error, also during a search";
 
 /// Run Go or Rust tests with tracing enabled, and check each test

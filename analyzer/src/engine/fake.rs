@@ -15,6 +15,7 @@ use crate::explore::plan;
 use crate::parallel::lock;
 use crate::runner::outcome::{Checker, Outcome};
 use crate::runner::place::Place;
+use crate::runner::recording::Unrecorded;
 use crate::runner::session::{Options, Session};
 use crate::runner::supervisor::End;
 use crate::runner::target::{Adaptation, Meeting, Presence, Run, Sharing, Subtests, Target, TestId};
@@ -53,6 +54,13 @@ pub(crate) struct FakeTest {
     pub(crate) hangs: fn(u64) -> bool,
     pub(crate) choices: &'static str,
     pub(crate) refusal: Option<&'static str>,
+    /// Whether the simulator refuses the run with this seed and this plan.
+    pub(crate) refuses: fn(u64, &str) -> bool,
+    /// Whether the trace of the run with this seed is incomplete.
+    pub(crate) loses_events: fn(u64) -> bool,
+    /// What it records at its start, by the seed.
+    pub(crate) more_events: fn(Option<u64>) -> Vec<Value>,
+    pub(crate) is_skipped: bool,
     pub(crate) is_slowed: bool,
     /// Whether it writes outside its temporary directory.
     pub(crate) writes: bool,
@@ -70,6 +78,10 @@ impl FakeTest {
             hangs: |_| false,
             choices: "order",
             refusal: None,
+            refuses: |_, _| false,
+            loses_events: |_| false,
+            more_events: |_| Vec::new(),
+            is_skipped: false,
             is_slowed: false,
             writes: false,
             failure,
@@ -95,7 +107,7 @@ impl FakeTest {
             until_second_ms: draw(run.seed) % 1000,
             earlier,
         };
-        let mut events = Vec::<Value>::new();
+        let mut events = (self.more_events)(run.seed);
         for line in LINES {
             let src = format!("a.go:{line}");
             for (index, rule) in plan.lines().skip(1).enumerate() {
@@ -141,7 +153,11 @@ impl FakeTest {
             );
         }
         let failure = (self.failure)(&now).map(|line| format!("a_test.go:{line}"));
-        let verdict = if failure.is_some() { "fail" } else { "pass" };
+        let verdict = match failure {
+            Some(_) => "fail",
+            None if self.is_skipped => "skip",
+            None => "pass",
+        };
         events.push(json!({"kind": "test.end", "task": 1, "name": self.top(), "verdict": verdict, "src": failure}));
         (events, failure.is_some())
     }
@@ -301,6 +317,9 @@ impl Target for Fake {
         }
         let path = run.variables.iter().find(|(name, _)| *name == plan::VARIABLE);
         let plan = path.map_or(String::new(), |(_, path)| fs::read_to_string(path).unwrap());
+        if run.seed.is_some_and(|seed| (selected[0].refuses)(seed, &plan)) {
+            return Err(Error::Refused("it sends a signal".into()));
+        }
         let meta = json!({"language": "go", "simulated": true, "choices": selected[0].choices});
         let (mut lines, mut has_failed) = (vec![json!({"peerscope": 1, "meta": meta})], false);
         for group in selected.chunk_by(|one, next| one.top() == next.top()) {
@@ -316,14 +335,14 @@ impl Target for Fake {
                 lines.push(event);
             }
         }
+        lines.push(json!({"ts": 10 * lines.len(), "kind": "process.end", "how": "exit 0"}));
         write(place, &lines);
         let was_slowed = selected[0].is_slowed;
-        Ok(Outcome {
-            subtests,
-            was_slowed,
-            has_written,
-            ..self.session.checker.check(place, End::Status(has_failed.into()))?
-        })
+        let mut outcome = self.session.checker.check(place, End::Status(has_failed.into()))?;
+        if run.seed.is_some_and(selected[0].loses_events) {
+            outcome.unrecorded.push(Unrecorded { cause: "events were lost".into(), ..Unrecorded::default() });
+        }
+        Ok(Outcome { subtests, was_slowed, has_written, ..outcome })
     }
 
     fn complete(&self, _: &Place, _: &Run<'_>, _: &mut Outcome) -> Result<(), Error> {

@@ -3,13 +3,15 @@
 mod batch;
 mod beside;
 pub(crate) mod focus;
+mod gaps;
 mod jobs;
+pub(crate) mod lost;
 pub(crate) mod memory;
 mod options;
 mod plain;
 mod race;
 mod results;
-mod rules;
+pub(crate) mod rules;
 mod scenarios;
 pub(crate) mod sightings;
 mod stopped;
@@ -25,17 +27,21 @@ use std::time::Duration;
 use std::{fs, mem};
 
 use self::focus::Relation;
+use self::lost::Loss;
 use self::memory::Remembered;
 use self::survey::Surveys;
 use self::test::{Role, Searched, Step};
-use super::campaign::{Campaign, Done, Next, Strategy};
+use super::account::{Account, Weight};
+use super::campaign::{Campaign, Done, Job, Next, Strategy};
 use super::cause::effort::Effort;
 use super::identity::is_of_test;
 use super::judge::Policy;
 use super::judge::inquiry::Situation;
+use super::judge::test::TestResult;
 use super::provoker::Provoker;
 use super::saved::{self, Examination, Saved};
 use crate::explore::aim::Aim;
+use crate::explore::scenario::kinds::{self, FaultKind};
 use crate::explore::search::Means;
 use crate::explore::shares::{Ending, Grant, Shares, Turn};
 use crate::explore::steering;
@@ -43,7 +49,8 @@ use crate::explore::tuning::suite as tuning;
 use crate::parallel::lock;
 use crate::report::escape::quoted;
 use crate::runner::Error;
-use crate::runner::go::{map_reduce, subtests};
+use crate::runner::go::{NO_GO_FILES, map_reduce, subtests};
+use crate::runner::outcome::Outcome;
 use crate::runner::target::{Sharing, Target, TestId};
 
 pub(crate) use self::options::{OnFailure, Options};
@@ -55,6 +62,8 @@ pub(crate) struct Suite<'t> {
     saved: Vec<Aim>,
     /// By the target's clock.
     begin: Duration,
+    /// How long the builds before the search have taken.
+    time_of_builds: Duration,
     /// When the current phase ends.
     end: Mutex<Duration>,
     effort: Arc<Effort>,
@@ -66,7 +75,8 @@ pub(crate) struct State {
     pub(crate) tests: Vec<Searched>,
     pub(crate) shares: Shares,
     /// What the runs could not check.
-    pub(crate) gaps: BTreeSet<String>,
+    pub(crate) gaps: Account,
+    detectors: gaps::DetectorGaps,
     rules: rules::RuleGaps,
     /// The number of runs so far, which names their directories.
     begun: usize,
@@ -77,10 +87,13 @@ pub(crate) struct State {
 }
 
 /// A run in progress, with indexes into [`State::tests`].
+#[derive(Default)]
 struct Open {
     test: usize,
     /// The tests that have run at the same time.
     neighbors: BTreeSet<usize>,
+    /// Those of its plan, which a run that is refused does not return.
+    faults: BTreeSet<FaultKind>,
 }
 
 impl State {
@@ -88,13 +101,14 @@ impl State {
         self.tests.iter().position(|test| test.id.binary == binary && test.id.name.as_deref() == Some(name))
     }
 
-    fn begin(&mut self, test: usize, folder: PathBuf) {
+    fn begin(&mut self, test: usize, job: &Job) {
         let mut neighbors = BTreeSet::new();
         for other in self.open.values_mut().filter(|other| other.test != test) {
             other.neighbors.insert(test);
             neighbors.insert(other.test);
         }
-        self.open.insert(folder, Open { test, neighbors });
+        let faults = job.plan.as_ref().map(|plan| kinds::in_plan(&plan.injections)).unwrap_or_default();
+        self.open.insert(job.folder.clone(), Open { test, neighbors, faults });
     }
 }
 
@@ -105,7 +119,8 @@ impl<'t> Suite<'t> {
         let state = State {
             tests: Vec::new(),
             shares: Shares::new(options.time, options.workers),
-            gaps: BTreeSet::new(),
+            gaps: Account::default(),
+            detectors: gaps::DetectorGaps::default(),
             rules: rules::RuleGaps::default(),
             surveys: BTreeMap::new(),
             open: BTreeMap::new(),
@@ -125,6 +140,7 @@ impl<'t> Suite<'t> {
             effort,
             end: Mutex::default(),
             begin: target.now(),
+            time_of_builds: target.session().time_of_builds(),
             state: Mutex::new(state),
             options,
         };
@@ -178,21 +194,32 @@ impl<'t> Suite<'t> {
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
         state.release_held();
-        let State { tests, gaps, open, rules, .. } = &mut *state;
-        gaps.extend(rules.gaps());
+        let State { tests, shares, gaps, open, rules, detectors, .. } = &mut *state;
+        gaps.add_lesser(rules.gaps());
+        for (rule, text) in rules.unchecked() {
+            gaps.add(Weight::Unchecked(format!("rule `{rule}`")), text);
+        }
+        detectors.enter(gaps);
         for (folder, Open { test, .. }) in open.iter() {
             let (name, folder) = (&tests[*test].id, quoted(folder));
-            gaps.insert(format!(
-                "the last run of {name}, whose check had not finished; see `peerscope check {folder}`"
-            ));
+            let text = format!("the last run of {name}, whose check had not finished; see `peerscope check {folder}`");
+            gaps.add(Weight::Lesser, text);
             tests[*test].history.has_unchecked_run = true;
         }
-        gaps.extend(self.options.separates_race.then(|| race::merge(tests)).flatten());
-        gaps.extend(beside::gaps(tests));
+        gaps.add_lesser(self.options.separates_race.then(|| race::merge(tests)).flatten());
+        gaps.add_lesser(beside::gaps(tests));
         test::leave_failures_to_subtests(tests);
-        gaps.extend(tests.iter().filter_map(batch::gap));
+        gaps.add_lesser(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
-        gaps.extend(ours.filter_map(|test| scenarios::gap(tests, &test.id)));
+        gaps.add_lesser(ours.filter_map(|test| scenarios::gap(tests, &test.id)));
+        // An entry with the race detector only repeats some runs of its test.
+        for (test, share) in tests.iter().zip(&shares.tests).filter(|(test, _)| test.role == Role::Test) {
+            test.lost.enter_lost_faults(&test.id, test.has_nodes(), gaps);
+            // The faults of earlier searches are not known.
+            if test.has_nodes() && test.result() == TestResult::Passed && share.earlier_runs == 0 {
+                test.lost.enter_untried_faults(&test.id, gaps);
+            }
+        }
         state
     }
 
@@ -354,7 +381,7 @@ impl Strategy for Suite<'_> {
         state.begun += 1;
         let number = state.begun;
         if let Some(job) = self.survey(&mut state, turn.test, number) {
-            state.begin(turn.test, job.folder.clone());
+            state.begin(turn.test, &job);
             return Ok(Next::Run((turn, Step::Survey, now, job.folder.clone()), job.into()));
         }
         let test = &mut state.tests[turn.test];
@@ -365,8 +392,7 @@ impl Strategy for Suite<'_> {
         {
             plan.injections.extend(scenarios::steps(&state.tests, &state.tests[turn.test], plan.seed));
         }
-        let is_timed =
-            matches!(step, Step::Repeat | Step::Overlong) && state.tests[turn.test].runs() > 0 && job.plan.is_some();
+        let is_timed = matches!(step, Step::Repeat | Step::Overlong) && state.tests[turn.test].runs() > 0;
         if let Some(usual) = state.shares.tests[turn.test].usual().filter(|_| is_timed) {
             job.fail_after(tuning::hang_time(usual));
         }
@@ -383,7 +409,7 @@ impl Strategy for Suite<'_> {
                 return self.next(number);
             }
         }
-        state.begin(turn.test, job.folder.clone());
+        state.begin(turn.test, &job);
         Ok(Next::Run((turn, step, now, job.folder.clone()), job.into()))
     }
 
@@ -411,33 +437,45 @@ impl Strategy for Suite<'_> {
             let binary = state.tests[turn.test].id.binary;
             state.surveys.entry(binary).or_default().is_running = false;
         }
-        let neighbors = state.open.remove(&folder).into_iter().flat_map(|open| open.neighbors).collect();
+        let Open { neighbors, faults, .. } = state.open.remove(&folder).unwrap_or_default();
+        let neighbors = Vec::from_iter(neighbors);
         let mut took = done.as_ref().map_or(used, |done| done.took);
         // The clock stands still during the first run of doc tests, but not during the next.
         if state.tests[turn.test].id.is_doc_tests() && state.tests[turn.test].runs() == 0 {
-            took += self.target.session().time_of_builds();
+            took += self.target.session().time_of_builds() - self.time_of_builds;
         }
         let (ending, is_kept) = match done {
-            Ok(Done { outcome, .. }) if outcome.build_failure.is_some() => {
-                return Err(Error::Build(outcome.build_failure.map(|messages| messages.0).unwrap_or_default()));
+            Ok(Done { outcome: Outcome { build_failure: Some(messages), .. }, .. }) => {
+                let test = &mut state.tests[turn.test];
+                // A Go package may have nothing but a test with nodes, which is built only for a simulation.
+                let is_fallback = step == Step::Repeat && self.target.session().options.simulate;
+                if !is_fallback || !messages.0.contains(NO_GO_FILES) {
+                    return Err(Error::Build(messages.0));
+                }
+                test.obstacle = test.lacks_simulation();
+                (Ending::Other, false)
             }
             Ok(done) => {
                 let (ending, discarded) = self.learn(&mut state, (turn.test, step), done, neighbors);
                 (ending, discarded.is_none())
             }
             Err(Error::Refused(cause)) if step == Step::Plain => {
-                state.gaps.insert(cause);
+                state.gaps.add(Weight::Lesser, cause);
                 state.shares.tests[turn.test].is_settled = true;
                 (Ending::Other, false)
             }
             Err(Error::Refused(cause)) if step != Step::First && state.tests[turn.test].id.is_doc_tests() => {
-                state.gaps.insert(format!("further runs of the doc tests: {cause}"));
+                state.gaps.add(Weight::Lesser, format!("further runs of the doc tests: {cause}"));
                 state.tests[turn.test].obstacle = Some(cause);
                 (Ending::Other, false)
             }
             Err(Error::Refused(cause)) => {
-                if state.tests[turn.test].refused(step, cause, self.target.sharing() != Sharing::Never) {
+                let test = &mut state.tests[turn.test];
+                let loss = Loss::Refused(cause.clone());
+                if test.refused(step, cause, self.target.sharing() != Sharing::Never) {
                     state.shares.restart(turn.test);
+                } else if test.obstacle.is_none() && step.tests_alone() {
+                    test.lost.add(loss, &faults);
                 }
                 (Ending::Other, false)
             }

@@ -133,7 +133,7 @@ fn runs_with_the_race_detector_join_their_tests() {
     let listed = Vec::from_iter(state.tests.iter().filter(|test| test.is_listed(&state.tests)));
     assert_eq!(results(&listed), ["B passed", "C fails", "A fails"]);
     assert_eq!(listed[1].failures.len(), 2);
-    assert!(state.gaps.iter().any(|gap| gap.starts_with("data races in B,")));
+    assert!(state.gaps.texts().any(|gap| gap.starts_with("data races in B,")));
 }
 
 #[test]
@@ -332,7 +332,7 @@ fn a_failure_in_a_batch_counts_only_if_it_repeats_alone() {
     let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
     suite.search(&|| {}).unwrap();
     let state = suite.conclude();
-    assert_eq!(state.gaps.iter().filter(|gap| gap.starts_with("whether C depends on other tests")).count(), 1);
+    assert_eq!(state.gaps.texts().filter(|gap| gap.starts_with("whether C depends on other tests")).count(), 1);
     let tests = &state.tests[..3];
     assert_eq!(
         tests.iter().map(Searched::result).collect::<Vec<_>>(),

@@ -5,6 +5,8 @@
 #[cfg(feature = "cli")]
 pub(crate) mod generate;
 #[cfg(feature = "cli")]
+pub(crate) mod kinds;
+#[cfg(feature = "cli")]
 pub(crate) mod shrink;
 
 use peerscope_format::vocabulary::Kind;

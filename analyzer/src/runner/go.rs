@@ -34,6 +34,9 @@ use crate::report::duration;
 use crate::settings::Settings;
 use crate::vocabulary::Kind;
 
+/// How Go reports a package of which no file has the right build tags.
+pub(crate) const NO_GO_FILES: &str = "build constraints exclude all Go files";
+
 const PRINT_MAPPING: &str = "-print-mapping";
 const VALUES: &str = "-values";
 

@@ -149,7 +149,17 @@ impl Launcher {
     pub(crate) fn unsearched(&self) -> Vec<String> {
         match self {
             Launcher::Command(target) => target.unsearched(),
-            Launcher::Rust(_) => vec!["races on plain memory, and memory orderings weaker than SeqCst".into()],
+            Launcher::Rust(_) => Vec::new(),
+        }
+    }
+
+    /// The kind of bug that neither the user's command nor a search looks for.
+    pub(crate) fn not_asked(&self) -> Option<&'static str> {
+        match self {
+            Launcher::Command(target) => {
+                target.lacks_race_detector().then_some("data races; Go's -race flag finds them")
+            }
+            Launcher::Rust(_) => Some("races on plain memory, and memory orderings weaker than SeqCst"),
         }
     }
 

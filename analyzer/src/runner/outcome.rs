@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use peerscope_detect::detect::custom::Timing;
 use peerscope_format::value::Value;
 use peerscope_report::report::custom::kept;
+use peerscope_report::report::unchecked::{self, Unchecked};
 
 use super::captured::Tail;
 use super::go::packages::Packages;
@@ -75,6 +76,8 @@ pub(crate) struct Outcome {
     pub(crate) left_out: Vec<Unrecorded>,
     /// The tests that cannot be simulated and ran in real time instead.
     pub(crate) real_time: Vec<Unrecorded>,
+    /// What the run itself says that it could not check at all.
+    pub(crate) unchecked: Vec<Unchecked>,
     /// The Rust tests without events, in a run where others have some.
     pub(crate) silent: Option<String>,
     /// Errors in the child processes of tests that passed.
@@ -133,6 +136,7 @@ impl Outcome {
             unrecorded: Vec::new(),
             left_out: Vec::new(),
             real_time: Vec::new(),
+            unchecked: Vec::new(),
             silent: None,
             notes: Vec::new(),
             build_failure: None,
@@ -202,12 +206,24 @@ impl Outcome {
         self.files.extend(other.files);
         self.races.extend(other.races);
         self.unrecorded.extend(other.unrecorded);
+        self.unchecked.extend(other.unchecked);
         self.notes.extend(other.notes);
         self.build_failure = self.build_failure.take().or(other.build_failure);
         self.simulated_ns = self.simulated_ns.saturating_add(other.simulated_ns);
         self.was_slowed |= other.was_slowed;
         self.has_nodes |= other.has_nodes;
         self.is_lab |= other.is_lab;
+    }
+
+    /// Returns what a simulated run of the user's own tests was asked to check, and could not.
+    pub(crate) fn unchecked_in_tests(&self) -> impl Iterator<Item = &Unchecked> {
+        self.unchecked.iter().filter(|gap| !gap.is_of_lab_scenarios())
+    }
+
+    /// Returns why the traces of the run are not complete, if so.
+    pub(crate) fn flaw_of_recording(&self) -> Option<String> {
+        let missing = self.unrecorded.iter().find(|tests| tests.kind != Missing::NoMatch);
+        self.unreadable.as_ref().map(ToString::to_string).or(missing.map(|tests| tests.cause.clone()))
     }
 
     /// Whether tests ran and none of them was recorded.
@@ -334,6 +350,7 @@ impl Checker {
             outcome.has_nodes |= crate::nodes::starts(&trace).next().is_some();
             outcome.was_slowed |= trace.events_saying(&[Kind::Log], "slowed").next().is_some();
         }
+        outcome.unchecked.extend(unchecked::find(&trace));
         outcome.reports.push(report);
         outcome.traces.push(trace);
         Ok(())

@@ -64,6 +64,11 @@ impl Unrecorded {
         Unrecorded { cause: NO_MATCH.into(), kind: Missing::NoMatch, ..Unrecorded::default() }
     }
 
+    /// The explanation for a part of a test that cannot be simulated.
+    pub(crate) fn refused(part: &str) -> Unrecorded {
+        Unrecorded { cause: format!("{}{part}", refusal::PREFIX), kind: Missing::Refused, ..Unrecorded::default() }
+    }
+
     /// Sets the kind of an entry that was read from a journal, which stores only its text.
     pub(crate) fn restore_kind(&mut self) {
         if self.cause.starts_with(refusal::PREFIX) {

@@ -61,5 +61,13 @@ fn each_failure_of_a_node_has_its_message() {
     ];
     with_steps("bad_", "true").expect(1, &messages);
     with_steps("shared_lock", "true")
-        .expect(0, &["the nodes share a lock", "1 skipped", "not checked: scenarios with nodes"]);
+        .expect(2, &["the nodes share a lock", "1 skipped", "not checked: scenarios with nodes"]);
+}
+
+#[test]
+#[ignore = "builds tokio"]
+fn a_scenario_that_we_skip_is_no_pass() {
+    let tests = "-- cargo test --features nodes --test nodes";
+    shell(&format!("peerscope test -o \"$OUT\" --simulate --together {tests} good_"), &[])
+        .expect(2, &["scenarios with nodes, which need a process of their own"]);
 }

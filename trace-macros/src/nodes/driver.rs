@@ -16,9 +16,10 @@ use crate::scenario::steps::{self, Plan, Step};
 
 pub(super) fn run(system: System) -> Checked {
     if !scheduler::is_simulated() {
-        record_gap();
+        record_gap(&NEEDS_SIMULATOR);
         return skip("it needs the simulator; run `peerscope search -- cargo test`");
     } else if request("is-alone", []) == 0 {
+        record_gap(&NEEDS_OWN_PROCESS);
         return skip("it shares its process with other tests");
     }
     let plan = steps::load(&env::var_os("PEERSCOPE_PLAN").unwrap_or_default());
@@ -40,11 +41,17 @@ fn skip(why: &str) -> Checked {
     io::stderr().write_all(format!("\npeerscope::nodes: {text}\n").as_bytes()).map_err(|_| text)
 }
 
-/// Makes the report of a run in real time say what it has not checked.
-fn record_gap() {
-    static GAP: Site = Site::log("", "warn", "coverage", "scenarios with nodes, which need the simulator", &[]);
+static NEEDS_SIMULATOR: Site = gap("scenarios with nodes, which need the simulator");
+static NEEDS_OWN_PROCESS: Site = gap("scenarios with nodes, which need a process of their own; leave out --together");
+
+const fn gap(text: &'static str) -> Site {
+    Site::gap(text, &[("asked", "scenarios with nodes")])
+}
+
+/// Tells the `peerscope` command that we have skipped the scenario, and not the user.
+fn record_gap(gap: &'static Site) {
     if let Some(recorder) = recorder() {
-        with_current(|scope| GAP.record_in(recorder, scope, &(), ""));
+        with_current(|scope| gap.record_in(recorder, scope, &(), ""));
     }
 }
 

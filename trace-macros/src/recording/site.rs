@@ -217,6 +217,14 @@ impl Site {
         }
     }
 
+    /// The site of a coverage gap. Its `fixed` fields are no part of the vocabulary.
+    #[cfg(feature = "nodes")]
+    pub(crate) const fn gap(text: &'static str, fixed: &'static [(&'static str, &'static str)]) -> Self {
+        let mut site = Site::log("", "warn", "coverage", text, &[]);
+        site.fixed = fixed;
+        site
+    }
+
     /// The same site for events whose `fixed` fields always have these values.
     ///
     /// # Panics

@@ -22,6 +22,9 @@ pub const INSTRUMENTATION: &str = "instrumentation";
 /// The start of the gap that invalidates all recorded Raft state, including the events before it.
 pub const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
 
+/// The gap of each run in which a delay was injected.
+pub const WITH_DELAYS: &str = "liveness and slowness, in a run with injected delays";
+
 /// The start of the gap for a type that looks like Raft's state, but is not recorded.
 const UNRECOGNIZED_RAFT: &str = "the Raft state in `";
 
@@ -81,7 +84,7 @@ pub(super) fn complete(
         options.skip.extend(own.iter().chain(TIMING).map(|name| (*name).to_owned()));
     } else if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
-        let why = "liveness and slowness, in a run with injected delays".into();
+        let why = WITH_DELAYS.into();
         gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
     }
     if scenarios > 0 && !trace.has_terms() {

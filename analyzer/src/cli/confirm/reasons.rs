@@ -17,6 +17,7 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
         }
         MissingTest(test) => format!("the new version does not run the test {test}"),
         SkippedTest => "the test now skips itself in some runs".into(),
+        UncheckedPart(gap) => format!("the runs of the new version could not check {gap}"),
         UncheckedRule(gap) => format!("no run of the new version could check {gap}"),
         UnbuiltTests(error) => {
             format!("the new tests do not build with the old program ({error}), and the old tests did not fail")

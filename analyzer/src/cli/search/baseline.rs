@@ -91,7 +91,9 @@ impl Gate<'_> {
                 )),
                 GateVerdict::Unknown(obstacle) => {
                     found.may_be_old = true;
-                    summary.gaps.push(format!("whether {test} fails as easily in {revision}: {}", describe(obstacle)));
+                    summary
+                        .gaps
+                        .add_lesser([format!("whether {test} fails as easily in {revision}: {}", describe(obstacle))]);
                 }
             }
         }

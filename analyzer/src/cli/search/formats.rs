@@ -9,6 +9,7 @@ use clap::ValueEnum;
 use super::summary::{Found, Standing, Summary, Test};
 use super::{causes, json, page, text};
 use crate::cli::Failure;
+use crate::engine::account::Weight;
 use crate::engine::judge::test::TestResult;
 use crate::report::ci::suite::{self, Case, Outcome, Suite};
 use crate::report::escape::{Escaped, clip};
@@ -103,11 +104,18 @@ fn for_ci(summary: &Summary) -> Suite<'_> {
         outcome: Outcome::Unfinished(why.clone()),
         failures: Vec::new(),
     };
-    Suite {
-        cases: summary.tests.iter().map(case).chain(summary.errors.iter().zip(1..).map(error)).collect(),
-        gaps: &summary.gaps,
-        source_root: summary.source_root.as_deref(),
+    let mut cases = Vec::from_iter(summary.tests.iter().map(case));
+    let mut errors = summary.errors.clone();
+    let mut gaps = Vec::new();
+    for (weight, text) in summary.gaps.gaps() {
+        match weight {
+            // A reader of JUnit must not show only passed tests.
+            Weight::Unchecked(_) => errors.push(format!("not checked: {text}")),
+            Weight::Lesser | Weight::NotAsked => gaps.push(text.to_owned()),
+        }
     }
+    cases.extend(errors.iter().zip(1..).map(error));
+    Suite { cases, gaps, source_root: summary.source_root.as_deref() }
 }
 
 fn failure(test: &Test, found: &Found) -> suite::Failure {

@@ -20,7 +20,8 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let all = json!({
         "version": 1, "status": summary.exit().status(), "seed": summary.seed,
         "elapsed_ms": summary.elapsed.as_millis() as u64, "interrupted": summary.is_interrupted,
-        "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped), "not_checked": summary.gaps,
+        "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped),
+        "not_checked": Vec::from_iter(summary.gaps.texts()), "gaps": gaps(summary),
         "errors": summary.errors, "stopped": Vec::from_iter(summary.stopped.iter().map(stopped)),
         "causes": Vec::from_iter(causes::of(summary).iter().map(cause)),
         "not_recurred": Vec::from_iter(summary.missed.iter().map(missed)),
@@ -29,6 +30,11 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         "text": String::from_utf8_lossy(&text),
     });
     report::write_json(out, &all)
+}
+
+fn gaps(summary: &Summary) -> Vec<Value> {
+    let account = super::account::of(summary);
+    account.gaps().into_iter().map(|(weight, text)| json!({ "weight": weight.name(), "text": text })).collect()
 }
 
 fn stopped(runs: &Stopped) -> Value {

@@ -11,6 +11,7 @@ use super::summary::Summary;
 use super::{Args, Scenarios, accepted, open};
 use crate::cli::versions::Base;
 use crate::cli::{self, Exit, Failure, args, progress};
+use crate::engine::account::{Account, Weight};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved;
 use crate::engine::suite::focus::Focus;
@@ -49,7 +50,8 @@ impl Part<'_> {
         let outputs = Vec::from_iter(reports.chain(&self.args.output).cloned());
         let base = given.map(|(option, revision)| Base::new(revision, option, &outputs)).transpose()?;
         if self.args.changed_since.is_some() && base.as_ref().is_some_and(Base::is_unchanged) {
-            let gaps = vec!["any test, because no file has changed".into()];
+            let mut gaps = Account::default();
+            gaps.add(Weight::NotAsked, "any test, because no file has changed");
             return Ok(Some(Summary { seed: self.seed, gaps, ..Summary::default() }));
         }
         let mut launcher = self.build(&self.command)?;
@@ -92,6 +94,7 @@ impl Part<'_> {
         let is_automatic = args.scenarios == Scenarios::Auto && args.shard.is_none();
         let is_only = args.scenarios == Scenarios::Only;
         let mut tests = target.tests()?;
+        let has_no_filter = if session.is_go() { selects_all } else { !leaves_out_scenarios(&self.command, &tests) };
         if selects_all || is_only {
             tests.extend(target.scenarios());
         }
@@ -133,6 +136,7 @@ impl Part<'_> {
             separates_race: is_lab && args.runs.is_none() && self.command.iter().any(|word| word == "-race"),
             // A known failure must stay a failure, or it could not be recognized.
             leaves_out_stubs: !session.is_go() && base.is_none() && !args.accept,
+            asks_for_scenarios: is_only || is_automatic && has_no_filter,
             until_failure: args.until_failure,
             seed: self.seed,
             pause: args.pause.pause,
@@ -146,9 +150,9 @@ impl Part<'_> {
             let mut summary = Summary::new(&suite, launcher, self.seed)?;
             summary.unconcerned = unconcerned;
             summary.tried = open.iter().filter_map(|it| it.bug).collect();
-            summary.gaps.extend(launcher.gaps_from_edits());
+            summary.gaps.add_lesser(launcher.gaps_from_edits());
             if lacks_doc_tests {
-                summary.gaps.push("doc tests; `cargo test --doc` runs them".into());
+                summary.gaps.add(Weight::Lesser, "doc tests; `cargo test --doc` runs them");
             }
             summary.time_for_more /= self.workers() as u32;
             summary
@@ -248,6 +252,16 @@ impl Part<'_> {
     }
 }
 
+/// Whether a Cargo command has a filter that would not select the scenarios of a lab. `tests` are those that it selects.
+fn leaves_out_scenarios(command: &[OsString], tests: &[TestId]) -> bool {
+    // The name of Raft's scenario is the end of this one.
+    let scenario = "kvraft::tests::peerscope_scenario";
+    let is_filter = |word: &&str| tests.iter().any(|test| test.name.as_ref().is_some_and(|name| name.contains(word)));
+    let words = command.iter().skip(2).filter_map(|word| word.to_str());
+    let filters = Vec::from_iter(words.filter(is_filter));
+    !filters.is_empty() && !filters.iter().any(|filter| scenario.contains(filter))
+}
+
 /// Removes the tests that depend on none of the `changed` files, and returns their number.
 fn remove_unconcerned(tests: &mut Vec<TestId>, target: &dyn Target, changed: &[PathBuf]) -> usize {
     let mut binaries = BTreeSet::from_iter(tests.iter().filter_map(|test| test.binary));
@@ -259,4 +273,18 @@ fn remove_unconcerned(tests: &mut Vec<TestId>, target: &dyn Target, changed: &[P
 fn part_of(tests: Vec<TestId>, shard: Option<(usize, usize)>) -> Vec<TestId> {
     let (index, count) = shard.unwrap_or((1, 1));
     tests.into_iter().skip(index - 1).step_by(count).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_leaves_out_the_scenarios_unless_it_matches_their_name() {
+        let tests = [TestId { binary: None, package: "raft".into(), name: Some("raft::tests::test_backup_2b".into()) }];
+        for (arguments, expected) in [("--release", false), ("-p raft", false), ("raft::tests", false), ("2b", true)] {
+            let command = Vec::from_iter(["cargo", "test"].into_iter().chain(arguments.split(' ')).map(OsString::from));
+            assert_eq!(leaves_out_scenarios(&command, &tests), expected, "{arguments}");
+        }
+    }
 }

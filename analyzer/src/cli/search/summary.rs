@@ -7,17 +7,21 @@ use std::{fs, mem};
 use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::report::{FindingNote, duration};
 
+use super::account;
 use crate::cli::args::launch::When;
 use crate::cli::results::Results;
 use crate::cli::results::repeat::Repeat;
 use crate::cli::{Exit, Failure};
 use crate::detect::registry;
 use crate::engine::Verdict;
+use crate::engine::account::{Account, Weight};
 use crate::engine::bugs;
 use crate::engine::campaign::Done;
+use crate::engine::judge::search::{self, SearchVerdict};
 use crate::engine::judge::test::TestResult;
 use crate::engine::saved::ORIGIN;
 use crate::engine::suite::Suite;
+use crate::engine::suite::lost::LostRuns;
 use crate::engine::suite::sightings::Sightings;
 use crate::engine::suite::test::Searched;
 use crate::explore::shares::Share;
@@ -38,7 +42,10 @@ pub(super) struct Summary {
     /// The numbers of the open bugs that it has tried first, and those of the bugs that it has not seen again.
     pub(super) tried: Vec<u32>,
     pub(super) missed: Vec<bugs::Bug>,
-    pub(super) gaps: Vec<String>,
+    /// What it has not checked. [`account::of`] adds what the tests and the errors say.
+    pub(super) gaps: Account,
+    /// Whether a lesser gap changes the exit status.
+    pub(super) is_strict: bool,
     pub(super) stopped: Vec<Stopped>,
     /// Why some tests could not be searched, such as a package that does not compile.
     pub(super) errors: Vec<String>,
@@ -68,7 +75,10 @@ pub(super) struct Test {
     pub(super) failed: u64,
     pub(super) sightings: Sightings,
     pub(super) set_aside: u64,
+    pub(super) lost: LostRuns,
     pub(super) has_choices: bool,
+    /// Whether something keeps it from being searched, so that more time would not help.
+    pub(super) has_obstacle: bool,
     pub(super) is_lab: bool,
     /// Whether it runs scenarios, on a lab or on nodes.
     pub(super) is_scenario: bool,
@@ -161,7 +171,7 @@ impl Test {
     }
 
     /// Failures that the gate could not compare decide nothing.
-    fn result_for_exit(&self) -> TestResult {
+    pub(super) fn result_for_exit(&self) -> TestResult {
         let is_open = self.new_failures().next().is_some() && self.new_failures().all(|found| found.may_be_old);
         if is_open { TestResult::Undecided } else { self.result }
     }
@@ -177,7 +187,10 @@ impl Summary {
     pub(super) fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64) -> Result<Summary, Failure> {
         let mut summary =
             Summary::of(suite, launcher.session(), |done| Results::of_search(done, launcher, When::Never))?;
-        summary.gaps.extend(launcher.unsearched());
+        summary.gaps.add_lesser(launcher.unsearched());
+        if let Some(text) = launcher.not_asked() {
+            summary.gaps.add(Weight::NotAsked, text);
+        }
         Ok(Summary { seed, ..summary })
     }
 
@@ -189,7 +202,7 @@ impl Summary {
     ) -> Result<Summary, Failure> {
         let state = &mut *suite.conclude();
         let mut summary = Summary {
-            gaps: state.gaps.iter().cloned().collect(),
+            gaps: state.gaps.clone(),
             elapsed: suite.elapsed(),
             is_interrupted: session.is_interrupted(),
             source_root: session.source_root().map(PathBuf::from),
@@ -221,7 +234,7 @@ impl Summary {
                 let options = [&["--schedule".into(), "failure.toml".into()], &session.options.repeated[..]].concat();
                 let replay_of_file = shell::command("test", &options, &session.command);
                 let detector = verdict.failure.as_ref().and_then(|(cause, _)| registry::find(cause.finding().0?));
-                let may_be_misread = detector.is_some_and(|it| summary.gaps.iter().any(|gap| distrusts(gap, it)));
+                let may_be_misread = detector.is_some_and(|it| summary.gaps.texts().any(|gap| distrusts(gap, it)));
                 failures.push(Found {
                     replay_of_file,
                     run: Kept { verdict, folder, is_simulated, may_be_misread, request: None },
@@ -254,8 +267,10 @@ impl Summary {
                 spent: share.spent,
                 failed: verdict.failed,
                 sightings: test.sightings.clone(),
-                set_aside: test.set_aside,
+                set_aside: test.cut_off + test.lost.count_unusable(),
+                lost: test.lost.clone(),
                 has_choices: test.has_choices,
+                has_obstacle: test.obstacle.is_some(),
                 is_lab: test.is_lab(),
                 is_scenario: test.is_scenario(),
                 real_time: test.real_time.clone(),
@@ -296,12 +311,11 @@ impl Summary {
     }
 
     /// Adds the results of the next test command.
-    pub(super) fn followed_by(mut self, mut next: Summary) -> Summary {
+    pub(super) fn followed_by(mut self, next: Summary) -> Summary {
         self.source_root = self.source_root.or(next.source_root.clone());
         self.tried.extend(next.tried);
-        next.gaps.retain(|gap| !self.gaps.contains(gap));
         self.tests.extend(next.tests);
-        self.gaps.extend(next.gaps);
+        self.gaps.merge(next.gaps);
         self.stopped.extend(next.stopped);
         self.errors.extend(next.errors);
         self.gone.extend(next.gone);
@@ -314,24 +328,25 @@ impl Summary {
     }
 
     pub(super) fn exit(&self) -> Exit {
-        match self.tests.iter().filter(|test| !test.is_known()).map(Test::result_for_exit).min() {
-            Some(TestResult::Fails | TestResult::Flaky) => Exit::Found,
-            _ if self.is_interrupted => Exit::INTERRUPTED,
-            Some(TestResult::Undecided | TestResult::Unfinished) => Exit::Unusable,
-            _ if !self.errors.is_empty() => Exit::Unusable,
-            _ => Exit::Clean,
+        let has_new_failure = self.tests.iter().any(|test| !test.is_known() && test.result_for_exit().is_failure());
+        match search::verdict(has_new_failure, self.is_interrupted, &account::of(self)) {
+            SearchVerdict::Failed => Exit::Found,
+            SearchVerdict::Interrupted => Exit::INTERRUPTED,
+            SearchVerdict::Unchecked => Exit::Unusable,
+            SearchVerdict::PassedWithGaps if self.is_strict => Exit::Unchecked,
+            SearchVerdict::PassedWithGaps | SearchVerdict::Passed => Exit::Clean,
         }
     }
 }
 
 fn stopped(test: &mut Searched) -> Option<Stopped> {
-    Some(Stopped { id: test.id.clone(), runs: test.set_aside, longest: test.stopped.take()?, story: None })
+    Some(Stopped { id: test.id.clone(), runs: test.cut_off, longest: test.stopped.take()?, story: None })
 }
 
 /// Returns the time of one worker that `test` needs in the next search, to have more than a few runs.
 fn time_for_more(test: &Searched, share: &Share) -> Duration {
     let is_open = test.has_choices && test.failures.is_empty() && test.result() != TestResult::Skipped;
-    let missing = if is_open && test.stub().is_none() {
+    let missing = if is_open && test.stub().is_none() && test.obstacle.is_none() {
         FEW_RUNS.saturating_sub(test.verdict().runs + share.earlier_runs)
     } else {
         0

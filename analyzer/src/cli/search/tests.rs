@@ -30,17 +30,21 @@ fn search_as(target: &Fake, time: Duration, is_lab: bool) -> (u8, String) {
         directory: directory.path().into(),
         ..Options::default()
     };
-    let suite = Suite::new(target, target.tests().unwrap(), &[], options);
-    suite.search(&|| {}).unwrap();
-    let results = |done: Done| {
-        Ok((Results::new(done.outcome, Tail(String::new()), Default::default(), target.session())?, done.verdict))
-    };
-    let mut summary = Summary::of(&suite, target.session(), results).ok().unwrap();
+    let mut summary = summarize(target, options);
     summary.tests.iter_mut().for_each(|test| test.is_lab = is_lab);
     assert!(summary.stopped.iter().all(|runs| runs.longest.folder.is_dir()), "a run that was cut off is kept");
     let mut text = Vec::new();
     super::text::write(&summary, &mut text).unwrap();
     (summary.exit().status(), String::from_utf8(text).unwrap())
+}
+
+pub(super) fn summarize(target: &Fake, options: Options) -> Summary {
+    let suite = Suite::new(target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    let results = |done: Done| {
+        Ok((Results::new(done.outcome, Tail(String::new()), Default::default(), target.session())?, done.verdict))
+    };
+    Summary::of(&suite, target.session(), results).ok().unwrap()
 }
 
 fn passing(name: &'static str) -> FakeTest {

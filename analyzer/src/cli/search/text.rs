@@ -9,8 +9,8 @@ use peerscope_analyzer::report::twin::CauseKind;
 
 use super::causes::{self, Bug};
 use super::headline::{self, counts, headline, is_named_by_finding, is_named_by_request, plural, title};
-use super::impact;
 use super::summary::{Found, Kept, NO_TURN, Standing, Stopped, Summary, Test};
+use super::{account, impact};
 use crate::cli::output;
 use crate::engine::Verdict;
 use crate::engine::bugs::Group;
@@ -46,7 +46,7 @@ pub(super) fn write_short(summary: &Summary, whole: &Path, out: &mut dyn Write) 
     let Some(worst) = bugs.first() else { return write(summary, out) };
     report.write_bug(out, worst, Detail::Cause)?;
     write_errors(summary, out)?;
-    let gaps = summary.gaps.len() as u64;
+    let gaps = summary.gaps.texts().count() as u64;
     let gaps =
         if gaps > 0 { format!(", with {} on what was not checked", plural(gaps, "note")) } else { String::new() };
     writeln!(out, "the whole report{gaps}: {}", quoted(whole))?;
@@ -74,7 +74,7 @@ fn write_rest(report: &Report<'_>, out: &mut dyn Write) -> io::Result<()> {
     report.write_thin(out)?;
     write_stubs(summary, out)?;
     report.write_doubts(out)?;
-    summary.gaps.iter().try_for_each(|gap| writeln!(out, "not checked: {}", Escaped(clip(gap, 600))))?;
+    summary.gaps.texts().try_for_each(|gap| writeln!(out, "not checked: {}", Escaped(clip(gap, 600))))?;
     write_errors(summary, out)?;
     write_progress(summary, out)
 }
@@ -130,7 +130,7 @@ fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let is_behind =
         |test: &&Test| test.shortfall.is_some() && test.failures.is_empty() && test.runs + test.earlier_runs < FEW_RUNS;
     let tests = || summary.tests.iter().filter(|test| !test.is_scenario);
-    let behind = tests().filter(|test| test.stub.is_none()).filter(is_behind).count();
+    let behind = tests().filter(|test| test.stub.is_none() && !test.has_obstacle).filter(is_behind).count();
     if behind > 0 {
         let seconds = summary.time_for_more.as_secs() + 1;
         let time = if seconds < 100 { format!("{seconds}s") } else { format!("{}min", seconds.div_ceil(60)) };
@@ -339,7 +339,8 @@ impl<'s> Report<'s> {
         } else {
             list(out, "few runs", few.iter().filter_map(line))?;
         }
-        let mut real = Vec::from_iter(self.summary.tests.iter().filter_map(|it| Some((it.real_time.as_ref()?, it))));
+        let have_run = self.summary.tests.iter().filter(|test| test.runs > 0);
+        let mut real = Vec::from_iter(have_run.filter_map(|it| Some((it.real_time.as_ref()?, it))));
         real.sort_by_key(|(cause, _)| *cause);
         let real = real.chunk_by(|a, b| a.0 == b.0).map(|same| {
             let (cause, test) = same[0];
@@ -348,11 +349,12 @@ impl<'s> Report<'s> {
         });
         list(out, "in real time", real)?;
         let stopped = &self.summary.stopped;
-        let is_refused = |test: &&Test| test.set_aside > 0 && !stopped.iter().any(|it| it.id == test.id);
-        let refused = self.summary.tests.iter().filter(is_refused);
-        let refused = refused
-            .map(|test| format!("{}: {} could not be simulated", self.name(test), plural(test.set_aside, "run")));
-        list(out, "set aside", stopped.iter().map(|runs| self.stopped(runs)).chain(refused))
+        let unusable = self.summary.tests.iter().filter_map(|test| {
+            let lost = test.lost.unusable.as_ref()?;
+            let why = Escaped(clip(&lost.first.describe(), 300)).to_string();
+            Some(format!("{}: {} {why}", self.name(test), plural(lost.runs, "run")))
+        });
+        list(out, "set aside", stopped.iter().map(|runs| self.stopped(runs)).chain(unusable))
     }
 
     fn stopped(&self, runs: &Stopped) -> String {
@@ -469,7 +471,9 @@ pub(super) fn total(summary: &Summary) -> String {
     let counts = if parts.is_empty() { "no tests".into() } else { parts.join("; ") };
     let runs = plural(summary.tests.iter().map(|test| test.runs).sum(), "run");
     let end = if summary.is_interrupted { ", then interrupted" } else { "" };
-    format!("{counts}; {runs} in {:.1} s{end}", summary.elapsed.as_secs_f64())
+    let mut parts = vec![counts, format!("{runs} in {:.1} s{end}", summary.elapsed.as_secs_f64())];
+    parts.extend(account::totals(summary));
+    parts.join("; ")
 }
 
 fn list(out: &mut dyn Write, label: &str, mut lines: impl Iterator<Item = String>) -> io::Result<()> {

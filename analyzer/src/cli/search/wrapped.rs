@@ -98,7 +98,7 @@ pub(super) fn search(whole: &Part<'_>) -> Result<Option<Summary>, Failure> {
         all.get_or_insert_with(|| Summary { seed: whole.seed, ..Summary::default() }).is_interrupted = true;
     }
     if let Some(summary) = &mut all {
-        summary.gaps.extend(gaps);
+        summary.gaps.add_lesser(gaps);
     }
     Ok(all)
 }

@@ -25,6 +25,7 @@ use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
 use crate::runner::private;
 use crate::runner::recording::NO_MATCH;
+use crate::runner::recording::Unrecorded;
 use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Target};
@@ -261,6 +262,10 @@ impl Soak<'_> {
                 .map(Ok),
         };
         let (cause, title) = causes::of(*end, report, options).unzip();
+        let mut unrecorded = [&unrecorded[..], &outcome.left_out].concat();
+        if self.target().session().options.simulate {
+            unrecorded.extend(outcome.unchecked_in_tests().map(|part| Unrecorded::refused(&part.text)));
+        }
         Record {
             run,
             end: end.json(),
@@ -270,7 +275,7 @@ impl Soak<'_> {
             elapsed_ms: self.elapsed_ms(),
             cause,
             title: title.unwrap_or_default(),
-            unrecorded: [&unrecorded[..], &outcome.left_out].concat(),
+            unrecorded,
             untraced,
             simulated_ms: self.target().session().options.simulate.then_some(outcome.simulated_ns / 1_000_000),
             replay: None,

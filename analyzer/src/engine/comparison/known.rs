@@ -191,6 +191,7 @@ impl Known {
         self.observed.unreached_function = aim.not_reached(seen).map(str::to_owned);
         self.observed.unreached_line = aim.bypassed(seen).map(str::to_owned);
         self.observed.unchecked_rule = self.proved_by().and_then(|rule| seen.gap_of(rule));
+        self.observed.unchecked_part = seen.unchecked_part();
     }
 
     /// What the change may cost or hide, even if the runs show a fix.

@@ -13,6 +13,8 @@ pub(crate) struct Observations {
     pub(crate) unreached_line: Option<String>,
     /// The gap of the rule that it violates, if no run of the new version records what that rule needs.
     pub(crate) unchecked_rule: Option<String>,
+    /// The gap of a part of its test that the runs of the new version could not check, such as a kind of fault.
+    pub(crate) unchecked_part: Option<String>,
     /// The line of its late task, if the new test passes even when that never continues.
     pub(crate) ignored_task: Option<String>,
     /// Whether the new program has it with the old tests.

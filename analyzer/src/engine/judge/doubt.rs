@@ -16,6 +16,7 @@ pub(crate) enum FixDoubt<'a> {
     MissingTest(&'a str),
     SkippedTest,
     UncheckedRule(&'a str),
+    UncheckedPart(&'a str),
     /// Only tests have changed, and a detector or a crash has placed the failure in the program.
     SameProgram,
     /// Only tests have changed, and two of their calls have raced inside the program.
@@ -58,6 +59,7 @@ pub(crate) fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoub
         Observations { missing_test: Some(test), .. } => FixDoubt::MissingTest(test),
         _ if known.new.skipped > 0 && known.old.skipped == 0 => FixDoubt::SkippedTest,
         Observations { unchecked_rule: Some(gap), .. } => FixDoubt::UncheckedRule(gap),
+        Observations { unchecked_part: Some(gap), .. } => FixDoubt::UncheckedPart(gap),
         _ if evidence.has_same_program && known.is_proved_in_program => FixDoubt::SameProgram,
         _ if evidence.has_same_program && known.is_race_of_calls => FixDoubt::RaceOfCalls,
         Observations { edited_assertion: Some(at), .. }

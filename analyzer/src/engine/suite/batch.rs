@@ -11,6 +11,7 @@ use rustc_hash::FxBuildHasher;
 
 use super::test::{Role, Searched, Step};
 use super::{State, Suite};
+use crate::engine::account::Weight;
 use crate::engine::campaign::{Done, Job, Plan};
 use crate::engine::causes;
 use crate::engine::history::{Purpose, Shown};
@@ -83,7 +84,7 @@ impl Suite<'_> {
             return false;
         }
         let Some((cause, _)) = causes::of_outcome(&done.outcome, checks) else { return false };
-        state.gaps.insert(format!("why a process with several tests failed outside all of them: {cause}"));
+        state.gaps.add(Weight::Lesser, format!("why a process with several tests failed outside all of them: {cause}"));
         true
     }
 

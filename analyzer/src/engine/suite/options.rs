@@ -33,6 +33,8 @@ pub(crate) struct Options {
     pub(crate) separates_race: bool,
     /// Whether a test is left out if each of its runs reaches a stub, such as Rust's `todo!()`.
     pub(crate) leaves_out_stubs: bool,
+    /// Whether the command asks for Peerscope's own scenarios, if it tests a lab.
+    pub(crate) asks_for_scenarios: bool,
     /// Whether the first failure ends the search.
     pub(crate) until_failure: bool,
     /// The seed of each test's first run. Its later runs count on from there.

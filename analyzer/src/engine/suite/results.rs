@@ -2,17 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use peerscope_format::value::Value;
-
 use super::focus::Relation;
 use super::test::{self, Role, Searched, Step};
-use super::{State, Suite, stopped};
+use super::{State, Suite, gaps, stopped};
+use crate::engine::account::Weight;
 use crate::engine::campaign::Done;
 use crate::engine::history::{Opinion, Purpose, Shown};
 use crate::engine::judge::test::Blame;
 use crate::explore::shares::Ending;
 use crate::explore::tuning::suite as tuning;
-use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS, WRONG_MAPPING};
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, TestId};
 
@@ -37,7 +35,11 @@ impl Suite<'_> {
         // Some of their tests have a result even if the run was cut off.
         match step {
             Step::Batch => self.count_batch(state, index, &done),
-            Step::Survey => self.count_survey(state, &done),
+            Step::Survey => {
+                // It may be the only run of some tests. Those that need a process of their own get one later.
+                gaps::enter_lesser(&done.outcome, &mut state.gaps);
+                self.count_survey(state, &done);
+            }
             Step::Opinion(Opinion::InGroup) => self.note_other_failures(state, index, &done),
             _ => {}
         }
@@ -91,19 +93,10 @@ impl Suite<'_> {
         if matches!(step, Step::First | Step::Suspected | Step::Repeat) {
             test.history.add_repeat_alone();
         }
-        // Later runs also have gaps for their injections. A wrong mapping may show only in one with a snapshot.
-        let gaps = done.outcome.reports.iter().flat_map(|report| &report.gaps);
-        for gap in gaps.filter(|gap| gap.detector == INSTRUMENTATION) {
-            let is_mapping = |why: &String| why.starts_with(WRONG_MAPPING);
-            let is_new = if is_mapping(&gap.why) { !state.gaps.iter().any(is_mapping) } else { step == Step::First };
-            if is_new {
-                state.gaps.insert(gap.why.clone());
-            }
-        }
-        for source in done.outcome.traces.iter().flat_map(|trace| trace.sources()) {
-            if let Some(Value::Text(which)) = source.header.meta(UNORDERED_TASKS) {
-                state.gaps.insert(format!("other orders of async tasks {which}; only threads were reordered"));
-            }
+        gaps::enter_recorded(&done.outcome, self.options.asks_for_scenarios, &mut state.gaps);
+        // A failure ends a run early, which leaves most detectors without its end.
+        if !done.verdict.has_failed() {
+            done.outcome.reports.iter().for_each(|report| state.detectors.add(report));
         }
         if let Some(focus) = self.options.focus.as_ref().filter(|_| test.relation == Relation::Unknown) {
             test.relation = focus.of_run(&done.outcome.traces);
@@ -171,9 +164,8 @@ impl Suite<'_> {
             (state.tests[index].is_replaced, state.tests[parent].is_replaced) = (true, false);
             state.shares.tests[parent].is_settled = false;
             let name = &state.tests[parent].id;
-            state
-                .gaps
-                .insert(format!("some subtests of {name} by themselves; they fail alone, and pass after the others"));
+            let text = format!("some subtests of {name} by themselves; they fail alone, and pass after the others");
+            state.gaps.add(Weight::Lesser, text);
         }
     }
 }

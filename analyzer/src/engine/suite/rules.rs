@@ -7,7 +7,7 @@ use peerscope_report::rules::Shortfall;
 use crate::report::{Options, Report};
 
 #[derive(Default)]
-pub(super) struct RuleGaps {
+pub(crate) struct RuleGaps {
     /// The rules that have had something to check. Most tests of a project do not concern a given rule.
     used: BTreeSet<&'static str>,
     /// The rules that have also been able to check some of it.
@@ -17,7 +17,7 @@ pub(super) struct RuleGaps {
 }
 
 impl RuleGaps {
-    pub(super) fn add(&mut self, report: &Report, options: &Options) {
+    pub(crate) fn add(&mut self, report: &Report, options: &Options) {
         for name in options.thresholds.custom().iter().map(|rule| rule.name()) {
             let mut shortfalls = BTreeSet::new();
             for gap in report.gaps.iter().filter(|gap| gap.detector == name) {
@@ -49,8 +49,7 @@ impl RuleGaps {
 
     /// Returns each rule that has had events, but could check none in any run because of the recorder's limits. Its text
     /// follows "not checked: ", and has the reason and a remedy.
-    #[allow(dead_code)]
-    pub(super) fn unchecked(&self) -> impl Iterator<Item = (&'static str, String)> {
+    pub(crate) fn unchecked(&self) -> impl Iterator<Item = (&'static str, String)> {
         let total = self.first.iter().filter(|((_, shortfall), _)| *shortfall == Shortfall::Total);
         total.filter(|((name, _), _)| !self.checked.contains(name)).map(|((name, _), text)| (*name, text.clone()))
     }

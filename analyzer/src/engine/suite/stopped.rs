@@ -2,11 +2,13 @@
 
 use std::fs;
 
+use super::lost::Loss;
 use super::test::{Role, Searched, Step};
 use super::{State, Suite};
 use crate::engine::campaign::Done;
 use crate::engine::history::Shown;
 use crate::explore::plan::Injection;
+use crate::explore::scenario::kinds;
 use crate::explore::shares::Ending;
 use crate::explore::tuning::suite as tuning;
 use crate::report::verdicts::Verdict;
@@ -30,6 +32,10 @@ impl Suite<'_> {
             Step::Search if self.options.has_plain_runs => test.suspect_hang(done),
             _ => {}
         }
+        // A first run is tried again, and the end of the search stops whatever is running.
+        if step != Step::First && !is_over {
+            test.lost.add(Loss::TookTooLong, &kinds::in_plan(&done.origin));
+        }
         if !done.outcome.subtests.is_empty() && !is_over && test.list_subtests() {
             return Ending::Other;
         }
@@ -42,7 +48,7 @@ pub(super) fn keep(state: &mut State, index: usize, step: Step, mut done: Done) 
     let owner = owner(state, index, step, &done);
     let test = &mut state.tests[owner];
     done.outcome.traces.clear();
-    test.set_aside += 1;
+    test.cut_off += 1;
     if test.stopped.as_ref().is_some_and(|other| other.took >= done.took) {
         return Some(done);
     }

@@ -7,6 +7,7 @@ use std::{fs, mem};
 
 use super::beside::Beside;
 use super::focus::Relation;
+use super::lost::{Loss, LostRuns};
 use super::sightings::Sightings;
 use crate::detect::finding::{Class, Severity};
 use crate::detect::registry;
@@ -20,6 +21,7 @@ use crate::engine::profile::Profile;
 use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
 use crate::explore::plan::Injection;
+use crate::explore::scenario::kinds;
 use crate::explore::shares::Ending;
 use crate::explore::tuning::suite as tuning;
 use crate::report::FindingNote;
@@ -65,6 +67,11 @@ pub(crate) enum Step {
 impl Step {
     pub(super) fn is_in_real_time(self) -> bool {
         self == Step::Repeat || matches!(self, Step::Opinion(opinion) if opinion.is_in_real_time())
+    }
+
+    /// Whether its run is meant to add to what the search knows about one test.
+    pub(super) fn tests_alone(self) -> bool {
+        matches!(self.purpose(), Purpose::Sample | Purpose::RealTime | Purpose::Saved)
     }
 
     pub(super) fn purpose(self) -> Purpose {
@@ -116,9 +123,10 @@ pub(crate) struct Searched {
     pub(super) held: Vec<(Suspect, Done)>,
     /// The tests that ran beside its first run, if that is held.
     pub(super) neighbors: Vec<usize>,
-    /// How many of its runs were cut off, or could not be simulated unlike its others.
-    pub(crate) set_aside: u64,
-    /// The longest of those that were cut off.
+    pub(crate) lost: LostRuns,
+    /// How many of its runs were cut off, also by the end of the search.
+    pub(crate) cut_off: u64,
+    /// The longest of its runs that were cut off.
     pub(crate) stopped: Option<Done>,
     /// The seed and the plan of its [`Step::Overlong`]. It gets only one.
     pub(super) overlong: Option<(u64, Vec<Injection>)>,
@@ -169,7 +177,8 @@ impl Searched {
             needs_own_process: false,
             held: Vec::new(),
             neighbors: Vec::new(),
-            set_aside: 0,
+            cut_off: 0,
+            lost: LostRuns::default(),
             stopped: None,
             overlong: None,
             failures: Vec::new(),
@@ -276,11 +285,13 @@ impl Searched {
         // The next scenario can still reach another bug, and so can a run that goes on after it has broken a rule.
         let may_have_other_bug = self.id.is_scenario() || self.has_passed_assertions && self.breaks_own_rule();
         let always_fails = self.has_only_failed() && !may_have_other_bug && self.runs() >= tuning::RUNS_OF_FAILING_TEST;
+        // Lost runs do not count towards the limit, so it alone would not end a search that loses all of them.
+        let has_enough = self.runs() >= most_runs || self.lost.count() >= most_runs.max(tuning::FEW_RUNS);
         self.is_replaced
             || self.result() == TestResult::Skipped
             || self.verdict().blame == Some(Blame::Isolation)
             || self.obstacle.is_some()
-            || self.steps.is_empty() && (!self.has_choices || always_fails || self.runs() >= most_runs)
+            || self.steps.is_empty() && (!self.has_choices || always_fails || has_enough)
     }
 
     fn breaks_own_rule(&self) -> bool {
@@ -341,11 +352,29 @@ impl Searched {
             let findings = outcome.reports.iter().flat_map(|report| &report.findings);
             let warnings = findings.filter(|it| it.severity == Severity::Warning && it.class != Class::Predicted);
             self.warnings = warnings.cloned().collect();
-            let unrecorded = outcome.unrecorded.first().map(|tests| format!("it was not recorded: {}", tests.cause));
-            self.obstacle = outcome.unreadable.as_ref().map(ToString::to_string).or(unrecorded);
+            self.obstacle = self.obstacle_in(done);
         }
         let new = outcome.traces.iter().filter(|trace| self.novelty.add(trace)).count();
         if new > 0 { Ending::New } else { Ending::Familiar }
+    }
+
+    /// Returns why its first finished run, which has not failed, is no check of it.
+    fn obstacle_in(&self, done: &Done) -> Option<String> {
+        let outcome = &done.outcome;
+        // Outside a simulation, Go does not build a test with nodes, and Rust skips its scenario.
+        let is_skipped_by_us = shown_in(done) == Shown::Skip && outcome.unchecked_in_tests().next().is_some();
+        let is_absent = self.id.binary.is_some() && (outcome.matches_nothing() || outcome.files.is_empty());
+        if self.real_time.is_some() && (is_skipped_by_us || is_absent) {
+            return self.lacks_simulation();
+        }
+        let unrecorded = outcome.unrecorded.first().map(|tests| format!("it was not recorded: {}", tests.cause));
+        outcome.unreadable.as_ref().map(ToString::to_string).or(unrecorded)
+    }
+
+    /// Returns the obstacle of a test that was refused, and does not run in real time either.
+    pub(super) fn lacks_simulation(&self) -> Option<String> {
+        let cause = self.real_time.as_ref()?;
+        Some(format!("it runs only in a simulation, but {cause}; avoid that in the test"))
     }
 
     /// The smaller tests of a run that deserve a search of their own. The cases of a sequential table do not.
@@ -370,6 +399,15 @@ impl Searched {
         }
         let provocation = &done.verdict.provocation;
         let has_failed = done.verdict.has_failed();
+        let faults = kinds::in_plan(&done.origin);
+        match done.outcome.flaw_of_recording() {
+            Some(flaw) if !has_failed && step.tests_alone() => {
+                self.history.add(step.purpose(), Shown::Nothing);
+                self.lost.add(Loss::Unrecorded(flaw), &faults);
+                return Some(done);
+            }
+            _ => self.lost.add_checked(faults),
+        }
         let is_real = step == Step::Together && self.real_time.is_some();
         self.history.add(if is_real { Purpose::RealTime } else { step.purpose() }, shown_in(&done));
         if has_failed && done.verdict.deciding.is_some() {
@@ -438,7 +476,6 @@ impl Searched {
         // Only a later scenario may reach the part of a lab that its driver cannot use.
         if step != Step::First && !(self.id.is_scenario() && cause.contains("--scenarios")) {
             self.history.add(step.purpose(), Shown::Nothing);
-            self.set_aside += u64::from(step.purpose() == Purpose::Sample);
             // Only real time can show how such a run ends. It may hang in the call that we do not simulate.
             let is_quick = self.simulated_time < tuning::QUICK && self.situation.profile.has_short_tests;
             if step == Step::Search && self.situation.repeats_in_real_time && is_quick {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_format::vocabulary::Kind;
+use peerscope_report::report::unchecked;
 use peerscope_report::rules::lacks_input;
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -22,6 +23,8 @@ pub struct Seen {
     pub(super) clocks: BTreeSet<String>,
     /// For each rule that has lacked its events or their fields in every run, the gap that says so.
     unchecked_rules: Option<BTreeMap<&'static str, String>>,
+    /// The first gap with which a run has left a whole part of its test unchecked, such as a kind of fault.
+    unchecked_part: Option<String>,
 }
 
 impl Seen {
@@ -38,8 +41,17 @@ impl Seen {
         self.unchecked_rules.as_ref()?.get(rule).cloned()
     }
 
+    #[cfg(feature = "cli")]
+    pub(crate) fn unchecked_part(&self) -> Option<String> {
+        self.unchecked_part.clone()
+    }
+
     /// Adds what a trace shows.
     pub fn add(&mut self, trace: &Trace) {
+        if self.unchecked_part.is_none() {
+            let part = unchecked::find(trace).into_iter().find(|part| !part.is_of_lab_scenarios());
+            self.unchecked_part = part.map(|part| part.text);
+        }
         let mut counts = FxHashMap::<&str, u64>::default();
         trace.events().filter_map(|event| event.src()).for_each(|src| *counts.entry(src).or_default() += 1);
         for (src, count) in counts {

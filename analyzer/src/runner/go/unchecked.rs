@@ -4,32 +4,36 @@ use std::ffi::OsString;
 
 use super::{Overlay, flags};
 
-/// Returns the coverage gaps of a command. The flags of a script are unknown.
-pub(in crate::runner) fn of(command: &[OsString], overlay: &Overlay) -> Vec<String> {
-    let mut all = overlay.stamped("Gaps");
-    if let Some(goflags) = overlay.variables.get("GOFLAGS")
-        && super::program_name(command) == "go"
-    {
-        all.extend(gaps(command, goflags));
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(in crate::runner) struct Lacked {
+    pub(in crate::runner) race_detector: bool,
+    pub(in crate::runner) vet: bool,
+}
+
+/// Returns the checks that a command lacks, unless it is a script, whose flags are unknown.
+pub(in crate::runner) fn of(command: &[OsString], overlay: &Overlay) -> Lacked {
+    match overlay.variables.get("GOFLAGS") {
+        Some(goflags) if super::program_name(command) == "go" => lacked(command, goflags),
+        _ => Lacked::default(),
     }
-    all
+}
+
+/// Returns the gaps that the rewriter has found when it made the overlay.
+pub(in crate::runner) fn of_overlay(overlay: &Overlay) -> Vec<String> {
+    overlay.stamped("Gaps")
 }
 
 /// `goflags` is the overlay's `GOFLAGS`, which begins with the user's.
-fn gaps(command: &[OsString], goflags: &str) -> Vec<String> {
+fn lacked(command: &[OsString], goflags: &str) -> Lacked {
     // The rewriter ends with this flag if `go vet` is too old for an overlay.
     let without_ours = goflags.strip_suffix(" -vet=off");
     let inherited = Vec::from_iter(without_ours.unwrap_or(goflags).split_whitespace().map(OsString::from));
     let all = [flags::parse(&inherited), flags::parse(&command[1..])].concat();
     let value = |flag| all.iter().rfind(|(name, _)| *name == flag).map(|(_, value)| *value);
-    let mut gaps = Vec::new();
-    if !matches!(value("race"), Some("" | "1" | "t" | "T" | "true" | "True" | "TRUE")) {
-        gaps.push("data races; Go's -race flag finds them".into());
+    Lacked {
+        race_detector: !matches!(value("race"), Some("" | "1" | "t" | "T" | "true" | "True" | "TRUE")),
+        vet: without_ours.is_some() && super::is_test(command) && value("vet").is_none(),
     }
-    if without_ours.is_some() && super::is_test(command) && value("vet").is_none() {
-        gaps.push("`go vet`, which needs Go 1.26 in a simulation".into());
-    }
-    gaps
 }
 
 #[cfg(test)]
@@ -38,18 +42,17 @@ mod tests {
 
     #[test]
     fn the_last_flag_of_the_user_decides() {
-        for (command, goflags, expected) in [
-            ("go test -args -race", "-overlay=o", "data races"),
-            ("go test ./a -race", "-overlay=o", ""),
-            ("go test", "-race -overlay=o", ""),
-            ("go test -race=false", "-race -overlay=o", "data races"),
-            ("go test -race", "-overlay=o -vet=off", "`go vet`"),
-            ("go test -race -vet off", "-overlay=o -vet=off", ""),
-            ("go test -race", "-vet=off -overlay=o -vet=off", ""),
+        for (command, goflags, race_detector, vet) in [
+            ("go test -args -race", "-overlay=o", true, false),
+            ("go test ./a -race", "-overlay=o", false, false),
+            ("go test", "-race -overlay=o", false, false),
+            ("go test -race=false", "-race -overlay=o", true, false),
+            ("go test -race", "-overlay=o -vet=off", false, true),
+            ("go test -race -vet off", "-overlay=o -vet=off", false, false),
+            ("go test -race", "-vet=off -overlay=o -vet=off", false, false),
         ] {
-            let gaps = gaps(&Vec::from_iter(command.split(' ').map(OsString::from)), goflags);
-            let subjects = String::from_iter(gaps.iter().filter_map(|gap| gap.split([';', ',']).next()));
-            assert_eq!(subjects, expected, "{command} with {goflags}");
+            let lacked = lacked(&Vec::from_iter(command.split(' ').map(OsString::from)), goflags);
+            assert_eq!(lacked, Lacked { race_detector, vet }, "{command} with {goflags}");
         }
     }
 }

@@ -7,6 +7,7 @@ use super::command::{Build, CommandTarget};
 use super::kept::{self, Source};
 use crate::runner::go;
 use crate::runner::go::prebuilt::Prebuilt;
+use crate::runner::go::unchecked::Lacked;
 use crate::runner::os::Job;
 use crate::runner::scratch::Scratch;
 use crate::runner::supervisor::wait;
@@ -72,10 +73,21 @@ impl CommandTarget {
         Some(if job.finish().ok()? == 0 { Ok(prebuilt) } else { Err(prebuilt) })
     }
 
-    /// Returns the checks of Go that a search lacks, or has overridden.
+    fn lacked_checks(&self) -> Lacked {
+        let overlay = self.build.overlay.as_ref();
+        overlay.map(|overlay| go::unchecked::of(&self.session.command, overlay)).unwrap_or_default()
+    }
+
+    pub(super) fn lacks_race_detector(&self) -> bool {
+        self.lacked_checks().race_detector
+    }
+
+    /// Returns what the overlay lacks, and the checks of Go that a search has overridden.
     pub(super) fn unsearched(&self) -> Vec<String> {
-        let Some(overlay) = &self.build.overlay else { return Vec::new() };
-        let mut gaps = go::unchecked::of(&self.session.command, overlay);
+        let mut gaps = self.build.overlay.as_ref().map(go::unchecked::of_overlay).unwrap_or_default();
+        if self.lacked_checks().vet {
+            gaps.push("`go vet`, which needs Go 1.26 in a simulation".into());
+        }
         if let Some(first) = &self.vet_failure {
             // The column and the names in the message are those of the instrumented copy.
             let line = Vec::from_iter(first.split(':').take(2)).join(":");

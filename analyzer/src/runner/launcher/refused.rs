@@ -12,6 +12,7 @@ use crate::parallel::lock;
 use crate::report::verdicts::Verdict;
 use crate::runner::Error;
 use crate::runner::captured::OUTPUT;
+use crate::runner::go::NO_GO_FILES;
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
 use crate::runner::recording::{Missing, Unrecorded};
@@ -96,6 +97,11 @@ impl CommandTarget {
             if run.echo { attempt() } else { self.session.options.observer.phase("testing in real time", attempt) }?
                 .end;
         let mut real = self.session.options.observer.phase("checking", || self.session.checker.check(&inner, end))?;
+        // A Go package may have nothing but a test with nodes, which is built only for a simulation.
+        let lacks_files = real.build_failure.as_ref().is_some_and(|messages| messages.0.contains(NO_GO_FILES));
+        if lacks_files && real.tests.is_empty() {
+            return Ok(());
+        }
         for (group, missing) in
             left_out.by_cause(self.session.checker.packages.as_ref()).into_iter().zip(&mut outcome.left_out)
         {

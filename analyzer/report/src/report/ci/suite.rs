@@ -18,7 +18,7 @@ use crate::report::Options;
 pub struct Suite<'a> {
     pub cases: Vec<Case>,
     /// What the search did not check.
-    pub gaps: &'a [String],
+    pub gaps: Vec<String>,
     pub source_root: Option<&'a Path>,
 }
 

@@ -42,7 +42,13 @@ impl RustTarget {
         };
         // The first run is mostly a build, which does not count as time of the search.
         let end = match run.allowance.filter(|_| self.has_run_doc_tests.swap(true, Relaxed)) {
-            Some(allowance) => execute(allowance.until.saturating_sub(self.session.now())),
+            Some(allowance) => {
+                let left = allowance.until.saturating_sub(self.session.now());
+                match run.time_limit.filter(|limit| *limit < left) {
+                    Some(limit) => execute(limit).map(|end| self.as_hang(end, limit)),
+                    None => execute(left),
+                }
+            }
             None => self.session.untimed(|| execute(LONGEST_FIRST_RUN)),
         };
         self.refuse_after_edit()?;
@@ -51,6 +57,11 @@ impl RustTarget {
             outcome.unrecorded.push(Unrecorded::no_match());
         }
         Ok(outcome)
+    }
+
+    /// Returns the end of a run that fails if it reaches `limit`.
+    fn as_hang(&self, end: End, limit: Duration) -> End {
+        if end == End::Interrupted && !self.session.is_interrupted() { End::TookTooLong(limit) } else { end }
     }
 
     /// Rustdoc reads the working tree in every run, and cannot be given other files.
