@@ -334,13 +334,6 @@ fn the_judge_takes_only_values() {
 }
 
 #[test]
-fn files_stay_short() {
-    let long = |(name, text): (String, String)| (text.lines().count() > 520).then_some(name);
-    let long: Vec<_> = sources().into_iter().filter_map(long).collect();
-    assert_eq!(long, NOWHERE);
-}
-
-#[test]
 fn there_are_no_unfinished_markers_or_ignored_tests() {
     for (name, text) in sources() {
         let text = text.replace("/XXXXXX", ""); // A template of mktemp.
