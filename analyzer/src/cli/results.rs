@@ -59,8 +59,7 @@ pub(crate) struct Results {
     has_failure: bool,
     /// Whether a simulation was asked for, and has left a whole part of a test unchecked.
     has_unchecked_part: bool,
-    /// Whether a rule has had events, and could check none of them.
-    has_unchecked_rule: bool,
+    rules: RuleGaps,
     replays: Vec<Replay>,
     detailed: Option<Detailed>,
     source_root: Option<PathBuf>,
@@ -107,19 +106,8 @@ impl Results {
         for report in &outcome.reports {
             rules.add(report, options);
         }
-        let has_unchecked_rule = rules.unchecked().next().is_some();
         let source_root = options.source_root.clone();
-        Ok(Results {
-            outcome,
-            tail,
-            lines,
-            has_failure,
-            has_unchecked_part,
-            has_unchecked_rule,
-            replays,
-            detailed,
-            source_root,
-        })
+        Ok(Results { outcome, tail, lines, has_failure, has_unchecked_part, rules, replays, detailed, source_root })
     }
 
     /// The results of a run of a search, which is first repeated with its `values` recorded.
@@ -167,7 +155,9 @@ impl Results {
             End::Status(0) if self.has_unchecked_part => {
                 Some("no errors found, but a part of a test could not be checked")
             }
-            End::Status(0) if self.has_unchecked_rule => Some("no errors found, but a rule could not be checked"),
+            End::Status(0) if self.rules.unchecked().next().is_some() => {
+                Some("no errors found, but a rule could not be checked")
+            }
             _ => None,
         }
     }
@@ -343,7 +333,7 @@ impl Results {
             let is_first = gap.detector == INSTRUMENTATION || *first.entry(gap.detector).or_insert(index) == index;
             (is_first || !is_per_detector).then_some(gap)
         });
-        let mut gaps = Vec::from_iter(gaps.filter(|gap| seen.insert(&gap.why)));
+        let mut gaps = Vec::from_iter(gaps.filter(|gap| !self.rules.is_outdated(gap) && seen.insert(&gap.why)));
         gaps.sort_by_key(|gap| !self.outcome.unchecked_in_tests().any(|part| part.text == gap.why));
         gaps
     }

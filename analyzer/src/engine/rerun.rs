@@ -8,11 +8,13 @@ use std::time::Duration;
 
 use super::causes::{self, Cause};
 use super::history::{History, Opinion, Purpose, Shown};
+use super::identity::Owner;
 use super::judge::inquiry::{self, Situation};
 use super::judge::run::shown_by;
 use super::judge::test::{Blame, verdict};
 use super::profile::Profile;
 use super::saved;
+use crate::explore::aim::Aim;
 use crate::explore::tuning::inquiry as tuning;
 use crate::parallel::lock;
 use crate::report::escape::clip;
@@ -101,10 +103,14 @@ impl Failure<'_> {
             Blame::Simulator => {
                 let accepted = saved::aims(&saved::accepted(session)?, session);
                 let (detector, src) = cause.finding();
-                if !accepted
-                    .iter()
-                    .any(|aim| aim.test().is_some_and(|it| subtests::contains(name, it)) && aim.is_same(detector, src))
-                {
+                let run = Run { test: Some(name), ..*self.run };
+                let owner = Owner::in_run(self.target, &run, self.outcome, Some(&cause));
+                let is_accepted_by = |aim: &Aim| {
+                    let is_of_test = aim.test().is_some_and(|it| subtests::contains(name, it));
+                    let is_elsewhere = aim.failure.as_ref().is_some_and(|it| Owner::of(it).is_in_other_package(&owner));
+                    is_of_test && !is_elsewhere && aim.is_same(detector, src)
+                };
+                if !accepted.iter().any(is_accepted_by) {
                     lock(&session.undecided).insert(name.clone());
                 }
                 Adaptation::RealTime(format!("{} ({failure})", blame.reason()))

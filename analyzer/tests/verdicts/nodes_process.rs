@@ -26,10 +26,19 @@ fn a_signal_to_a_node_and_a_probe_of_the_shared_pid_are_refused() {
 #[ignore = "needs Go"]
 fn losses_of_power_are_checked_unless_c_uses_the_files() {
     let project = Project::new(folder("nodes_with_c"));
-    // The status depends on whether the command counts the gap.
-    let line = format!("{}; test $? != 1", run("power", "WritesInC"));
-    project.expect(&line, 0, "^ok +TestWritesInC\n^not checked: losses of power, because C code");
+    project.expect(&run("power", "WritesInC"), 2, "^ok +TestWritesInC\n^not checked: losses of power, because C code");
     project.expect(&run("power", "ComputesInC"), 1, "an acknowledged write is lost\nnot C code");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_lost_write_is_not_fixed_by_moving_it_into_c() {
+    let project = Project::new(folder("nodes_with_c"));
+    project.expect("sed -i 's/os.WriteFile(path, .*/Save(path, text)/' *_test.go", 0, "");
+    let confirm = "peerscope confirm -j 1 --seed 1 -n 20 --for 60min --values never -- $TESTS -run ComputesInC";
+    project.expect(confirm, 2, "^not shown.*could not check losses of power");
+    let search = "peerscope search -j 1 --seed 1 -n 12 --for 60min -- $TESTS -run ComputesInC";
+    project.expect(search, 2, "; could not check losses of power");
 }
 
 #[test]

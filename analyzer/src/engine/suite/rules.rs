@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_report::rules::Shortfall;
 
-use crate::report::{Options, Report};
+use crate::report::{GapNote, Options, Report};
 
 #[derive(Default)]
 pub(crate) struct RuleGaps {
@@ -34,6 +34,11 @@ impl RuleGaps {
                 self.checked.insert(name);
             }
         }
+    }
+
+    /// Whether `gap` says that a rule matches nothing, although it has had events in another trace.
+    pub(crate) fn is_outdated(&self, gap: &GapNote) -> bool {
+        Shortfall::of(gap) == Some(Shortfall::NoEvents) && self.used.contains(gap.detector)
     }
 
     /// Returns the lesser gaps, which are not those of [`Self::unchecked`].
@@ -68,8 +73,11 @@ mod tests {
         std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'kind:my.own', at_most = 1 }]").unwrap();
         let (options, mut gaps) = (Settings::nearest(folder.path()).unwrap().options, RuleGaps::default());
         for (kind, expected) in [("log", 1), ("my.own", 0), ("log", 0)] {
-            gaps.add(&check(&trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}"}}"#)), &[], &options), &options);
+            let report = check(&trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}"}}"#)), &[], &options);
+            gaps.add(&report, &options);
             assert_eq!(gaps.gaps().count(), expected);
+            let unmatched = report.gaps.iter().filter(|gap| Shortfall::of(gap) == Some(Shortfall::NoEvents));
+            assert_eq!(unmatched.filter(|gap| !gaps.is_outdated(gap)).count(), expected);
         }
     }
 
