@@ -45,6 +45,11 @@ func attributeValue(value interface{}) interface{} {
 		return stringAsText(v.String())
 	case isPlainError(v):
 		return stringAsText(value.(error).Error())
+	case v.Kind() == reflect.Pointer && v.Type().Elem().Kind() == reflect.String:
+		// A string has quotes only inside another value.
+		if text, err := strconv.Unquote(compositeAsText(value)); err == nil {
+			return stringAsText(text)
+		}
 	}
 	return compositeAsText(value)
 }

@@ -46,12 +46,14 @@ func TestOnlyEqualAttributesAreRecordedAlike(t *testing.T) {
 		}
 	}
 	hash := sha256.Sum256(nil)
+	words := "two words"
 	type message struct {
 		sizeCache int32
 		Key       string
 	}
 	for _, pair := range [][2]interface{}{
 		{hash, hash[:]},
+		{words, &words},
 		{logged{1}, &logged{1}},
 		{logged{[]int{}}, logged{[]int(nil)}},
 		{logged{time.Unix(1, 0).UTC()}, logged{time.Unix(1, 0).In(time.FixedZone("", 3600))}},

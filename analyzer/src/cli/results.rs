@@ -103,8 +103,8 @@ impl Results {
         }
         let has_unchecked_part = session.options.simulate && outcome.unchecked_in_tests().next().is_some();
         let mut rules = RuleGaps::default();
-        for report in &outcome.reports {
-            rules.add(report, options);
+        for (index, report) in outcome.reports.iter().enumerate() {
+            rules.add(index, report, options);
         }
         let source_root = options.source_root.clone();
         Ok(Results { outcome, tail, lines, has_failure, has_unchecked_part, rules, replays, detailed, source_root })

@@ -194,7 +194,7 @@ impl<'t> Suite<'t> {
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
         state.release_held();
-        let State { tests, shares, gaps, open, rules, detectors, .. } = &mut *state;
+        let State { tests, gaps, open, rules, detectors, .. } = &mut *state;
         gaps.add_lesser(rules.gaps());
         for (rule, text) in rules.unchecked() {
             gaps.add(Weight::Unchecked(format!("rule `{rule}`")), text);
@@ -213,10 +213,9 @@ impl<'t> Suite<'t> {
         let ours = tests.iter().filter(|test| test.id.is_scenario());
         gaps.add_lesser(ours.filter_map(|test| scenarios::gap(tests, &test.id)));
         // An entry with the race detector only repeats some runs of its test.
-        for (test, share) in tests.iter().zip(&shares.tests).filter(|(test, _)| test.role == Role::Test) {
+        for test in tests.iter().filter(|test| test.role == Role::Test) {
             test.lost.enter_lost_faults(&test.id, test.has_nodes(), gaps);
-            // The faults of earlier searches are not known.
-            if test.has_nodes() && test.result() == TestResult::Passed && share.earlier_runs == 0 {
+            if test.has_nodes() && test.result() == TestResult::Passed {
                 test.lost.enter_untried_faults(&test.id, gaps);
             }
         }

@@ -23,6 +23,7 @@ use crate::words::story;
 
 /// The longest value in a title, in characters.
 const MAX_VALUE: usize = 60;
+const OTHER_TYPE: &str = "have a number where the rule has a word, or the reverse, in the field";
 const NOT_WHOLE: &str = "have only a part of the value of";
 
 /// The check of one rule on one trace.
@@ -106,8 +107,10 @@ impl<'a, 't> Check<'a, 't> {
             self.has_matched |= by_each != Choice::No;
             self.has_matched_other |= by_other != Choice::No;
             self.has_matched_logger |= is_of_logger[event.shape_row() as usize];
-            if let Choice::Unknown(name) = by_each {
-                self.skip_incomplete(event, name);
+            match by_each {
+                Choice::Unknown(name) => self.skip_incomplete(event, name),
+                Choice::Incomparable(name) => self.skip_for(event, OTHER_TYPE, name),
+                Choice::Yes | Choice::No => {}
             }
             if let Choice::Unknown(name) = by_other {
                 self.skip_incomplete(event, name);
@@ -153,6 +156,7 @@ impl<'a, 't> Check<'a, 't> {
     /// Returns a field of `event`. It is a coverage gap if there is none, or if it is not recorded whole.
     pub(super) fn value(&mut self, event: Event<'t>, name: &'a str) -> Option<Scalar<'t>> {
         let Some(value) = field::get(self.facts, event, name) else {
+            self.incomplete_values += usize::from(unseen::field(event.trace(), name).is_some());
             self.skip_for(event, NO_FIELD, name);
             return None;
         };
@@ -299,6 +303,12 @@ impl<'a, 't> Check<'a, 't> {
             let value = self.show(event, &[field.to_owned()]);
             let advice = if self.has_checked { LOG_A_SCALAR } else { NO_VALUE_IS_WHOLE };
             return Gap::everywhere(format!("{why} `{field}` ({value})")).advise(advice);
+        }
+        if reason == NO_FIELD
+            && let Some(attribute) = unseen::field(event.trace(), field)
+        {
+            let gap = Gap::everywhere(format!("{why} `{field}`, because the trace lacks {attribute}"));
+            return if self.has_checked { gap } else { gap.advise(NO_LINE_IS_SEEN) };
         }
         if field.is_empty() {
             return Gap::everywhere(why);

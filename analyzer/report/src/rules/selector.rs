@@ -10,7 +10,7 @@ use std::fmt;
 use super::whole::Wholeness;
 use crate::facts::Facts;
 use crate::model::Event;
-use crate::words::field;
+use crate::words::field::{self, Scalar};
 use crate::words::filter::{Matcher, Query, hints};
 
 #[derive(Debug)]
@@ -49,6 +49,8 @@ pub(super) enum Choice<'a> {
     No,
     /// That depends on this field, which is not recorded whole.
     Unknown(&'a str),
+    /// This field has a number and is compared with a word, or the reverse.
+    Incomparable(&'a str),
 }
 
 impl Selector {
@@ -117,7 +119,7 @@ impl<'a, 't> Selection<'a, 't> {
             match comparison.evaluate(self.facts, &self.wholeness, matcher, event) {
                 Ok(holds) if holds == comparison.is_negated => return Choice::No,
                 Ok(_) => {}
-                Err(field) => choice = Choice::Unknown(field),
+                Err(undecided) => choice = undecided,
             }
         }
         choice
@@ -125,28 +127,39 @@ impl<'a, 't> Selection<'a, 't> {
 }
 
 impl Comparison {
-    /// Ignores the negation. The error is the name of a field that is not recorded whole.
+    /// Ignores the negation. The error says why the comparison cannot be decided.
     fn evaluate<'t>(
         &self,
         facts: &Facts<'t>,
         wholeness: &Wholeness,
         matcher: &mut Matcher<'_, 't>,
         event: Event<'t>,
-    ) -> Result<bool, &str> {
+    ) -> Result<bool, Choice<'_>> {
         let Some(value) = field::get(facts, event, &self.field) else {
             return Ok(self.as_text.as_ref().is_some_and(|text| text.matches(facts, event.id())));
         };
         if !wholeness.is_whole(event, &self.field, &value) {
-            return Err(&self.field);
+            return Err(Choice::Unknown(&self.field));
         }
         let holds = matcher.matches(event);
-        let Some(name) = self.other_field.as_deref() else { return Ok(holds) };
-        let Some(other) = field::get(facts, event, name) else { return Ok(holds) };
+        let Some(name) = self.other_field.as_deref() else {
+            // A big number is recorded as its struct. A duration such as `5ms` has an order.
+            let is_word = matches!(&value, Scalar::Text(text) if !text.starts_with(|c: char| c.is_ascii_digit() || c == '-'));
+            let lacks_order = self.operator == Operator::Order && !self.is_negated && is_word && !holds;
+            return if lacks_order { Err(Choice::Incomparable(&self.field)) } else { Ok(holds) };
+        };
+        let Some(other) = field::get(facts, event, name) else {
+            // An enum of Go is recorded as its number, although the log shows its name.
+            let is_number = matches!(value, Scalar::Natural(_) | Scalar::Negative(_));
+            // `leader!=none` and `-leader==none` are meant to select each number.
+            let seeks_word = self.operator == Operator::Equal && !self.is_negated;
+            return if is_number && seeks_word && !holds { Err(Choice::Incomparable(&self.field)) } else { Ok(holds) };
+        };
         match self.operator {
             // `role==leader` means the text, even in an event that also has a field `leader`.
             Operator::Equal if holds => Ok(true),
             Operator::Unequal if !holds => Ok(false),
-            _ if !wholeness.is_whole(event, name, &other) => Err(name),
+            _ if !wholeness.is_whole(event, name, &other) => Err(Choice::Unknown(name)),
             Operator::Equal => Ok(value == other),
             Operator::Unequal => Ok(value != other),
             Operator::Order => Ok(holds),

@@ -226,6 +226,8 @@ fn lines_that_the_recorder_cannot_see_are_a_gap() {
         (&lines, "each = 'topic:my'; preceded_by = 'topic:other'", 0, &[Shortfall::Partial, Shortfall::Total]),
         (&lines, "each = 'topic:my'; preceded_by = 'topic:my'", 1, &[Shortfall::Partial]),
         (&field, "each = 'topic:my'; same = 'v'", 0, &[]),
+        (&field, "each = 'topic:my'; same = 'tenant'", 0, &[Shortfall::Total]),
+        (&field, "each = 'topic:my'; per = 'tenant'; same = 'v'", 0, &[Shortfall::Total]),
         (&field, "each = 'topic:my tenant==a'; at_most = 0", 0, &[Shortfall::Partial]),
     ] {
         let report = check_values(rule, meta.clone(), &["a"]);
@@ -257,6 +259,15 @@ fn a_word_that_looks_like_a_comparison_is_one() {
     }
     let report = check("each = 'leader-sender<0'; at_most = 0", &trace, &[]);
     assert_eq!(shortfalls(&report), [Shortfall::NoEvents]);
+}
+
+#[test]
+fn a_number_is_not_compared_with_a_word() {
+    let trace = trace_from_jsonl(r#"{"ts":1,"kind":"log","msg":"m","args":{"state":2,"v":"Int{neg:true abs:[5]}"}}"#);
+    for filter in ["state==corrupt", "v<0"] {
+        let report = check(&format!("each = '{filter}'; at_most = 0"), &trace, &[]);
+        assert_eq!((report.findings.len(), shortfalls(&report)), (0, vec![Shortfall::Partial]), "{filter}");
+    }
 }
 
 #[test]

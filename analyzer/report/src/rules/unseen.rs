@@ -16,6 +16,15 @@ const FIELD: &str = "unseen_field.";
 pub(super) fn lines<'t>(trace: &'t Trace, selector: &Selector) -> Option<&'t str> {
     let mut keys = vec![LINES.to_owned()];
     keys.extend(selector.fields().chain(["topic"]).map(|name| format!("{FIELD}{name}")));
+    first_of(trace, &keys)
+}
+
+/// Returns the description of the attribute `name`, if the recorder could not see it in some lines.
+pub(super) fn field<'t>(trace: &'t Trace, name: &str) -> Option<&'t str> {
+    first_of(trace, &[format!("{FIELD}{name}")])
+}
+
+fn first_of<'t>(trace: &'t Trace, keys: &[String]) -> Option<&'t str> {
     for source in trace.sources() {
         if let Some(Value::Text(text)) = keys.iter().find_map(|key| source.header.meta(key)) {
             return Some(text);

@@ -120,7 +120,10 @@ fn keys<'s>(test: &'s TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Vec
     let raft_line = if identity::blames_raft(detector, line) { line.map(Key::RaftLine) } else { None };
     let own =
         [Some(key(test, verdict, sources)), raft_line, lost_write, rule(verdict, sources), idiom(verdict, sources)];
-    own.into_iter().flatten().chain(deciding(test, verdict)).collect()
+    // A scenario is keyed by its line alone, and another test by its whole cause.
+    let is_shared = test.is_scenario() && line.is_some() && choice(verdict, sources).is_none();
+    let shared = is_shared.then(|| Key::Finding(verdict.cause()));
+    own.into_iter().chain([shared]).flatten().chain(deciding(test, verdict)).collect()
 }
 
 /// Returns names for a failure during a search. Failures that share one belong to one bug.
@@ -222,9 +225,24 @@ pub(super) fn choice(verdict: &Verdict, sources: Sources<'_>) -> Option<(String,
 
 #[cfg(test)]
 mod tests {
+    use super::{TestId, Verdict, names};
+    use crate::engine::causes::Cause;
+
     #[test]
     fn a_later_failure_joins_the_groups_that_it_shares_keys_with() {
         let keys = ["a", "b", "c", "cd", "da", "b"].map(str::chars);
         assert_eq!(super::first_of_groups(keys), [0, 1, 0, 0, 0, 1]);
+    }
+
+    #[test]
+    fn a_panic_is_one_bug_in_a_scenario_and_in_a_test() {
+        let cause = Cause::Found { detector: "task-panicked".into(), src: Some("raft.go:579".into()) };
+        let verdict = Verdict { failure: Some((cause, "index out of range".into())), ..Verdict::default() };
+        let names_in = |name: &str| {
+            let test = TestId { binary: Some(0), package: "raft".into(), name: Some(name.into()) };
+            names(&test, &verdict, &|_| None)
+        };
+        let of_scenario = names_in(crate::course::SCENARIO_TEST);
+        assert!(names_in("TestBackup").iter().any(|name| of_scenario.contains(name)));
     }
 }

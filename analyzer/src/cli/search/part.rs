@@ -98,6 +98,8 @@ impl Part<'_> {
         if selects_all || is_only {
             tests.extend(target.scenarios());
         }
+        let is_sharded_lab =
+            args.scenarios == Scenarios::Auto && args.shard.is_some() && tests.iter().any(TestId::is_scenario);
         tests.retain(|test| is_automatic || test.is_scenario() == is_only);
         // A failure in real time is not repeatable, so it cannot be looked for in another revision either.
         let has_plain_runs = args.runs.is_none() && base.is_none() && args.scenarios != Scenarios::Only;
@@ -105,7 +107,7 @@ impl Part<'_> {
             tests.extend(target.doc_tests());
         }
         let has_only_doc_tests = matches!(&tests[..], [only] if only.is_doc_tests()) && args.shard.is_none();
-        let lacks_doc_tests = target.doc_tests().is_some_and(|all| !tests.contains(&all));
+        let lacks_doc_tests = !is_only && target.doc_tests().is_some_and(|all| !tests.contains(&all));
         if tests.is_empty() && broken.is_empty() && !session.is_interrupted() {
             return Ok(None);
         }
@@ -151,6 +153,10 @@ impl Part<'_> {
             summary.unconcerned = unconcerned;
             summary.tried = open.iter().filter_map(|it| it.bug).collect();
             summary.gaps.add_lesser(launcher.gaps_from_edits());
+            if is_sharded_lab {
+                let text = "the scenarios, which `--shard` leaves out; add a job with `--scenarios only`";
+                summary.gaps.add(Weight::Lesser, text);
+            }
             if lacks_doc_tests {
                 summary.gaps.add(Weight::Lesser, "doc tests; `cargo test --doc` runs them");
             }

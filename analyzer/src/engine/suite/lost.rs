@@ -6,6 +6,9 @@ use crate::engine::account::{Account, Weight};
 use crate::explore::scenario::kinds::FaultKind;
 use crate::runner::target::TestId;
 
+/// A busy machine can make fewer runs than this take too long, whatever their faults are.
+const MIN_SLOW_RUNS: u64 = 3;
+
 /// Why a run has no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Loss {
@@ -87,7 +90,8 @@ impl LostRuns {
             let asked = format!("{} in {test}", kind.name());
             let which = if *runs == 1 { "the only run".to_owned() } else { format!("all {runs} runs") };
             let text = format!("{asked}, because {which} with them {}; {}", first.describe(), first.remedy(has_nodes));
-            account.add(Weight::Unchecked(asked), text);
+            let may_be_chance = *first == Loss::TookTooLong && *runs < MIN_SLOW_RUNS;
+            account.add(if may_be_chance { Weight::Lesser } else { Weight::Unchecked(asked) }, text);
         }
     }
 
@@ -96,8 +100,10 @@ impl LostRuns {
         let is_untried = |kind: &FaultKind| !self.checked.contains(kind) && !self.by_fault.contains_key(kind);
         let untried = Vec::from_iter(FaultKind::OF_NODES.into_iter().filter(is_untried).map(FaultKind::name));
         if !untried.is_empty() {
-            let text =
-                format!("{} in {test}, which no scenario was sure to have; search for longer", untried.join(", "));
+            let text = format!(
+                "{} in {test}, which no scenario of this search was sure to have; search for longer",
+                untried.join(", ")
+            );
             account.add(Weight::Lesser, text);
         }
     }
@@ -122,10 +128,10 @@ mod tests {
         let expected = [
             "crashes in TestA, because all 2 runs with them could not be simulated: it forks",
             "losses of power in TestA, because the only run with them took too long",
-            "resets in TestA, which no scenario was sure to have",
+            "resets in TestA, which no scenario of this search was sure to have",
         ];
         assert_eq!(texts, expected);
-        assert_eq!(account.unchecked(), ["crashes in TestA", "losses of power in TestA"]);
+        assert_eq!(account.unchecked(), ["crashes in TestA"]);
         assert_eq!(runs.count(), 2);
     }
 }

@@ -30,16 +30,19 @@ impl Suite<'_> {
         }
         share.is_exclusive |= done.outcome.has_written;
         if step != Step::List {
-            done.outcome.reports.iter().for_each(|report| state.rules.add(report, self.target.session().checks()));
+            done.outcome
+                .reports
+                .iter()
+                .for_each(|report| state.rules.add(index, report, self.target.session().checks()));
+        }
+        if matches!(step, Step::Batch | Step::Survey | Step::Together) {
+            // A test that needs a process of its own, as one with nodes does, is checked in its other runs.
+            gaps::enter_lesser(&done.outcome, &mut state.gaps);
         }
         // Some of their tests have a result even if the run was cut off.
         match step {
             Step::Batch => self.count_batch(state, index, &done),
-            Step::Survey => {
-                // It may be the only run of some tests. Those that need a process of their own get one later.
-                gaps::enter_lesser(&done.outcome, &mut state.gaps);
-                self.count_survey(state, &done);
-            }
+            Step::Survey => self.count_survey(state, &done),
             Step::Opinion(Opinion::InGroup) => self.note_other_failures(state, index, &done),
             _ => {}
         }

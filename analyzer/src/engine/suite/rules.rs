@@ -10,14 +10,16 @@ use crate::report::{GapNote, Options, Report};
 pub(crate) struct RuleGaps {
     /// The rules that have had something to check. Most tests of a project do not concern a given rule.
     used: BTreeSet<&'static str>,
-    /// The rules that have also been able to check some of it.
-    checked: BTreeSet<&'static str>,
+    /// For each rule and test with such events, whether some run has been able to check any of them. Another test does
+    /// not count, because `at_most = 0` holds without any events.
+    is_checked: BTreeMap<(&'static str, usize), bool>,
     /// For each rule, the text of its first gap of each kind.
     first: BTreeMap<(&'static str, Shortfall), String>,
 }
 
 impl RuleGaps {
-    pub(crate) fn add(&mut self, report: &Report, options: &Options) {
+    /// `test` is any number that tells the tests apart.
+    pub(crate) fn add(&mut self, test: usize, report: &Report, options: &Options) {
         for name in options.thresholds.custom().iter().map(|rule| rule.name()) {
             let mut shortfalls = BTreeSet::new();
             for gap in report.gaps.iter().filter(|gap| gap.detector == name) {
@@ -30,10 +32,12 @@ impl RuleGaps {
                 continue;
             }
             self.used.insert(name);
-            if !shortfalls.contains(&Shortfall::Total) {
-                self.checked.insert(name);
-            }
+            *self.is_checked.entry((name, test)).or_default() |= !shortfalls.contains(&Shortfall::Total);
         }
+    }
+
+    fn is_checked(&self, rule: &'static str) -> bool {
+        self.is_checked.range((rule, 0)..=(rule, usize::MAX)).all(|(_, is_checked)| *is_checked)
     }
 
     /// Whether `gap` says that a rule matches nothing, although it has had events in another trace.
@@ -44,7 +48,7 @@ impl RuleGaps {
     /// Returns the lesser gaps, which are not those of [`Self::unchecked`].
     pub(super) fn gaps(&self) -> impl Iterator<Item = String> {
         let is_lesser = |name, shortfall| match shortfall {
-            Shortfall::Total => self.checked.contains(name),
+            Shortfall::Total => self.is_checked(name),
             Shortfall::Partial => true,
             Shortfall::NoEvents => !self.used.contains(name),
         };
@@ -52,11 +56,11 @@ impl RuleGaps {
         lesser.map(|(_, text)| text.clone())
     }
 
-    /// Returns each rule that has had events, but could check none in any run because of the recorder's limits. Its text
+    /// Returns each rule that has had events, but could check none in any run of a test because of the recorder's limits. Its text
     /// follows "not checked: ", and has the reason and a remedy.
     pub(crate) fn unchecked(&self) -> impl Iterator<Item = (&'static str, String)> {
         let total = self.first.iter().filter(|((_, shortfall), _)| *shortfall == Shortfall::Total);
-        total.filter(|((name, _), _)| !self.checked.contains(name)).map(|((name, _), text)| (*name, text.clone()))
+        total.filter(|((name, _), _)| !self.is_checked(name)).map(|((name, _), text)| (*name, text.clone()))
     }
 }
 
@@ -74,7 +78,7 @@ mod tests {
         let (options, mut gaps) = (Settings::nearest(folder.path()).unwrap().options, RuleGaps::default());
         for (kind, expected) in [("log", 1), ("my.own", 0), ("log", 0)] {
             let report = check(&trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}"}}"#)), &[], &options);
-            gaps.add(&report, &options);
+            gaps.add(0, &report, &options);
             assert_eq!(gaps.gaps().count(), expected);
             let unmatched = report.gaps.iter().filter(|gap| Shortfall::of(gap) == Some(Shortfall::NoEvents));
             assert_eq!(unmatched.filter(|gap| !gaps.is_outdated(gap)).count(), expected);
@@ -91,9 +95,22 @@ mod tests {
             [("log", "x", 0, 1), ("my.own", "x[... cut]", 1, 0), ("log", "x", 1, 0), ("my.own", "x", 0, 1)]
         {
             let trace = trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}","v":"{value}"}}"#));
-            gaps.add(&check(&trace, &[], &options), &options);
+            gaps.add(0, &check(&trace, &[], &options), &options);
             assert_eq!((gaps.unchecked().count(), gaps.gaps().count()), (unchecked, lesser), "{kind} {value}");
             assert!(gaps.unchecked().all(|(name, text)| name == "a" && text.ends_with("an id or a hash")));
+        }
+    }
+
+    #[test]
+    fn a_test_without_events_does_not_check_a_prohibition_for_another() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'v!=a', at_most = 0 }]").unwrap();
+        let options = Settings::nearest(folder.path()).unwrap().options;
+        let mut gaps = RuleGaps::default();
+        let events = [r#"{"ts":1,"kind":"my.own","v":"x[... cut]"}"#, r#"{"ts":1,"kind":"my.own"}"#];
+        for (test, event) in events.into_iter().enumerate() {
+            gaps.add(test, &check(&trace_from_jsonl(event), &[], &options), &options);
+            assert_eq!(gaps.unchecked().count(), 1);
         }
     }
 }

@@ -148,7 +148,8 @@ impl Suite<'_> {
     /// Passes a new failure of a group's run on to the test that failed. Returns the run unless its files are to be kept.
     pub(super) fn count_together(&self, state: &mut State, index: usize, mut done: Done) -> Option<Done> {
         let is_kept = |other: &Done| other.verdict.cause() == done.verdict.cause();
-        let is_new = done.verdict.has_failed() && !state.tests.iter().flat_map(|test| &test.failures).any(is_kept);
+        let of_binary = state.tests.iter().filter(|test| test.id.binary == done.run.binary);
+        let is_new = done.verdict.has_failed() && !of_binary.flat_map(|test| &test.failures).any(is_kept);
         if !(is_new || done.verdict.provocation.shrunk) {
             state.tests[index].history.add(Step::Together.purpose(), shown_in(&done));
             return Some(done);

@@ -186,7 +186,7 @@ mod tests {
             case("Slow", Outcome::Unfinished("too long".into()), None),
         ];
         let mut out = Vec::new();
-        write(&Suite { cases, gaps: &[], source_root: None }, &mut out).unwrap();
+        write(&Suite { cases, gaps: Vec::new(), source_root: None }, &mut out).unwrap();
         String::from_utf8(out).unwrap()
     }
 
