@@ -79,7 +79,7 @@ pub(crate) struct Machines {
     kept_line: u64,
     /// Those that have been recorded.
     disk_gaps: BTreeSet<Gap>,
-    /// The threads that are older than the nodes, and may work for any of them.
+    /// The threads that are older than the nodes, and their descendants. They may work for any node.
     shared_threads: Vec<ThreadId>,
     handlers: Handlers,
     locked: LockedFiles,
@@ -120,6 +120,13 @@ impl Machines {
         if self.exist() {
             let owner = self.sockets.get(&listener).copied().unwrap_or(0);
             self.sockets.insert(accepted, owner);
+        }
+    }
+
+    /// A pool can grow while the nodes run, as that of tokio's `spawn_blocking` does.
+    pub(crate) fn inherit_sharing(&mut self, parent: ThreadId, child: ThreadId) {
+        if self.shared_threads.contains(&parent) {
+            self.shared_threads.push(child);
         }
     }
 

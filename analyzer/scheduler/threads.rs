@@ -241,6 +241,7 @@ impl Baton {
         self.tasks.claim_helper(id, parent);
         if !self.tasks.is_helper(id) {
             thread.machine = self.me().machine_of_child.take().unwrap_or(self.me().machine);
+            self.machines.inherit_sharing(parent, id);
         }
         (id, self.threads.entry(id).or_insert(thread).turn)
     }

@@ -126,7 +126,9 @@ pub(super) fn compile(steps: &[String], outside: &Path) -> String {
         let (name, call) = call.split_once(" = ").unwrap_or(("", call));
         lines.push(match call.split_once(' ') {
             Some(("sleep", _)) => call.into(),
-            Some((task @ ("helper" | "background"), call)) => format!("{task} {}", compile_call(call, &names, outside)),
+            Some((task @ ("helper" | "new-helper" | "background"), call)) => {
+                format!("{task} {}", compile_call(call, &names, outside))
+            }
             _ => format!("node {}", compile_call(call, &names, outside)),
         });
         names.push(name);

@@ -95,6 +95,12 @@ func run(probe string, helper chan func()) (results []int) {
 			done := make(chan int)
 			helper <- func() { done <- systemCall(number, arguments) }
 			result = <-done
+		case "new-helper":
+			done := make(chan int)
+			helper <- func() {
+				go func() { done <- systemCall(number, arguments) }()
+			}
+			result = <-done
 		case "background":
 			go systemCall(number, arguments)
 			time.Sleep(time.Millisecond)

@@ -34,6 +34,11 @@ pub(crate) fn run(probe: &str, helper: &Helper) -> Vec<isize> {
                 helper.send(Box::new(move || sender.send(call()).unwrap())).unwrap();
                 result.recv().unwrap()
             }
+            "new-helper" => {
+                let (sender, result) = channel();
+                helper.send(Box::new(move || sender.send(thread::spawn(call).join().unwrap()).unwrap())).unwrap();
+                result.recv().unwrap()
+            }
             "background" => {
                 thread::spawn(call);
                 thread::sleep(Duration::from_millis(1));
