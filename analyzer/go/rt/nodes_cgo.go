@@ -81,7 +81,7 @@ func (p *nodeProcess) keepForC() {
 // in static variables. Both identify a file by its inode.
 func (h *host) releaseLocksOfC() {
 	if h.c.usesFiles {
-		refuseIf(renewOpenFiles(h.disk.data()))
+		refuseIf(renewOpenFiles(privateCopy(h.disk.root)))
 	}
 }
 

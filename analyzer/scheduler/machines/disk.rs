@@ -167,7 +167,7 @@ impl File {
 
 pub(super) struct Disk {
     /// Nothing outside it is ever changed.
-    root: Vec<u8>,
+    pub(super) root: Vec<u8>,
     /// Where the node starts.
     pub(super) directory: Vec<u8>,
     /// Has the files whose removal is not durable yet.

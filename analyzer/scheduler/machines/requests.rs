@@ -83,7 +83,7 @@ impl Simulation {
         let Node { directory, disk, .. } = &mut self.machines.nodes[node];
         host::create_directory(&disk.directory);
         *directory = open(&disk.directory);
-        self.renew_locked_files(self.machines.nodes[node].disk.directory.clone());
+        self.renew_locked_files(self.machines.nodes[node].disk.root.clone());
         self.forget_datagrams(node);
         self.machines.all.push(Machine { node, state: State::Up });
         let id = self.machines.all.len() as u64;

@@ -90,6 +90,7 @@ fn good_crash_releases_a_lock_that_is_kept_by_inode() {
         let link = node.dir().join("link");
         let file = File::options().read(true).write(true).create(true).truncate(false).open(&path).unwrap();
         lock(&file);
+        lock(&File::create(node.dir().join("../lock")).unwrap());
         if node.restarts() == 0 {
             file.write_all_at(b"end", HOLE).unwrap();
             fs::hard_link(path, link).unwrap();

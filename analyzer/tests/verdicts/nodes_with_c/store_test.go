@@ -61,6 +61,7 @@ func TestLocksInC(t *testing.T) {
 	nodes.Scenario(t, killed(func(n *nodes.Node) {
 		path := n.Dir + "/lock"
 		require(Lock(path), "the lock has survived")
+		require(Lock(os.TempDir()+"/lock"), "the lock in the temporary directory has survived")
 		file, _ := os.OpenFile(path, os.O_RDWR, 0)
 		if n.Restarts == 0 {
 			file.WriteAt([]byte("end"), hole)
