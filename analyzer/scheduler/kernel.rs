@@ -12,6 +12,7 @@ pub(crate) use constants;
 // Newer calls have the same number everywhere.
 constants! { usize:
     IO_URING_SETUP = 425, PIDFD_OPEN = 434, CLONE3 = 435, OPENAT2 = 437, EPOLL_PWAIT2 = 441, FUTEX_WAITV = 449,
+    FCHMODAT2 = 452,
 }
 
 // Results are negated error numbers.

@@ -97,6 +97,8 @@ func (call *fileCall) begin() {
 		call.beginRename()
 	case "set-attributes":
 		call.refuseStrayPath(call.Path, realTarget(call.Path.Directory, call.Path.Name))
+	case "set-link-attributes":
+		call.refuseStrayPath(call.Path, realEntry(call.Path.Directory, call.Path.Name))
 	}
 }
 

@@ -15,8 +15,11 @@ use crate::protocol::{Refusal, mix};
 use crate::queue::NEVER;
 
 /// The calls that are intercepted only once there are nodes. So is `mmap` of shared memory.
-pub(crate) const WATCHED: &[usize] =
-    &[PWRITE, PWRITEV, PWRITEV2, FTRUNCATE, FALLOCATE, SYNC, SYNCFS, MSYNC, COPY_FILE_RANGE, CHDIR, FCHDIR];
+#[rustfmt::skip]
+pub(crate) const WATCHED: &[usize] = &[
+    PWRITE, PWRITEV, PWRITEV2, FTRUNCATE, FALLOCATE, SYNC, SYNCFS, MSYNC, COPY_FILE_RANGE, CHDIR, FCHDIR, FCHMODAT2, CHOWN,
+    LCHOWN, FCHOWNAT, UTIME, UTIMES, FUTIMESAT, UTIMENSAT, SETXATTR, LSETXATTR, REMOVEXATTR, LREMOVEXATTR,
+];
 
 const HERE: usize = WORKING_DIRECTORY;
 const CREATES: usize = 0o100;
@@ -24,6 +27,8 @@ const TRUNCATES: usize = 0o1000;
 const APPENDS: usize = 0o2000;
 /// `O_DSYNC`, which is a part of `O_SYNC`.
 const SYNCS: usize = 0o10_000;
+/// `AT_SYMLINK_NOFOLLOW`.
+const WITHOUT_FOLLOWING: usize = 0x100;
 
 /// Makes the program's call.
 type Call<'c> = &'c mut dyn FnMut(&mut Baton) -> isize;
@@ -100,8 +105,11 @@ impl Baton {
             RENAME => self.rename(at(HERE, a), at(HERE, b), 0, call),
             RENAMEAT => self.rename(at(a, b), at(c, d), 0, call),
             RENAMEAT2 => self.rename(at(a, b), at(c, d), e as u32 as usize, call),
-            CHMOD => self.set_attributes(at(HERE, a), call),
-            FCHMODAT => self.set_attributes(at(a, b), call),
+            CHMOD | CHOWN | UTIME | UTIMES | SETXATTR | REMOVEXATTR => self.set_attributes(at(HERE, a), 0, call),
+            LCHOWN | LSETXATTR | LREMOVEXATTR => self.set_attributes(at(HERE, a), WITHOUT_FOLLOWING, call),
+            FCHMODAT | FUTIMESAT => self.set_attributes(at(a, b), 0, call),
+            FCHMODAT2 | UTIMENSAT => self.set_attributes(at(a, b), d, call),
+            FCHOWNAT => self.set_attributes(at(a, b), e, call),
             FSYNC | FDATASYNC | SYNCFS if !host::is_open(a) => EBADF,
             FSYNC | FDATASYNC => match file_type(a) {
                 FileType::Regular(inode) => self.sync(Synced::File(inode), &host::path_of(a)),
@@ -384,8 +392,9 @@ impl Baton {
     }
 
     /// Such a change is never lost.
-    fn set_attributes(&mut self, entry: Entry<'_>, call: Call<'_>) -> isize {
-        if let Some(path) = host::resolve_target(entry.0, entry.1) {
+    fn set_attributes(&mut self, entry: Entry<'_>, flags: usize, call: Call<'_>) -> isize {
+        let resolve = if flags & WITHOUT_FOLLOWING == 0 { host::resolve_target } else { host::resolve };
+        if let Some(path) = resolve(entry.0, entry.1) {
             self.locate_change(entry, &path);
         }
         call(self)

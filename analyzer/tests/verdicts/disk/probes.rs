@@ -17,6 +17,7 @@ const CALLS: &[(&str, usize, usize)] = &[
     ("sync_file_range", 277, 84), ("syncfs", 306, 267), ("truncate", 76, 45), ("unlinkat", 263, 35), ("write", 1, 64),
     ("writev", 20, 66), ("old-open", 2, 0), ("old-rename", 82, 0), ("old-mkdir", 83, 0), ("old-rmdir", 84, 0),
     ("old-creat", 85, 0), ("old-link", 86, 0), ("old-unlink", 87, 0), ("old-symlink", 88, 0),
+    ("fchownat", 260, 54), ("setxattr", 188, 5), ("utimensat", 280, 88),
 ];
 
 /// Each `_` takes the next argument.

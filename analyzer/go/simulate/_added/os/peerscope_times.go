@@ -75,6 +75,8 @@ func simWatch(paths ...string) func() {
 		before[i], _ = statNolog(path)
 	}
 	return func() {
+		// A stamp is not the program's change, so a scenario must not refuse its path.
+		defer runtime.PeerscopeBypassDisks(runtime.PeerscopeBypassDisks(true))
 		now := syscall.NsecToTimespec(time.Now().UnixNano())
 		for i, path := range paths {
 			after, err := statNolog(path)

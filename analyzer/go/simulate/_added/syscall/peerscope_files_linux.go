@@ -16,7 +16,7 @@ type PeerscopePath struct {
 // PeerscopeFileCall describes such a call.
 type PeerscopeFileCall struct {
 	// With a descriptor: write, truncate, allocate, map, sync or print. With a path: open, truncate-path, create, rename,
-	// remove or set-attributes. With neither: sync-all or sync-mapping.
+	// remove, set-attributes or set-link-attributes. With neither: sync-all or sync-mapping.
 	Kind          string
 	Descriptor    int
 	Path, NewPath PeerscopePath
@@ -108,19 +108,21 @@ func simFilePointers(trap uintptr) int {
 	switch trap {
 	case SYS_FTRUNCATE, SYS_FALLOCATE, SYS_FSYNC, SYS_FDATASYNC, SYS_MMAP, SYS_MSYNC, SYS_SYNC, simSyncfs, SYS_FCHDIR:
 		return 0
-	case SYS_TRUNCATE, SYS_CHDIR, simOpen, simCreat, simMkdir, simMknod, simUnlink, simRmdir, simChmod:
+	case SYS_TRUNCATE, SYS_CHDIR, simOpen, simCreat, simMkdir, simMknod, simUnlink, simRmdir, simChmod, simChown, simLchown:
 		return 0b0001
 	case SYS_WRITE, SYS_PWRITE64, SYS_WRITEV, SYS_PWRITEV, simPwritev2:
 		return 0b0010
-	case SYS_OPENAT, SYS_MKDIRAT, SYS_MKNODAT, SYS_UNLINKAT, SYS_FCHMODAT, simFchmodat2:
+	case SYS_OPENAT, SYS_MKDIRAT, SYS_MKNODAT, SYS_UNLINKAT, SYS_FCHMODAT, simFchmodat2, SYS_FCHOWNAT:
 		return 0b0010
-	case simLink, simSymlink, simRename:
+	case simLink, simSymlink, simRename, simUtime, simUtimes, SYS_REMOVEXATTR, SYS_LREMOVEXATTR:
 		return 0b0011
+	case SYS_SETXATTR, SYS_LSETXATTR:
+		return 0b0111
 	case SYS_SENDFILE:
 		return 0b0100
 	case SYS_SYMLINKAT:
 		return 0b0101
-	case simOpenat2:
+	case simOpenat2, SYS_UTIMENSAT, simFutimesat:
 		return 0b0110
 	case SYS_RENAMEAT, simRenameat2, SYS_LINKAT, simCopyFileRange, SYS_SPLICE:
 		return 0b1010
@@ -306,12 +308,28 @@ func (a *simFileArguments) describe(trap uintptr) PeerscopeFileCall {
 		return PeerscopeFileCall{Kind: "rename", Path: a.pathAt(0), NewPath: a.pathAt(2), Flags: int(n[4])}
 	case simRename:
 		return PeerscopeFileCall{Kind: "rename", Path: a.path(0), NewPath: a.path(1)}
-	case SYS_FCHMODAT, simFchmodat2:
-		return PeerscopeFileCall{Kind: "set-attributes", Path: a.pathAt(0)}
-	case simChmod:
-		return PeerscopeFileCall{Kind: "set-attributes", Path: a.path(0)}
+	case SYS_FCHMODAT, simFutimesat:
+		return simSetting(a.pathAt(0), 0)
+	case simFchmodat2, SYS_UTIMENSAT:
+		return simSetting(a.pathAt(0), n[3])
+	case SYS_FCHOWNAT:
+		return simSetting(a.pathAt(0), n[4])
+	case simChmod, simChown, simUtime, simUtimes, SYS_SETXATTR, SYS_REMOVEXATTR:
+		return simSetting(a.path(0), 0)
+	case simLchown, SYS_LSETXATTR, SYS_LREMOVEXATTR:
+		return simSetting(a.path(0), _AT_SYMLINK_NOFOLLOW)
 	}
 	return PeerscopeFileCall{}
+}
+
+func simSetting(path PeerscopePath, flags uintptr) PeerscopeFileCall {
+	if path.Name == "" {
+		return PeerscopeFileCall{} // The call is on a descriptor, as futimens is.
+	}
+	if flags&_AT_SYMLINK_NOFOLLOW != 0 {
+		return PeerscopeFileCall{Kind: "set-link-attributes", Path: path}
+	}
+	return PeerscopeFileCall{Kind: "set-attributes", Path: path}
 }
 
 func simWrite(descriptor int, offset, size int64) PeerscopeFileCall {

@@ -21,4 +21,9 @@ const (
 	simUnlink
 	simRmdir
 	simChmod
+	simChown
+	simLchown
+	simUtime
+	simUtimes
+	simFutimesat
 )
