@@ -345,6 +345,8 @@ numbered! {
         PathLeavesNode,
         /// A thread that all nodes share changes a file through a relative path.
         PathWithoutNode,
+        /// No descriptor is left with which to find out whose file a call changes.
+        NoDescriptors,
     }
 }
 

@@ -26,6 +26,15 @@ func pathOf(descriptor int) string {
 	return path
 }
 
+func haveDescriptorsRunOut() bool {
+	descriptor, err := syscall.Open("/", pathOnly|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return true
+	}
+	syscall.Close(descriptor)
+	return false
+}
+
 // realEntry returns the absolute path of an entry, which need not exist, without links in its directory. The path starts
 // from a descriptor. The result is "" if that directory cannot be reached.
 func realEntry(start int, path string) string {

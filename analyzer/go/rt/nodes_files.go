@@ -76,6 +76,11 @@ func onFileCall(described syscall.PeerscopeFileCall) func(result int, hasFailed 
 }
 
 func (call *fileCall) begin() {
+	// Resolving a path takes a descriptor. Without one, the program's own open fails and changes nothing.
+	needsDescriptor := call.Path.Name != "" && call.Kind != "open"
+	if needsDescriptor && haveDescriptorsRunOut() {
+		Refuse("the nodes have run out of file descriptors; close unused files, or raise `ulimit -Hn`")
+	}
 	var file syscall.Stat_t
 	switch call.Kind {
 	case "write", "truncate", "allocate", "map":

@@ -86,6 +86,7 @@ impl Baton {
                 Some(file) => self.edit(&file, Edit::Resize(b as u64), call),
                 None => call(self),
             },
+            TRUNCATE if host::resolve(HERE, at(HERE, a).1).is_none() => self.call_unresolved(call),
             TRUNCATE => self.open(at(HERE, a), WRITING & !CREATES, b as u64, call),
             FALLOCATE => self.allocate(a, b as u32, c as u64, d as u64, call),
             OPEN => self.open(at(HERE, a), b, 0, call),
@@ -99,7 +100,10 @@ impl Baton {
             LINKAT => self.create(at(c, d), call),
             SYMLINKAT => self.create(at(b, c), call),
             // SAFETY: the caller's promise.
-            BIND => self.create((HERE, socket_path(unsafe { array(b, c as u32 as usize) })), call),
+            BIND => match socket_path(unsafe { array(b, c as u32 as usize) }) {
+                b"" => call(self),
+                path => self.create((HERE, path), call),
+            },
             UNLINK | RMDIR => self.remove(at(HERE, a), call),
             UNLINKAT => self.remove(at(a, b), call),
             RENAME => self.rename(at(HERE, a), at(HERE, b), 0, call),
@@ -161,6 +165,15 @@ impl Baton {
         };
         self.locate(None);
         self.refuse(refusal, 0)
+    }
+
+    /// Makes a call whose path could not be resolved. It usually fails too, but it may need no descriptor.
+    fn call_unresolved(&mut self, call: Call<'_>) -> isize {
+        if Handle::at(HERE, b"/").is_none() {
+            self.locate(None);
+            self.refuse(Refusal::NoDescriptors, 0);
+        }
+        call(self)
     }
 
     /// Makes a call that changes a path on no node's disk.
@@ -308,7 +321,8 @@ impl Baton {
     fn create(&mut self, entry: Entry<'_>, call: Call<'_>) -> isize {
         match host::resolve(entry.0, entry.1) {
             Some(path) if Status::at(&path).is_none() => self.create_at(entry, path, call),
-            _ => call(self),
+            Some(_) => call(self),
+            None => self.call_unresolved(call),
         }
     }
 
@@ -319,7 +333,7 @@ impl Baton {
     }
 
     fn remove(&mut self, entry: Entry<'_>, call: Call<'_>) -> isize {
-        let Some(path) = host::resolve(entry.0, entry.1) else { return call(self) };
+        let Some(path) = host::resolve(entry.0, entry.1) else { return self.call_unresolved(call) };
         if Status::at(&path).is_none() {
             return call(self);
         }
@@ -331,8 +345,8 @@ impl Baton {
 
     fn rename(&mut self, from: Entry<'_>, to: Entry<'_>, flags: usize, call: Call<'_>) -> isize {
         const KEEPS_EXISTING: usize = 1;
-        let Some(old) = host::resolve(from.0, from.1) else { return call(self) };
-        let Some(new) = host::resolve(to.0, to.1) else { return call(self) };
+        let Some(old) = host::resolve(from.0, from.1) else { return self.call_unresolved(call) };
+        let Some(new) = host::resolve(to.0, to.1) else { return self.call_unresolved(call) };
         let Some(moved) = Status::at(&old) else { return call(self) };
         if Status::at(&new).is_some_and(|replaced| replaced.inode == moved.inode && replaced.device == moved.device) {
             // Both names stay.
@@ -394,9 +408,8 @@ impl Baton {
     /// Such a change is never lost.
     fn set_attributes(&mut self, entry: Entry<'_>, flags: usize, call: Call<'_>) -> isize {
         let resolve = if flags & WITHOUT_FOLLOWING == 0 { host::resolve_target } else { host::resolve };
-        if let Some(path) = resolve(entry.0, entry.1) {
-            self.locate_change(entry, &path);
-        }
+        let Some(path) = resolve(entry.0, entry.1) else { return self.call_unresolved(call) };
+        self.locate_change(entry, &path);
         call(self)
     }
 

@@ -47,6 +47,9 @@ fn describe(record: &Record) -> Option<String> {
         Refusal::PathWithoutNode => {
             "a task outside the nodes changes a file through a relative path; give it an absolute path".into()
         }
+        Refusal::NoDescriptors => {
+            "the nodes have run out of file descriptors; close unused files, or raise `ulimit -Hn`".into()
+        }
         Refusal::TooManyThreads => "the program starts more threads than the simulation can record".into(),
     })
 }
