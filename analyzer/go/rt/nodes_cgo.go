@@ -78,9 +78,9 @@ func (p *nodeProcess) keepForC() {
 }
 
 // releaseLocksOfC precedes a restart. The POSIX locks of C code belong to the test's process, and SQLite also keeps them
-// in static variables. Both identify a file by its inode.
+// in static variables, even if it is translated to Go. Both identify a file by its inode.
 func (h *host) releaseLocksOfC() {
-	if h.c.usesFiles {
+	if h.c.usesFiles || h.hasLocked {
 		refuseIf(renewOpenFiles(privateCopy(h.disk.root)))
 	}
 }

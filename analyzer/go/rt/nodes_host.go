@@ -23,6 +23,7 @@ type host struct {
 	node       *Node  // What the test's functions get in this incarnation.
 	starter    uint64 // The goroutine that has called Start.
 	isRemoved  bool
+	hasLocked  bool // The latest process that has ended has used POSIX locks.
 	applied    uint64
 	fuse       fuse
 	slowDisk   time.Duration
@@ -191,6 +192,7 @@ func (p *nodeProcess) release() {
 		return
 	}
 	h.disk.unlockFiles()
+	h.hasLocked = p.simulated.HasLocked
 	p.keepForC()
 	if p.status != nil {
 		how = "crashed"

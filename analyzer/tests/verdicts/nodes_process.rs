@@ -46,6 +46,7 @@ fn a_lost_write_is_not_fixed_by_moving_it_into_c() {
 fn a_crash_releases_the_locks_of_c_and_reports_what_it_cannot_do() {
     let project = Project::new(folder("nodes_with_c"));
     project.expect(&run("kill", "LocksInC"), 0, "^1 passed\nnot C code");
+    project.expect(&run("kill", "LocksInGo"), 0, "^1 passed");
     project.expect(&run("kill", "StaticInC"), 1, "already open\n^not checked: a restart of the C code");
     project.expect(&run("fuse", "WritesInC"), 0, "^not checked: crashes during a call of C code");
     project.expect(&run("kill", "SleepsInC"), 2, "cannot simulate: C code of a node sleeps");

@@ -5,6 +5,7 @@ package a
 import (
 	"os"
 	"runtime"
+	"syscall"
 	"testing"
 	"time"
 
@@ -80,6 +81,23 @@ func TestLocksInC(t *testing.T) {
 		time.Sleep(time.Second)
 		runtime.GC()
 	}))
+}
+
+// TestLocksInGo remembers its locks by inode, as SQLite does if it is translated to Go.
+func TestLocksInGo(t *testing.T) {
+	locked := map[uint64]bool{}
+	s := killed(func(n *nodes.Node) {
+		file, _ := syscall.Open("lock", syscall.O_RDWR|syscall.O_CREAT, 0o600)
+		var status syscall.Stat_t
+		syscall.Fstat(file, &status)
+		require(!locked[status.Ino], "the lock has survived")
+		require(syscall.FcntlFlock(uintptr(file), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK}) == nil, "fcntl has failed")
+		locked[status.Ino] = true
+	})
+	s.Put = func(n *nodes.Node, key, value string) error {
+		return os.WriteFile(n.Dir+"/values/"+key, []byte(value), 0o600)
+	}
+	nodes.Scenario(t, s)
 }
 
 func TestStaticInC(t *testing.T) {

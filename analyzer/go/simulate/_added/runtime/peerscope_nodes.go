@@ -12,6 +12,7 @@ type PeerscopeNode struct {
 	Directory int                // A descriptor of its working directory, or 0 for that of the test.
 	Disk      string             // The path of the directory that has its files, or "".
 	HasSynced bool               // It has called unix.Sync, and the model of its disk does not know that yet.
+	HasLocked bool               // It has taken a POSIX lock with fcntl.
 	values    [16]unsafe.Pointer // See simVariables.
 }
 

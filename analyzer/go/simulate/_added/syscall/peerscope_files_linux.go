@@ -100,6 +100,20 @@ func simIsFileCall(trap, a1 uintptr) bool {
 	return runtime.PeerscopeUsesDisks() && !isOnSocket && simFilePointers(trap) >= 0
 }
 
+// simNoteLock precedes each system call while there are nodes.
+//
+//go:nosplit
+//go:norace
+func simNoteLock(trap, command uintptr) {
+	isLock := trap == SYS_FCNTL && (command == F_SETLK || command == F_SETLKW)
+	if !isLock {
+		return
+	}
+	if node := runtime.PeerscopeOwnNode(); node != nil {
+		node.HasLocked = true
+	}
+}
+
 // simFilePointers has a bit for each argument that points to memory. It is -1 for a call that changes no file.
 //
 //go:nosplit
