@@ -51,3 +51,11 @@ fn a_crash_releases_the_locks_of_c_and_reports_what_it_cannot_do() {
     project.expect(&run("fuse", "WritesInC"), 0, "^not checked: crashes during a call of C code");
     project.expect(&run("kill", "SleepsInC"), 2, "cannot simulate: C code of a node sleeps");
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn a_finalizer_cannot_change_the_package_through_a_relative_path() {
+    let project = Project::new(folder("nodes_with_c"));
+    project.expect(&run("kill", "Finalizer"), 2, "cannot simulate: a finalizer changes a file through a relative path");
+    assert!(project.path("fuse.toml").exists());
+}

@@ -100,6 +100,15 @@ func TestLocksInGo(t *testing.T) {
 	nodes.Scenario(t, s)
 }
 
+// TestFinalizer removes a node's file once the scenario has ended. The package has a file of that name too.
+func TestFinalizer(t *testing.T) {
+	nodes.Scenario(t, killed(func(*nodes.Node) {
+		runtime.SetFinalizer(new([64]byte), func(*[64]byte) { os.Remove("fuse.toml") })
+	}))
+	runtime.GC()
+	time.Sleep(time.Second)
+}
+
 func TestStaticInC(t *testing.T) {
 	nodes.Scenario(t, killed(func(*nodes.Node) { require(IsFirstUse(), "already open") }))
 }

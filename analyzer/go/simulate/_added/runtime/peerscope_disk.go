@@ -45,6 +45,11 @@ func PeerscopeUsesDisks() bool {
 	return PeerscopeDisks.Enter != nil && s.isUser && !s.bypassesDisks
 }
 
+// PeerscopeIsFinalizer is for code outside the runtime, which runs on no other goroutine of the system.
+//
+//go:nosplit
+func PeerscopeIsFinalizer() bool { return !getg().sim.isUser }
+
 // simAfterSystemCall is called without a processor.
 //
 //go:nosplit

@@ -13,6 +13,10 @@ type PeerscopePath struct {
 	Name      string
 }
 
+func (p PeerscopePath) needsWorkingDirectory() bool {
+	return p.Directory == _AT_FDCWD && p.Name != "" && p.Name[0] != '/'
+}
+
 // PeerscopeFileCall describes such a call.
 type PeerscopeFileCall struct {
 	// With a descriptor: write, truncate, allocate, map, sync or print. With a path: open, truncate-path, create, rename,
@@ -97,7 +101,14 @@ func simKeepDirectory() {
 //go:norace
 func simIsFileCall(trap, a1 uintptr) bool {
 	isOnSocket := a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket
-	return runtime.PeerscopeUsesDisks() && !isOnSocket && simFilePointers(trap) >= 0
+	if isOnSocket {
+		return false
+	}
+	// The finalizers of a node's objects can run after its scenario too.
+	if simProcesses != nil && runtime.PeerscopeIsFinalizer() {
+		return simFilePointers(trap) > 0
+	}
+	return runtime.PeerscopeUsesDisks() && simFilePointers(trap) >= 0
 }
 
 // simNoteLock precedes each system call while there are nodes.
@@ -168,6 +179,13 @@ func simFileCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errn
 //go:norace
 //go:noinline
 func (a *simFileArguments) execute(trap uintptr) (result uintptr, err Errno) {
+	if runtime.PeerscopeIsFinalizer() {
+		// Its working directory is that of whichever task has run last.
+		if call := a.describe(trap); call.Path.needsWorkingDirectory() || call.NewPath.needsWorkingDirectory() {
+			simRefuse("a finalizer changes a file through a relative path, which may be meant for a node; give it an absolute path")
+		}
+		return a.call(trap)
+	}
 	switch trap {
 	case SYS_CHDIR, SYS_FCHDIR:
 		result, err = a.call(trap)
