@@ -341,7 +341,7 @@ numbered! {
         TooManyThreads,
         /// A thread waits for a lock that a killed node holds.
         SharedLock,
-        /// A node changes a file outside its directory through `..`.
+        /// A node changes a file outside its directory through a relative path.
         PathLeavesNode,
         /// A thread that all nodes share changes a file through a relative path.
         PathWithoutNode,

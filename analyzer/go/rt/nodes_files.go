@@ -122,8 +122,10 @@ func (call *fileCall) refuseStrayPath(given syscall.PeerscopePath, real string) 
 	if real == "" || strings.HasPrefix(given.Name, "/") || call.world.ownerOf(real) != nil {
 		return
 	}
-	if call.caller != nil && strings.Contains("/"+given.Name+"/", "/../") {
-		Refuse("a node changes a file outside its directory through `..`; keep its files in that directory")
+	goesUp := strings.Contains("/"+given.Name+"/", "/../")
+	startsOutside := given.Directory == workingDirectory && call.world.ownerOf(realEntry(workingDirectory, ".")) == nil
+	if call.caller != nil && (goesUp || startsOutside) {
+		Refuse("a node changes a file outside its directory through a relative path; keep its files in that directory")
 	}
 	if runtime.PeerscopeOwnNode() == nil && given.Directory == workingDirectory {
 		Refuse("a task outside the nodes changes a file through a relative path; give it an absolute path")

@@ -156,9 +156,12 @@ impl Baton {
             return owner;
         }
         let goes_up = given.split(|byte| *byte == b'/').any(|name| name == b"..");
-        let refusal = if self.node().is_some() && goes_up {
+        let starts_here = directory as i32 == HERE as i32;
+        let is_here_outside = host::resolve(HERE, b".").is_none_or(|here| self.owner_of(&here).is_none());
+        let leaves_node = goes_up || starts_here && is_here_outside;
+        let refusal = if self.node().is_some() && leaves_node {
             Refusal::PathLeavesNode
-        } else if self.machines.shared_threads.contains(&self.running) && directory as i32 == HERE as i32 {
+        } else if self.machines.shared_threads.contains(&self.running) && starts_here {
             Refusal::PathWithoutNode
         } else {
             return None;

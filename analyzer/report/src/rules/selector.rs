@@ -144,7 +144,8 @@ impl Comparison {
         let holds = matcher.matches(event);
         let Some(name) = self.other_field.as_deref() else {
             // A big number is recorded as its struct. A duration such as `5ms` has an order.
-            let is_word = matches!(&value, Scalar::Text(text) if !text.starts_with(|c: char| c.is_ascii_digit() || c == '-'));
+            let is_word =
+                matches!(&value, Scalar::Text(text) if !text.starts_with(|c: char| c.is_ascii_digit() || c == '-'));
             let lacks_order = self.operator == Operator::Order && !self.is_negated && is_word && !holds;
             return if lacks_order { Err(Choice::Incomparable(&self.field)) } else { Ok(holds) };
         };

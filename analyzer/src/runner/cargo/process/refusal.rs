@@ -42,7 +42,8 @@ fn describe(record: &Record) -> Option<String> {
         Refusal::SocketBuffer => "the program needs larger socket buffers than the simulation has".into(),
         Refusal::SharedLock => "the nodes share a lock, such as a static one, that a killed node has acquired".into(),
         Refusal::PathLeavesNode => {
-            "a node changes a file outside its directory through `..`; keep its files in that directory".into()
+            "a node changes a file outside its directory through a relative path; keep its files in that directory"
+                .into()
         }
         Refusal::PathWithoutNode => {
             "a task outside the nodes changes a file through a relative path; give it an absolute path".into()
