@@ -13,7 +13,6 @@ pub(crate) mod live;
 mod observer;
 pub(crate) mod os;
 pub(crate) mod outcome;
-pub(crate) mod paths;
 pub(crate) mod place;
 pub(crate) mod private;
 mod processes;

@@ -39,7 +39,6 @@ pub mod template;
 pub(crate) mod text;
 pub mod twin;
 #[doc(hidden)]
-pub mod unchecked;
 mod unseen;
 pub mod values;
 pub mod verdicts;

@@ -20,7 +20,7 @@ use peerscope_analyzer::explore::change::{self, Change};
 use self::copy::ProjectCopy;
 use crate::cli::Failure;
 use crate::runner::cache;
-use crate::runner::paths::relative;
+use crate::runner::os::paths::relative;
 
 pub(super) use self::base::Base;
 pub(super) use self::copy::Files;

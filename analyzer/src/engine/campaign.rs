@@ -5,7 +5,8 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-pub(crate) use super::job::{Done, Job, Plan, Sought};
+pub(crate) use super::identity::Sought;
+pub(crate) use super::job::{Done, Job, Plan};
 use crate::parallel::{self, lock};
 use crate::runner::Error;
 use crate::runner::target::{Slice, Target};

@@ -64,6 +64,22 @@ impl Owner {
     }
 }
 
+/// The bug that a run is about, in case it has several.
+pub(crate) enum Sought {
+    Known(Box<Aim>),
+    Cause(Cause),
+}
+
+impl Sought {
+    pub(super) fn is(&self, cause: &Cause) -> bool {
+        let (detector, src) = cause.finding();
+        match self {
+            Sought::Known(aim) => aim.is_same(detector, src),
+            Sought::Cause(own) => own == cause,
+        }
+    }
+}
+
 /// Whether `trace` is from a test binary of `package`. One of Go records its directory, and one of Rust its name.
 fn has_recorded(package: &Package, trace: &Trace, target: &dyn Target) -> bool {
     let values = |key| {

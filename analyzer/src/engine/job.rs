@@ -5,12 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::bugs::{Bug, Occurrence};
-use super::causes::Cause;
-use super::identity::Owner;
+use super::identity::{Owner, Sought};
 use super::provoker::{Executed, Provoker};
 use super::verdict::Verdict;
 use super::{causes, rerun, saved, schedules};
-use crate::explore::aim::Aim;
 use crate::explore::plan::Injection;
 use crate::explore::schedule::Schedule;
 use crate::runner::Error;
@@ -44,22 +42,6 @@ impl Plan {
     /// A plan for a run that looks for any failure.
     pub(crate) fn new(provoker: Arc<Provoker>, seed: u64, injections: Vec<Injection>) -> Plan {
         Plan { provoker, seed, injections, sought: None }
-    }
-}
-
-/// The bug that a run is about, in case it has several.
-pub(crate) enum Sought {
-    Known(Box<Aim>),
-    Cause(Cause),
-}
-
-impl Sought {
-    pub(super) fn is(&self, cause: &Cause) -> bool {
-        let (detector, src) = cause.finding();
-        match self {
-            Sought::Known(aim) => aim.is_same(detector, src),
-            Sought::Cause(own) => own == cause,
-        }
     }
 }
 

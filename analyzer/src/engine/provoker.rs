@@ -13,7 +13,7 @@ use super::cause::effort::{self, Effort};
 use super::cause::leftovers::Leftovers;
 use super::cause::{Claim, story};
 use super::causes::{self, Cause};
-use super::job::Sought;
+use super::identity::Sought;
 use super::judge::Policy;
 use super::judge::run::Judge;
 use super::schedules::{self, SCHEDULE};

@@ -16,7 +16,7 @@ use crate::explore::change::Change;
 use crate::explore::schedule::{self, Schedule};
 use crate::report::twin;
 use crate::runner::cache;
-use crate::runner::paths::relative;
+use crate::runner::os::paths::relative;
 use crate::runner::session::Session;
 use crate::runner::target::Run;
 use crate::runner::{Error, Observer};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use peerscope_detect::detect::custom::Timing;
 use peerscope_format::value::Value;
 use peerscope_report::report::custom::kept;
-use peerscope_report::report::unchecked::{self, Unchecked};
+use peerscope_report::report::instrumentation::unchecked::{self, Unchecked};
 
 use super::captured::Tail;
 use super::go::packages::Packages;

@@ -5,7 +5,7 @@
 //! filter can therefore remove foreign events, but never a Peerscope event such as a vote. Only the `PEERSCOPE` filter
 //! can do that.
 
-pub(crate) mod levels;
+mod levels;
 mod network;
 mod numbers;
 mod peers;
@@ -38,7 +38,7 @@ use crate::interop::bridge::has_log_bridge;
 use crate::recording::arg::{Arg, constant, source_line};
 use crate::recording::context::hosted::{self, Hosted};
 use crate::recording::context::scope::{self, Scope};
-use crate::recording::globals::LAYER_EXISTS;
+use crate::recording::globals::{LAYER_AT_END, LAYER_EXISTS};
 use crate::recording::recorder::{Form, Recorder, append, append_if, recorder, started};
 use crate::recording::site::Pinning;
 
@@ -150,6 +150,7 @@ impl LayerBuilder {
         // Start recording now if it is enabled. The filter must not, because it runs with `tracing`'s locks held.
         crate::is_recording();
         LAYER_EXISTS.store(true, Ordering::SeqCst);
+        LAYER_AT_END.get_or_init(|| || levels::note_unseen(LevelFilter::TRACE));
         let LayerBuilder { levels, peer_field, network } = self;
         let layer = PeerscopeLayer { levels, peer_field, network: network.map(Network::new), filter: None };
         (layer, ForeignEvents { levels, peer_field, network, is_only_layer: false })

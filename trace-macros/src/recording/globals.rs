@@ -17,6 +17,10 @@ pub(crate) static RPC_PREFIX: AtomicU64 = AtomicU64::new(0);
 #[cfg(feature = "tracing")]
 pub(crate) static LAYER_EXISTS: std::sync::atomic::AtomicBool = std::sync::atomic::AtomicBool::new(false);
 
+/// What that layer does when the process ends.
+#[cfg(feature = "tracing")]
+pub(crate) static LAYER_AT_END: std::sync::OnceLock<fn()> = std::sync::OnceLock::new();
+
 /// The children of each open `thread::scope`, by the address of std's scope.
 pub(crate) type ThreadScopes = Vec<(usize, Arc<dyn Any + Send + Sync>)>;
 

@@ -33,8 +33,8 @@ pub(crate) fn process_end(how: String) {
     static SITE: Site = Site::primitive(Kind::ProcessEnd, &["how"]);
     // The layer may not have got a single event.
     #[cfg(feature = "tracing")]
-    if crate::recording::globals::LAYER_EXISTS.load(std::sync::atomic::Ordering::SeqCst) {
-        crate::interop::layer::levels::note_unseen(tracing::level_filters::LevelFilter::TRACE);
+    if let Some(note_unseen_levels) = crate::recording::globals::LAYER_AT_END.get() {
+        note_unseen_levels();
     }
     task::become_task(task::NO_TASK);
     emit::emit(&SITE, &peer::Current, (how,));

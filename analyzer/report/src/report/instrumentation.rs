@@ -3,6 +3,8 @@
 //! A trace can record, for example, that the Raft state mapping was wrong or that delays were injected. This module
 //! skips the detectors that would then give false results, and adds coverage gaps that tell the user so.
 
+pub mod unchecked;
+
 use std::collections::BTreeSet;
 
 use peerscope_format::vocabulary::{Body, Kind};

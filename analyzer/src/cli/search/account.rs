@@ -1,16 +1,31 @@
-//! Completes the account of a search with the results of its tests, and words it for the last line.
+//! Completes the account of a search with the results of its tests, for its exit status and its last line.
 
 #[cfg(test)]
 mod tests;
 
 use super::headline::plural;
 use super::summary::{Summary, Test};
+use crate::cli::Exit;
 use crate::engine::account::{Account, Weight};
+use crate::engine::judge::search::{self, SearchVerdict};
 use crate::engine::judge::test::TestResult;
 use crate::report::escape::{Escaped, clip};
 
 /// The last line names this many of the things that could not be checked.
 const MAX_NAMED: usize = 3;
+
+impl Summary {
+    pub(super) fn exit(&self) -> Exit {
+        let has_new_failure = self.tests.iter().any(|test| !test.is_known() && test.result_for_exit().is_failure());
+        match search::verdict(has_new_failure, self.is_interrupted, &of(self)) {
+            SearchVerdict::Failed => Exit::Found,
+            SearchVerdict::Interrupted => Exit::INTERRUPTED,
+            SearchVerdict::Unchecked => Exit::Unusable,
+            SearchVerdict::PassedWithGaps if self.is_strict => Exit::Unchecked,
+            SearchVerdict::PassedWithGaps | SearchVerdict::Passed => Exit::Clean,
+        }
+    }
+}
 
 /// Returns the whole account. The text report has lines of their own for the entries that this adds.
 pub(super) fn of(summary: &Summary) -> Account {

@@ -7,17 +7,15 @@ use std::{fs, mem};
 use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::report::{FindingNote, duration};
 
-use super::account;
+use crate::cli::Failure;
 use crate::cli::args::launch::When;
 use crate::cli::results::Results;
 use crate::cli::results::repeat::Repeat;
-use crate::cli::{Exit, Failure};
 use crate::detect::registry;
 use crate::engine::Verdict;
 use crate::engine::account::{Account, Weight};
 use crate::engine::bugs;
 use crate::engine::campaign::Done;
-use crate::engine::judge::search::{self, SearchVerdict};
 use crate::engine::judge::test::TestResult;
 use crate::engine::saved::ORIGIN;
 use crate::engine::suite::Suite;
@@ -42,7 +40,7 @@ pub(super) struct Summary {
     /// The numbers of the open bugs that it has tried first, and those of the bugs that it has not seen again.
     pub(super) tried: Vec<u32>,
     pub(super) missed: Vec<bugs::Bug>,
-    /// What it has not checked. [`account::of`] adds what the tests and the errors say.
+    /// What it has not checked. The module `account` adds what the tests and the errors say.
     pub(super) gaps: Account,
     /// Whether a lesser gap changes the exit status.
     pub(super) is_strict: bool,
@@ -325,17 +323,6 @@ impl Summary {
         self.seed = self.seed.max(next.seed);
         self.is_interrupted |= next.is_interrupted;
         self
-    }
-
-    pub(super) fn exit(&self) -> Exit {
-        let has_new_failure = self.tests.iter().any(|test| !test.is_known() && test.result_for_exit().is_failure());
-        match search::verdict(has_new_failure, self.is_interrupted, &account::of(self)) {
-            SearchVerdict::Failed => Exit::Found,
-            SearchVerdict::Interrupted => Exit::INTERRUPTED,
-            SearchVerdict::Unchecked => Exit::Unusable,
-            SearchVerdict::PassedWithGaps if self.is_strict => Exit::Unchecked,
-            SearchVerdict::PassedWithGaps | SearchVerdict::Passed => Exit::Clean,
-        }
     }
 }
 

@@ -2,19 +2,9 @@
 //!
 //! A run is shrunk, explained and saved for one root cause. If it has another one that is new, it is repeated for that.
 
-use super::test::{Searched, Step};
+use super::test::{Beside, Searched, Step};
 use crate::engine::campaign::Done;
 use crate::engine::causes::Cause;
-use crate::explore::plan::Injection;
-use crate::explore::schedule::Date;
-
-/// A root cause that a run has had beside the one that it was examined for, with what repeats that run.
-pub(super) struct Beside {
-    pub(super) cause: Cause,
-    pub(super) seed: u64,
-    pub(super) date: Option<Date>,
-    pub(super) plan: Vec<Injection>,
-}
 
 impl Searched {
     pub(super) fn follow_other_bugs(&mut self, done: &Done) {

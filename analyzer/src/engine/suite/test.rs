@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, mem};
 
-use super::beside::Beside;
 use super::focus::Relation;
 use super::lost::{Loss, LostRuns};
 use super::sightings::Sightings;
 use crate::detect::finding::{Class, Severity};
 use crate::detect::registry;
 use crate::engine::campaign::Done;
+use crate::engine::causes::Cause;
 use crate::engine::history::{History, Opinion, Purpose, Shown, Suspect};
 use crate::engine::judge::excuse;
 use crate::engine::judge::inquiry::{self, Situation};
@@ -22,6 +22,7 @@ use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
 use crate::explore::plan::Injection;
 use crate::explore::scenario::kinds;
+use crate::explore::schedule::Date;
 use crate::explore::shares::Ending;
 use crate::explore::tuning::suite as tuning;
 use crate::report::FindingNote;
@@ -107,6 +108,14 @@ impl Role {
     pub(super) fn is_plain(self) -> bool {
         matches!(self, Role::Plain | Role::Whole)
     }
+}
+
+/// A root cause that a run has had beside the one that it was examined for, with what repeats that run.
+pub(super) struct Beside {
+    pub(super) cause: Cause,
+    pub(super) seed: u64,
+    pub(super) date: Option<Date>,
+    pub(super) plan: Vec<Injection>,
 }
 
 pub(crate) struct Searched {

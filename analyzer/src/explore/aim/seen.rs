@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_format::vocabulary::Kind;
-use peerscope_report::report::unchecked;
+use peerscope_report::report::instrumentation::unchecked;
 use peerscope_report::rules::lacks_input;
 use rustc_hash::{FxHashMap, FxHashSet};
 

@@ -15,13 +15,7 @@ use crate::runner::{Error, cache};
 const PROBE: &[(&str, &[u8])] = &[
     ("host/Cargo.toml", b"[package]\nname = 'host'\nversion = '0.0.0'\n"),
     ("host/src/lib.rs", b"//! Empty.\n"),
-    (
-        "host/build.rs",
-        br#"//! Prints the flags.
-        fn main() {
-            println!("cargo:rustc-env=FLAGS={}", std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default());
-        }"#,
-    ),
+    ("host/build.rs", include_bytes!("rustflags/build_script.txt")),
     ("src/lib.rs", b"//! Empty.\n"),
     ("build.rs", b"//! Empty.\nfn main() {}\n"),
     (

@@ -35,7 +35,7 @@ fn is_own_event(metadata: &Metadata<'_>) -> bool {
 ///
 /// `own` is the layer's own limit.
 #[inline]
-pub(crate) fn note_unseen(own: LevelFilter) {
+pub(super) fn note_unseen(own: LevelFilter) {
     static IS_NOTED: AtomicBool = AtomicBool::new(false);
     let seen = LevelFilter::current().min(STATIC_MAX_LEVEL).min(own);
     if seen < LevelFilter::TRACE && !IS_NOTED.load(Ordering::Relaxed) {

@@ -140,7 +140,8 @@ impl Sockets {
 }
 
 fn unix_name(address: SocketAddr) -> io::Result<unix::SocketAddr> {
-    unix::SocketAddr::from_abstract_name(format!("probe {} {address}", std::process::id()))
+    // The name must be the same in all nodes, and differ from that of another copy of these probes.
+    unix::SocketAddr::from_abstract_name(format!("{} {address}", env!("CARGO_MANIFEST_DIR")))
 }
 
 /// Its period is a prime, so that a lost or repeated block shows.

@@ -2,8 +2,8 @@
 
 use peerscope_format::vocabulary::{Body, Kind};
 
-use super::template;
 use crate::model::Trace;
+use crate::report::template;
 
 /// The field of such a gap that names the part.
 const ASKED: &str = "asked";
