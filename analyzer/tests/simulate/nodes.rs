@@ -68,6 +68,6 @@ fn each_failure_of_a_node_has_its_message() {
 #[ignore = "builds tokio"]
 fn a_scenario_that_we_skip_is_no_pass() {
     let tests = "-- cargo test --features nodes --test nodes";
-    shell(&format!("peerscope test -o \"$OUT\" --simulate --together {tests} good_"), &[])
+    shell(&format!("peerscope test -o \"$OUT\" --simulate --together {tests} bad_"), &[])
         .expect(2, &["scenarios with nodes, which need a process of their own"]);
 }
