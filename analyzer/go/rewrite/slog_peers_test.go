@@ -8,6 +8,11 @@ import (
 )
 
 func TestSlogInASimulation(t *testing.T) {
+	// The overlay for its nodes is global, and lives in the directory of this test.
+	t.Cleanup(func() {
+		kept.path = ""
+		kept.Replace = nil
+	})
 	_, events := binaryOf(t, "testdata/slogged", options{simulated: true})("PEERSCOPE_SEED=1")
 	expectEvents(t, events, 3, traceEvent{"topic": "log", "context": "TestListenerFirst//s0"})
 	expectEvents(t, events, 0, traceEvent{"context": "TestListenerFirst//5"})
