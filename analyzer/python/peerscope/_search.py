@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 _Json = dict[str, Any]
-# A failure in one shard outweighs a test that never finished in another.
-_PRECEDENCE = [1, 2, 0]
+# A failure in one shard outweighs a test that never finished in another, and that a gap under `--strict`.
+_PRECEDENCE = [1, 2, 3, 0]
 
 
 def moved(report: _Json, old: Path, new: Path) -> _Json:
@@ -41,6 +41,8 @@ def combine(reports: Sequence[_Json]) -> _Json:
     lists["causes"] = [cause for it in reports for cause in it.get("causes", [])]
     lists["errors"] = sorted({error for it in reports for error in it.get("errors", [])})
     lists["not_checked"] = sorted(set(lists["not_checked"]))
+    gaps = {gap["text"]: gap for it in reports for gap in it.get("gaps", [])}
+    lists["gaps"] = list(gaps.values())
     counts = Counter(test["result"] for test in lists["tests"])
     text = "".join(f"{it['text']}\n" for it in sorted(reports, key=lambda it: _PRECEDENCE.index(it["status"])))
     text += f"in all: {', '.join(f'{count} {result}' for result, count in sorted(counts.items()))}\n"
