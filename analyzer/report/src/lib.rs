@@ -5,6 +5,8 @@
 #[doc(hidden)]
 pub mod diff;
 #[doc(hidden)]
+pub mod executions;
+#[doc(hidden)]
 pub mod html;
 pub mod report;
 pub mod rules;

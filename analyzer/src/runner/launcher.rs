@@ -6,6 +6,8 @@ mod kept;
 mod linking;
 mod meter;
 mod parts;
+#[allow(dead_code)]
+pub(crate) mod probe;
 mod refused;
 mod rust;
 mod variants;
