@@ -93,6 +93,7 @@ func (r *rewriter) host(p *Package, u unit) {
 	} else if name == "" {
 		return
 	}
+	r.hostedPackages[p] = true
 	var inits, steps []string
 	for _, f := range p.Files {
 		if f.isTest() && !p.inNodes {

@@ -23,6 +23,7 @@ type options struct {
 	patterns  []string // The packages to test; all if empty.
 	simulated bool
 	detailed  bool // Record statements and values.
+	question  question
 }
 
 // ballastSize postpones garbage collection until the heap has that size, which a small project never reaches. The
@@ -46,13 +47,17 @@ func main() {
 		overrides[key] = expr
 		return nil
 	})
+	var asked question
+	flag.Func("print", "simulate, and print the expressions in this JSON `file`", asked.load)
 	flag.Func("kept", "read the source through this overlay `file`", loadKept)
 	flag.Parse()
 	if *out == "" || *runtimeSource == "" {
 		flag.Usage()
 		os.Exit(2)
 	}
-	env, mapping, err := prepare(".", *base, *out, *runtimeSource, options{overrides: overrides, patterns: flag.Args(), simulated: *simulated || *detailed, detailed: *detailed})
+	chosen := options{overrides: overrides, patterns: flag.Args(), detailed: *detailed, question: asked}
+	chosen.simulated = *simulated || *detailed || len(asked.Lines) > 0
+	env, mapping, err := prepare(".", *base, *out, *runtimeSource, chosen)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -109,7 +114,7 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 	}
 	next := overlayStamp{Project: fingerprint, Replaced: p.replaced, Dependencies: hashSources(p.replaced)}
 	r := rewriteAll(l)
-	if err = errors.Join(r.checkWaits(), r.checkRaftType(), r.addPointsTo(dependencies)); err != nil {
+	if err = errors.Join(r.checkWaits(), r.checkRaftType(), r.checkPrints(), r.addPointsTo(dependencies)); err != nil {
 		return nil, "", err
 	}
 	if err = p.writeOverlay(r.files); err != nil {

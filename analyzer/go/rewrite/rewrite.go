@@ -30,13 +30,16 @@ type rewriter struct {
 	statements          statementTable
 	enumerations        *enumerations
 	hasUnknownNetwork   bool
-	gaps                []string // Those that no trace has. The stamp keeps them.
+	hostedPackages      map[*Package]bool
+	printErrors         map[askedLine]error // Nil for a line that prints.
+	gaps                []string            // Those that no trace has. The stamp keeps them.
 }
 
 func rewriteAll(l *loader) *rewriter {
 	r := &rewriter{loader: l, files: map[string][]byte{}, visited: map[*listing]bool{}, traced: map[string]bool{}, untraced: map[*listing]string{}}
 	r.original, r.rewritten = l.newView(nil, nil), l.newView(r.files, nil)
 	r.daemons, r.enumerations = l.findDaemons(), newEnumerations()
+	r.hostedPackages, r.printErrors = map[*Package]bool{}, map[askedLine]error{}
 	r.nodePackages, r.sharedFiles = l.findNodePackages(), map[string]bool{}
 	for _, pkg := range l.packages {
 		r.visit(pkg)
@@ -102,6 +105,7 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 			p.Files[0].Append("func init() { _ps.GiveEachTestADay() }")
 		}
 		r.host(p, u)
+		r.addPrints(p)
 	}
 	without := func(what string) string {
 		return fmt.Sprintf("package %s runs without %s, because its rewritten form does not compile (%v); simplify that statement or report it as a Peerscope bug", p.Path, what, err)
@@ -175,6 +179,7 @@ func (r *rewriter) leaveUntraced(p *Package, u unit, cause string) {
 		name += "_" + p.Name + "_test"
 	}
 	r.traced[p.Path], r.untraced[u.pkg] = false, cause
+	r.dropPrints(p, cause)
 	r.files[filepath.Join(p.Dir, name+".go")] = []byte(fmt.Sprintf("package %s\n\nimport _ps %q\n\nfunc init() { _ps.Gap(nil, %q) }\n", p.Name, runtimePath, cause))
 }
 

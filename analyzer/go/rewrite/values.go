@@ -23,11 +23,13 @@ type statementTable struct {
 
 type statement struct {
 	id       int
-	Src      string  `json:"src"`
-	Function string  `json:"function"`
-	Receiver string  `json:"receiver,omitempty"` // The name of its type.
-	Kind     string  `json:"kind,omitempty"`     // enter, if, switch, case, loop, round, return or exit.
-	Guards   []guard `json:"guards,omitempty"`   // From the outermost.
+	Src      string `json:"src"`
+	Function string `json:"function"`
+	Receiver string `json:"receiver,omitempty"` // The name of its type.
+	Kind     string `json:"kind,omitempty"`     // enter, if, switch, case, loop, round, return or exit.
+	// It enters a declared function, and not a literal.
+	IsDeclaration bool    `json:"declaration,omitempty"`
+	Guards        []guard `json:"guards,omitempty"` // From the outermost.
 	// The condition, the results of a return, the values that it sends, or a call that is the whole statement.
 	Flows   []*flow  `json:"flows,omitempty"`
 	Calls   []*flow  `json:"calls,omitempty"`
@@ -89,7 +91,9 @@ func recordValues(p *Package, table *statementTable, leftOut map[*ast.FuncDecl]b
 			}
 			d := detailer{File: f, pkg: p, table: table, isDetailed: isDetailed, function: fn.Name.Name, earlier: earlier}
 			d.receiver = p.Info.Defs[fn.Name].Type().(*types.Signature).Recv()
+			entry := len(table.Statements)
 			d.body(p.Info.Defs[fn.Name].Type().(*types.Signature), fn.Type, fn.Body)
+			table.Statements[entry].IsDeclaration = true
 		}
 	}
 }

@@ -7,24 +7,35 @@ import (
 	"reflect"
 	"sort"
 	"strconv"
+	"time"
+	"unsafe"
 )
 
-// The limits for one argument.
-const (
-	maxContentBytes    = 600
-	maxContentElements = 10
-	maxContentDepth    = 5
-	maxSortedEntries   = 256
-)
+// contentLimits bound the text of one value.
+type contentLimits struct {
+	bytes, elements, depth int
+	isWhole                bool // Strings are quoted, and bytes and times are shown.
+}
+
+const maxContentBytes = 600
+
+// argumentContents is for an argument of a log message.
+var argumentContents = contentLimits{bytes: maxContentBytes, elements: 10, depth: 5}
+
+// At least this many entries of a map are sorted, of which the first ones are shown.
+const minSortedEntries = 256
 
 type contents struct {
+	contentLimits
 	text []byte
 	open []reflect.Value // The pointers that lead to the current value.
 }
 
-// contentsOf resembles fmt's %+v, and calls no method of the program.
-func contentsOf(v reflect.Value) []byte {
-	var c contents
+func contentsOf(v reflect.Value) []byte { return argumentContents.format(v) }
+
+// format resembles fmt's %+v, and calls no method of the program.
+func (limits contentLimits) format(v reflect.Value) []byte {
+	c := contents{contentLimits: limits}
 	c.value(v, 0)
 	return c.text
 }
@@ -35,22 +46,30 @@ func (c *contents) value(v reflect.Value, depth int) {
 	switch kind := v.Kind(); {
 	case kind == reflect.Interface:
 		c.value(v.Elem(), depth)
+	case kind == reflect.String && c.isWhole:
+		c.quote(v.String())
+	case c.isTime(v):
+		c.time(v)
 	case kind == reflect.String && depth > 0 && v.Len() > maxTail:
 		c.put(v.String()[:maxTail] + "…")
-	case depth > maxContentDepth:
+	case depth > c.depth:
 		c.text = describe(c.text, v)
 	case kind == reflect.Pointer && !v.IsNil() && !isPlumbing(v.Type()) && !c.isOpen(v):
 		c.put("&")
 		c.open = append(c.open, v)
 		c.value(v.Elem(), depth)
 		pop(&c.open)
+	case isEncoded(v) && c.isWhole && kind == reflect.Slice:
+		c.put("[]byte(")
+		c.quote(string(v.Bytes()))
+		c.put(")")
 	case isEncoded(v):
 		c.put("[" + strconv.Itoa(v.Len()) + " bytes]")
 	case kind == reflect.Slice, kind == reflect.Array:
-		c.list("[", "]", v.Len(), maxContentElements, func(i int) { c.value(v.Index(i), depth+1) })
+		c.list("[", "]", v.Len(), c.elements, func(i int) { c.value(v.Index(i), depth+1) })
 	case kind == reflect.Map:
-		entries := sortedEntries(v, maxSortedEntries)
-		c.list("map[", "]", v.Len(), maxContentElements, func(i int) {
+		entries := sortedEntries(v, minSortedEntries+c.elements)
+		c.list("map[", "]", v.Len(), c.elements, func(i int) {
 			c.value(entries[i].key, depth+1)
 			c.put(":")
 			c.value(entries[i].value, depth+1)
@@ -60,6 +79,39 @@ func (c *contents) value(v reflect.Value, depth int) {
 	default:
 		c.text = describe(c.text, v)
 	}
+}
+
+func (c *contents) quote(text string) {
+	if len(text) <= c.bytes {
+		c.text = strconv.AppendQuote(c.text, text)
+		return
+	}
+	c.text = strconv.AppendQuote(c.text, text[:c.bytes])
+	c.put("…" + strconv.Itoa(len(text)-c.bytes) + " more bytes")
+}
+
+func (c *contents) isTime(v reflect.Value) bool {
+	return c.isWhole && v.IsValid() && (v.Type() == reflect.TypeOf(time.Time{}) || v.Type() == reflect.TypeOf(time.Second))
+}
+
+// time shows a point in time as the trace does, by its distance from the start of the run.
+func (c *contents) time(v reflect.Value) {
+	if v.CanInt() {
+		c.put(time.Duration(v.Int()).String())
+		return
+	}
+	// Package reflect does not return the value of an unexported field, but does return its parts.
+	parts := struct {
+		wall     uint64
+		ext      int64
+		location *time.Location
+	}{wall: v.Field(0).Uint(), ext: v.Field(1).Int()}
+	point := *(*time.Time)(unsafe.Pointer(&parts))
+	if isFromClock := point != point.Round(0); !isFromClock {
+		c.put(point.Format(time.RFC3339Nano))
+		return
+	}
+	c.put("start+" + (point.Sub(startTime) + time.Duration(startNanos-rec.file.started)).String())
 }
 
 func (c *contents) isOpen(pointer reflect.Value) bool {
@@ -74,7 +126,7 @@ func (c *contents) isOpen(pointer reflect.Value) bool {
 func (c *contents) fields(v reflect.Value, depth int) {
 	shown := make([]int, 0, 32)
 	for i := 0; i < v.NumField(); i++ {
-		if t := v.Field(i).Type(); t.Size() > 0 && !isPlumbing(t) {
+		if t := v.Field(i).Type(); t.Size() > 0 && !isPlumbing(t) || c.isTime(v.Field(i)) {
 			shown = append(shown, i)
 		}
 	}
@@ -91,7 +143,7 @@ func (c *contents) list(open, end string, count, most int, item func(i int)) {
 		if i > 0 {
 			c.put(" ")
 		}
-		if i == most || len(c.text) >= maxContentBytes {
+		if i == most || len(c.text) >= c.bytes {
 			c.put("…" + strconv.Itoa(count-i) + " more")
 			break
 		}

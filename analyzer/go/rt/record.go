@@ -281,7 +281,8 @@ type Scope struct {
 	Lab           interface{}
 	term          uint64 // The term plus one; 0 if unknown.
 	id            uint32
-	isListener    bool // The peer is only known as the address that it listens on.
+	latestEvent   uint64 // Numbered from 1.
+	isListener    bool   // The peer is only known as the address that it listens on.
 }
 
 // NewScope returns a scope whose term is unknown. An empty test and a nil cluster or peer are unknown too.
@@ -329,6 +330,7 @@ func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
 	g.waits, g.joining, g.wakeAt = g.waits[:0], nil, 0
 	eventCount++
 	writtenEvents++
+	g.Scope.latestEvent = writtenEvents
 	g.markChanged()
 	if !rec.open {
 		return stamp{}

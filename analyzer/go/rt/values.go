@@ -61,17 +61,9 @@ func openValues(setting string) *valueLog {
 		l.leftOut = append(l.leftOut, number)
 	}
 	l.maxEvent, l.leftOut = l.leftOut[0], l.leftOut[1:]
-	const size, flags = (valueWindow + 1) * int(unsafe.Sizeof(valueRecord{})), syscall.O_RDWR | syscall.O_CREAT | syscall.O_CLOEXEC
-	file, err := syscall.Open(path+".records", flags|syscall.O_EXCL, 0o600)
+	mapped, err := mapNewFile(path+".records", (valueWindow+1)*int(unsafe.Sizeof(valueRecord{})))
 	if err == nil {
-		err = syscall.Ftruncate(file, int64(size))
-	}
-	var mapped []byte
-	if err == nil {
-		mapped, err = syscall.Mmap(file, 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
-	}
-	if err == nil {
-		l.types, err = syscall.Open(path+".types", flags|syscall.O_TRUNC, 0o600)
+		l.types, err = syscall.Open(path+".types", syscall.O_RDWR|syscall.O_CREAT|syscall.O_CLOEXEC|syscall.O_TRUNC, 0o600)
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "peerscope: cannot record values to %s: %v\n", path, err)
@@ -147,7 +139,7 @@ func (f *Frame) add(kind uint64, id uint32, a, b, c, d uint64) uint64 {
 }
 
 func (f *Frame) addStep(kind uint64, statement uint32) uint64 {
-	var caller, task, rounds uint64
+	var caller, rounds uint64
 	if kind == enterRecord {
 		f.first = values.records[0][0] + 1
 	} else if s := &f.stack.spin; statement == s.round {
@@ -156,11 +148,8 @@ func (f *Frame) addStep(kind uint64, statement uint32) uint64 {
 	if f.caller != nil {
 		caller = f.caller.step
 	}
-	// Current would adopt a goroutine of uninstrumented code, which is an event.
-	if g := knownTask(); g != nil {
-		task = g.ID
-	}
-	return f.add(kind, statement, caller<<32|f.first, task, now(), rounds)
+	when := currentMoment()
+	return f.add(kind, statement, caller<<32|f.first, uint64(when.task), when.ts, when.context<<32|rounds&(1<<32-1))
 }
 
 func (f *Frame) addValue(kind uint64, operand uint32, address uint64, at unsafe.Pointer, of *valueType) {
@@ -185,6 +174,7 @@ func (f *Frame) flush(byCall bool) {
 
 // Enter begins a call, whose first step defines its parameters. The caller defers Leave.
 func Enter(statement uint32) *Frame {
+	stepCounts.add(statement, 1)
 	if values == nil {
 		return nil
 	}
@@ -224,6 +214,7 @@ func (f *Frame) Leave() {
 
 // Statement begins a step. It returns true, so that it fits into a condition.
 func Statement(statement uint32) bool {
+	stepCounts.add(statement, 1)
 	if values == nil {
 		return true
 	}

@@ -80,6 +80,9 @@ func (s *spin) skipRound() {
 	if s.idle >= minIdleRounds && g.loop.work == s.loopWork+spinWeight {
 		rounds := (workPerStep - 1 - g.loop.work) / spinWeight
 		g.loop.work, s.skipped = g.loop.work+rounds*spinWeight, s.skipped+uint64(rounds)
+		for _, statement := range s.path[:s.length] {
+			stepCounts.add(statement, uint32(rounds))
+		}
 	}
 	s.loopWork = g.loop.work
 }
