@@ -3,15 +3,19 @@
 //! Go's runtime writes the steps and the printed values itself. For Rust, a [`Writer`] does.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::fs::{self, File};
-use std::io::{self, BufWriter, Seek, Write};
+use std::io::{self, BufRead, BufWriter, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use rustc_hash::FxHashMap;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// A [`Table`], as JSON.
 pub const TABLE: &str = "lines.table";
+/// An [`Extent`], as JSON.
+pub const EXTENT: &str = "lines.extent";
 /// A header, and then [`Step`]s. Each has four little-endian words.
 pub const STEPS: &str = "lines.steps";
 /// One [`Printed`] on each line, as JSON.
@@ -22,6 +26,7 @@ pub const MAX_STEPS: u64 = 8 << 20;
 /// How many bytes of printed values it may write. `go/rt/print.go` has the same limit.
 pub const MAX_PRINTED_BYTES: u64 = 64 << 20;
 
+const MAX_JSON_BYTES: u64 = 256 << 20;
 pub(super) const STEP_BYTES: usize = 32;
 pub(super) const VERSION: u64 = 1;
 
@@ -75,6 +80,12 @@ pub struct Step {
 }
 
 impl Step {
+    fn of_words([first, second, context, ts]: [u64; 4]) -> Step {
+        let high = |word: u64| (word >> 32) as u32;
+        let moment = Moment { events: high(second), task: second as u32, context: context as u32, ts };
+        Step { site: high(first), count: first as u32, moment }
+    }
+
     fn to_words(self) -> [u64; 4] {
         let join = |high: u32, low: u32| (u64::from(high) << 32) | u64::from(low);
         let Moment { events, task, context, ts } = self.moment;
@@ -185,6 +196,11 @@ impl Writer {
 }
 
 impl Table {
+    /// Reads it from `directory`.
+    pub fn load(directory: &Path) -> Result<Table, String> {
+        load_json(&directory.join(TABLE))
+    }
+
     /// Writes it into `directory`.
     pub fn save(&self, directory: &Path) -> io::Result<()> {
         create(&directory.join(TABLE))?.write_all(&serde_json::to_vec(self)?)
@@ -203,4 +219,149 @@ fn create(path: &Path) -> io::Result<File> {
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     options.open(path)
+}
+
+/// What a recording covers. It is written last, so a recording without it is unfinished.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(default)]
+pub struct Extent {
+    /// The ID of the test in the trace.
+    pub test: String,
+    /// Whether it has counted every statement, and not only those that were asked for.
+    pub counts_all: bool,
+    /// What was asked for.
+    pub probe: Probe,
+    /// The digest of each source file, by its name in the trace.
+    pub sources: BTreeMap<String, u64>,
+    /// Where the replay differed from the run.
+    pub difference: Option<String>,
+    /// Whether real time has ended the replay.
+    pub was_stopped: bool,
+}
+
+impl Extent {
+    /// Writes it into `directory`.
+    pub fn save(&self, directory: &Path) -> io::Result<()> {
+        create(&directory.join(EXTENT))?.write_all(&serde_json::to_vec(self)?)
+    }
+
+    pub(super) fn load(directory: &Path) -> Result<Extent, String> {
+        load_json(&directory.join(EXTENT))
+    }
+}
+
+/// What a replay records. Its paths are absolute, without symbolic links.
+#[derive(Clone, Debug, Default, Deserialize, Hash, PartialEq, Eq, Serialize)]
+#[serde(default)]
+pub struct Probe {
+    /// The files whose statements are counted. If there is none, the entries of all functions are.
+    pub files: Vec<PathBuf>,
+    /// The lines at which values are recorded. Their files are among those.
+    pub lines: Vec<(PathBuf, u32)>,
+    /// What to evaluate there. If there is none, each line shows its own operands.
+    pub expressions: Vec<String>,
+}
+
+/// The contents of the file of steps.
+pub struct Steps {
+    bytes: Vec<u8>,
+    /// Whether the run went on after the last step.
+    pub is_cut_off: bool,
+}
+
+impl Steps {
+    pub(super) fn load(directory: &Path) -> Result<Steps, String> {
+        let path = directory.join(STEPS);
+        let mut bytes = read(&path, (MAX_STEPS + 1) * STEP_BYTES as u64)?;
+        let header = Header::parse(&bytes).map_err(|why| damaged(&path, why))?;
+        if bytes.len() < header.length() {
+            return Err(damaged(&path, "it is cut off"));
+        }
+        bytes.truncate(header.length());
+        Ok(Steps { bytes, is_cut_off: header.is_full })
+    }
+
+    /// In the order of the run.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = Step> {
+        let (records, _) = self.bytes[STEP_BYTES..].as_chunks();
+        records.iter().map(|record| Step::of_words(words(record)))
+    }
+}
+
+struct Header {
+    records: usize,
+    is_full: bool,
+}
+
+impl Header {
+    fn parse(bytes: &[u8]) -> Result<Header, &'static str> {
+        match bytes.first_chunk().map(words) {
+            Some([records, VERSION, is_full, _]) if records <= MAX_STEPS => {
+                Ok(Header { records: records as usize, is_full: is_full != 0 })
+            }
+            _ => Err("it is not a file of steps of version 1"),
+        }
+    }
+
+    fn length(&self) -> usize {
+        (self.records + 1) * STEP_BYTES
+    }
+}
+
+/// Moves the steps that a Go process has `written` into `directory`, without the room that it has not used.
+pub fn collect_steps(written: &Path, directory: &Path) -> io::Result<()> {
+    let path = directory.join(STEPS);
+    fs::rename(written, &path)?;
+    let mut file = fs::OpenOptions::new().read(true).write(true).open(path)?;
+    let mut header = [0; STEP_BYTES];
+    file.read_exact(&mut header)?;
+    file.set_len(Header::parse(&header).map_err(io::Error::other)?.length() as u64)
+}
+
+/// The same for its printed values. Returns whether some did not fit.
+pub fn collect_printed(written: &Path, directory: &Path) -> io::Result<bool> {
+    let path = directory.join(PRINTED);
+    fs::rename(written, &path)?;
+    let mut file = fs::OpenOptions::new().read(true).write(true).open(path)?;
+    let mut text = Vec::new();
+    io::BufReader::new(&file).read_until(0, &mut text)?;
+    // A process that is killed can leave half a line.
+    let length = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
+    let mut mark = [0];
+    file.seek(io::SeekFrom::End(-1))?;
+    file.read_exact(&mut mark)?;
+    file.set_len(length as u64)?;
+    Ok(mark != [0])
+}
+
+pub(super) fn load_printed(directory: &Path) -> Result<Vec<Printed>, String> {
+    let path = directory.join(PRINTED);
+    let bytes = read(&path, 2 * MAX_PRINTED_BYTES)?;
+    let all: Result<_, _> = serde_json::Deserializer::from_slice(&bytes).into_iter().collect();
+    all.map_err(|error| damaged(&path, error))
+}
+
+fn words(bytes: &[u8; STEP_BYTES]) -> [u64; 4] {
+    let (words, _) = bytes.as_chunks();
+    std::array::from_fn(|index| u64::from_le_bytes(words[index]))
+}
+
+fn load_json<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
+    serde_json::from_slice(&read(path, MAX_JSON_BYTES)?).map_err(|error| damaged(path, error))
+}
+
+fn read(path: &Path, max_bytes: u64) -> Result<Vec<u8>, String> {
+    let read = || {
+        // A named pipe would block.
+        let metadata = fs::metadata(path)?;
+        if !metadata.is_file() || metadata.len() > max_bytes {
+            return Err(io::Error::other(format!("expected a regular file of at most {max_bytes} bytes")));
+        }
+        fs::read(path)
+    };
+    read().map_err(|error| damaged(path, error))
+}
+
+fn damaged(path: &Path, why: impl Display) -> String {
+    format!("{}: {why}; remove its directory, and ask again", path.display())
 }

@@ -64,7 +64,7 @@ pub(super) fn split(src: &str) -> Option<(&str, usize)> {
 }
 
 /// Returns the canonical path of `file`, if it is a source file under `root`.
-fn find(root: &Path, file: &str) -> Option<PathBuf> {
+pub(crate) fn find(root: &Path, file: &str) -> Option<PathBuf> {
     // The compiler names a member's files from the root of its workspace.
     let mut bases = root.ancestors().filter(|base| *base == root || base.join("Cargo.toml").is_file());
     let path = bases.find_map(|base| fs::canonicalize(base.join(file)).ok())?;

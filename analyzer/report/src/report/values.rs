@@ -12,6 +12,7 @@ mod costs;
 #[doc(hidden)]
 pub mod diagram;
 mod files;
+mod lines;
 mod links;
 mod log;
 mod loops;
@@ -35,7 +36,7 @@ use std::path::Path;
 use serde::Serialize;
 
 #[doc(hidden)]
-pub use self::files::{collect, package_of};
+pub use self::files::{collect, package_of, sites};
 use self::links::Links;
 use self::log::{Kind, Log, Number, Record};
 use self::program::StatementKind;

@@ -7,7 +7,8 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use super::log::{self, Log, RECORD_BYTES, WINDOW};
-use super::program::Program;
+use super::program::{Program, Statement};
+use crate::executions::files::Site;
 
 const STATEMENTS: &str = "values.statements";
 const RECORDS: &str = "values.records";
@@ -39,6 +40,20 @@ pub fn package_of(statements: &Path, src: &str) -> Option<(u32, u32)> {
     let package = src.rsplit_once('/')?.0;
     let mut own = program.statements().filter(|(_, statement)| statement.package() == package).map(|(id, _)| id);
     own.next().zip(own.last())
+}
+
+/// The statements in the rewriter's table, in the order of their numbers.
+pub fn sites(statements: &Path) -> io::Result<Vec<Site>> {
+    let program = Program::parse(&fs::read(statements)?, "").map_err(io::Error::other)?;
+    let site = |(_, statement): (u32, &Statement)| Site {
+        src: statement.src.clone(),
+        function: match &*statement.receiver {
+            "" => statement.function.clone(),
+            receiver => format!("{}.{}", receiver.rsplit('.').next().unwrap_or(receiver), statement.function),
+        },
+        is_entry: statement.is_declaration,
+    };
+    Ok(program.statements().map(site).collect())
 }
 
 /// Puts the files of a replay into `directory`: the rewriter's table, and those that a process wrote with the prefix `written`.

@@ -91,6 +91,11 @@ impl Record {
         self.0[5] as u32 as usize
     }
 
+    /// Of a step, the latest event with the same test and peer, numbered from 1.
+    pub(super) fn context(self) -> u32 {
+        (self.0[5] >> 32) as u32
+    }
+
     /// Of a value, where it is stored; of an entry, its map.
     pub(super) fn address(self) -> u64 {
         self.0[2] & ADDRESS_MASK

@@ -27,6 +27,9 @@ pub(super) struct Statement {
     /// The type of the method's receiver.
     pub(super) receiver: String,
     pub(super) kind: StatementKind,
+    /// Whether it enters a declared function, and not a literal.
+    #[serde(rename = "declaration")]
+    pub(super) is_declaration: bool,
     /// The branches on which it depends, from the outermost.
     pub(super) guards: Vec<Guard>,
     /// Its condition, its results, the values that it sends, or a call that is the whole statement.

@@ -1,0 +1,130 @@
+//! Turns the executions of lines into log events, so that filters, rules, tables and the viewer need nothing new.
+
+use std::io::{self, Write};
+
+use peerscope_format::value::Value;
+use peerscope_format::wire::{Context, EventHead, ImageBuilder};
+
+use super::Execution;
+use super::contexts::{Contexts, Who};
+use crate::facts::Facts;
+use crate::model::{TestId, Trace};
+use crate::read;
+use crate::words::filter::{self, Matcher, Query};
+
+/// The topic of those events.
+pub const TOPIC: &str = "print";
+
+/// Executions, each with its peer.
+pub struct Answers<'t> {
+    trace: &'t Trace,
+    /// In the order of the run.
+    pub rows: Vec<(Execution, Who)>,
+}
+
+impl Execution {
+    /// Its outcome and its values, such as `false  args.Num=2  kv.config.Num=2`.
+    pub fn describe(&self) -> String {
+        let mut parts = Vec::from_iter(self.outcome.map(|outcome| outcome.to_string()));
+        for value in &self.values {
+            let relation = if value.is_write { " becomes " } else { "=" };
+            parts.push(format!("{}{relation}{}", value.name, value.text));
+        }
+        parts.join("  ")
+    }
+
+    fn fields(&self) -> [(&'static str, Value); 5] {
+        let mut arguments = Vec::new();
+        for value in &self.values {
+            let is_also_read = value.is_write && self.values.iter().any(|it| !it.is_write && it.name == value.name);
+            let name = if is_also_read { format!("new.{}", value.name) } else { value.name.clone() };
+            arguments.push((name, typed(&value.text)));
+        }
+        arguments.extend(self.outcome.map(|outcome| ("outcome".into(), Value::Bool(outcome))));
+        let text = if arguments.is_empty() { format!("{} runs", self.src) } else { self.describe() };
+        let template = text.replace('{', "{{").replace('}', "}}");
+        [
+            ("topic", TOPIC.into()),
+            ("level", "info".into()),
+            ("src", self.src.as_str().into()),
+            ("msg", template.as_str().into()),
+            ("args", Value::Map(arguments)),
+        ]
+    }
+}
+
+/// The value that a filter compares: `key==k1` must match `"k1"`.
+fn typed(text: &str) -> Value {
+    if let Ok(number) = text.parse() {
+        Value::U64(number)
+    } else if let Ok(number) = text.parse() {
+        Value::I64(number)
+    } else if let Ok(flag) = text.parse() {
+        Value::Bool(flag)
+    } else {
+        Value::Text(serde_json::from_str(text).unwrap_or_else(|_| text.into()))
+    }
+}
+
+impl<'t> Answers<'t> {
+    /// `trace` is that of the replay. The executions in other `tests` are left out.
+    pub fn new(trace: &'t Trace, executions: Vec<Execution>, tests: &[TestId]) -> Answers<'t> {
+        let mut contexts = Contexts::new(trace);
+        let with_peer = |execution: Execution| contexts.at(execution.moment).map(|who| (execution, who));
+        let rows = executions.into_iter().filter_map(with_peer).filter(|(_, who)| who.is_in(tests)).collect();
+        Answers { trace, rows }
+    }
+
+    /// Keeps the rows whose events match. If none does, it returns what a filter could ask for instead.
+    pub fn keep_matching(&mut self, query: &Query) -> io::Result<Option<String>> {
+        if query.is_empty() || self.rows.is_empty() {
+            return Ok(None);
+        }
+        let mut builder = self.builder()?;
+        for (execution, who) in &self.rows {
+            self.add(&mut builder, execution.moment.ts, who, "log", &execution.fields())?;
+        }
+        let (own, problems) = read::from_images([(TOPIC.into(), builder.finish())]);
+        let facts = Facts::new(&own, &problems);
+        let mut matcher = Matcher::new(query, &facts, None);
+        let mut events = own.events();
+        self.rows.retain(|_| events.next().is_some_and(|event| matcher.matches(event)));
+        Ok(if self.rows.is_empty() { filter::hints(query, &facts, None) } else { None })
+    }
+
+    /// Writes the trace of the replay, with the rows among its events.
+    pub fn write_trace(&self, out: &mut impl Write) -> io::Result<()> {
+        let mut builder = self.builder()?;
+        let mut rows = self.rows.iter().peekable();
+        for event in self.trace.events() {
+            while let Some((execution, who)) = rows.next_if(|row| row.0.moment.events <= event.id().0) {
+                self.add(&mut builder, execution.moment.ts.min(event.ts()), who, "log", &execution.fields())?;
+            }
+            let fields = Vec::from_iter(event.record().fields().map(|(name, _, value)| (name, value.to_value())));
+            builder.simulated(event.sim());
+            self.add(&mut builder, event.ts(), &Who::of(event), event.kind_name(), &fields)?;
+        }
+        for (execution, who) in rows {
+            self.add(&mut builder, execution.moment.ts, who, "log", &execution.fields())?;
+        }
+        builder.finish().write_to(out)
+    }
+
+    fn builder(&self) -> io::Result<ImageBuilder> {
+        let source = self.trace.sources().first().ok_or_else(|| io::Error::other("the replay has no trace"))?;
+        Ok(ImageBuilder::new(source.header.clone()))
+    }
+
+    fn add(&self, to: &mut ImageBuilder, ts: u64, who: &Who, kind: &str, fields: &[(&str, Value)]) -> io::Result<()> {
+        let trace = self.trace;
+        let context = Context {
+            test: who.test.map(|test| trace.tests().id(test).into()),
+            cluster: who.cluster.map(|cluster| trace.clusters().id(cluster).into()),
+            peer: who.peer.map(|peer| trace.peers().id(peer).into()),
+            incarnation: who.peer.map(|_| who.incarnation.into()),
+            task: who.task.map(|task| trace.tasks().id(task).into()),
+        };
+        let written = to.event(&EventHead { ts, context, term: who.term }, kind, fields);
+        written.map(drop).map_err(|corrupt| io::Error::other(corrupt.0))
+    }
+}

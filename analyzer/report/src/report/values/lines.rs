@@ -1,0 +1,54 @@
+//! Lists every execution of some lines in the log of values.
+
+use std::collections::BTreeSet;
+
+use rustc_hash::FxHashMap;
+
+use super::log::Number;
+use super::{Replay, StepId};
+use crate::executions::Execution;
+use crate::executions::files::Moment;
+
+/// The latest execution of an asked line in one call.
+struct Open {
+    index: usize,
+    step: Number,
+    statement: u32,
+}
+
+impl Replay {
+    /// Returns the executions of the lines that have these statements, and how many steps they consist of.
+    pub(crate) fn executions(&self, statements: &BTreeSet<u32>) -> (Vec<Execution>, u64) {
+        let of_statement = |statement: &u32| self.log.steps_of_statement(*statement, 0..Number::MAX);
+        let mut steps = Vec::from_iter(statements.iter().flat_map(of_statement).copied());
+        steps.sort_unstable();
+
+        let mut executions = Vec::<Execution>::new();
+        let mut by_call = FxHashMap::<Number, Open>::default();
+        for &number in &steps {
+            let Some(record) = self.log.get(number) else { continue };
+            let step = self.step(StepId(number));
+            // A line such as `if v, ok := m[k]; ok {` has several statements. The next round of a loop starts anew.
+            let continued = by_call.get(&record.frame()).filter(|open| {
+                let is_next = self.log.next_in_call(open.step) == Some(number);
+                is_next && open.statement < record.id() && executions[open.index].src == step.src
+            });
+            let index = continued.map_or(executions.len(), |open| open.index);
+            if index == executions.len() {
+                let task = record.task() as u32;
+                let moment = Moment { events: record.events(), task, context: record.context(), ts: step.ts };
+                executions.push(Execution { src: step.src, moment, ..Execution::default() });
+            }
+            let execution = &mut executions[index];
+            execution.outcome = execution.outcome.or(step.outcome);
+            for value in step.values {
+                let is_shown = execution.values.iter().any(|it| it.name == value.name && it.text == value.text);
+                if value.is_write || !is_shown {
+                    execution.values.push(value);
+                }
+            }
+            by_call.insert(record.frame(), Open { index, step: number, statement: record.id() });
+        }
+        (executions, steps.len() as u64)
+    }
+}
