@@ -1,6 +1,7 @@
 //! The command line: parsing, dispatch and exit statuses. Each command has a module with its `Args` and `run`.
 
 mod args;
+mod ask;
 mod check;
 mod companion;
 mod confirm;
@@ -143,6 +144,8 @@ enum Command {
     Soak(soak::Args),
     Check(check::Args),
     View(view::Args),
+    Print(ask::print::Args),
+    Lines(ask::lines::Args),
     Why(why::Args),
     Stuck(stuck::Args),
     State(state::Args),
@@ -230,6 +233,8 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
         Command::Bugs(args) => search::bugs::run(args),
         Command::Search(args) => search::run(args),
         Command::Mcp(args) => mcp::run(args),
+        Command::Print(args) => ask::print::run(args),
+        Command::Lines(args) => ask::lines::run(args),
         Command::Why(args) => why::run(args),
         Command::View(args) if args.wants_help() => Ok(dispatch(&["peerscope", "help", "view"].map(OsString::from))),
         Command::View(args) => view::run(args),

@@ -127,6 +127,9 @@ impl Results {
                 Stories::new(&Facts::new(&trace, &[])).annotate(report);
             }
         }
+        if let Some(replay) = &verdict.replay {
+            replay.save(&folder, &outcome, launcher.session())?;
+        }
         let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
         Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), launcher.session())?, verdict))
     }

@@ -29,6 +29,7 @@ use crate::runner::launcher::Launcher;
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
 use crate::runner::session::Options;
+use crate::runner::simulation::recipe::Arguments;
 use crate::runner::simulation::replay::Replay;
 use crate::runner::target::{Run, Sharing, Target};
 use crate::runner::wrapper::Wrapper;
@@ -134,8 +135,25 @@ pub(super) struct Args {
     selection: Selection,
 }
 
+/// What to do with a run that is ready to start, instead of executing and checking it.
+type Instead<'a> = &'a dyn Fn(&Launcher, &Run<'_>) -> Result<(), Error>;
+
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let Some(line) = args.inside.clone() else { return run_command(args, Vec::new()) };
+    enter(args, None)
+}
+
+/// Prepares the run that these arguments describe, and leaves it to `action`.
+pub(super) fn with_run(arguments: &Arguments, action: Instead<'_>) -> Result<(), Failure> {
+    let words = [&arguments.options[..], &["--".into()], &arguments.command].concat();
+    let definition = <Args as clap::Args>::augment_args(clap::Command::new("test").no_binary_name(true));
+    let parsed = definition.args_override_self(true).try_get_matches_from(words);
+    let args = parsed.and_then(|matches| <Args as clap::FromArgMatches>::from_arg_matches(&matches));
+    let args = args.map_err(|error| Failure::Input(format!("the command of this run is invalid: {error}")))?;
+    enter(args, Some(action)).map(drop)
+}
+
+fn enter(args: Args, instead: Option<Instead<'_>>) -> Result<Exit, Failure> {
+    let Some(line) = args.inside.clone() else { return run_command(args, Vec::new(), instead) };
     let mut wrapper = Wrapper::start(&["sh".into(), "-c".into(), line.clone()], progress::STDERR)?;
     let number = args.call.unwrap_or(1);
     let next_call = || {
@@ -149,11 +167,12 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         wrapper.finish(false)?;
         return Err(Failure::Usage(format!("invalid --call `{number}`: expected at most {}", wrapper.calls)));
     };
-    call.enter(|| run_command(args, vec!["--inside".into(), line, "--call".into(), number.to_string().into()]))?
+    let inside = vec!["--inside".into(), line, "--call".into(), number.to_string().into()];
+    call.enter(|| run_command(args, inside, instead))?
 }
 
 /// `inside` has the options with which a replay gets to the same call of a wrapper.
-fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
+fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_>>) -> Result<Exit, Failure> {
     let repeated = [args.selection.words(), inside].concat();
     let mut settings = args.selection.settings()?;
     if args.print_mapping {
@@ -182,7 +201,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
         simulate: args.simulation.simulate,
         date: args::launch::date_or_next(args.simulation.date)?,
         repeated,
-        runs_doc_tests: true,
+        runs_doc_tests: instead.is_none(),
         observer: progress::STDERR,
     };
     let mut launcher = Launcher::new(args.command, args.go.instrument(), settings, options)?;
@@ -197,7 +216,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
     let is_one_process = args.jobs == Some(1) || args.together && launcher.target().sharing() != Sharing::Never;
     let may_split = args.simulation.simulate && !is_one_process && !args.provoke && schedule.is_none();
     let jobs = may_split.then(|| args.jobs.unwrap_or_else(args::cores));
-    if may_split {
+    if may_split && instead.is_none() {
         launcher.prepare_parts();
     }
     let rules = schedule
@@ -238,6 +257,10 @@ fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
         (run.test, run.others, run.shuffle) = (failure.test.as_deref(), &failure.others, failure.shuffle);
         run.binary = identity::binary_of(failure, launcher.target());
     }
+    if let Some(action) = instead {
+        action(&launcher, &run)?;
+        return Ok(Exit::Clean);
+    }
     let remove_if_empty = |_: &Error| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let detailed;
     let (mut outcome, replays) = if args.simulation.simulate {
@@ -248,6 +271,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
         let mut outcome = if args.verbose { all() } else { progress::shown(status_line, all) }?;
         let replays =
             progress::timed("replaying", || replays(launcher.target(), &run, (&place, &outcome), &added, args.verify))?;
+        Replay::new(launcher.target(), &run, &outcome, &added).save(&directory, &outcome, launcher.session())?;
         detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values.into());
         let failure = causes::of_outcome(&outcome, launcher.session().checks());
         if let Some((failure, seed)) = failure.zip(seed).filter(|_| save && outcome.build_failure.is_none()) {

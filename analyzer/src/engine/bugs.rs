@@ -1,5 +1,7 @@
 //! The list of a project's bugs, in the cache. A bug keeps its number through edits, and stays open until it is closed.
 
+mod runs;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -7,6 +9,7 @@ use std::{fs, mem};
 
 use serde::{Deserialize, Serialize};
 
+use self::runs::Runs;
 use super::saved::{self, Examination, Saved};
 use super::{identity, schedules};
 use crate::explore::aim::Aim;
@@ -232,9 +235,15 @@ impl List {
         let result = edit(&mut list);
         if list.last_number > 0 {
             let file = file_of(root)?;
+            Runs::beside(&file).remove_all_but(&Vec::from_iter(list.open().iter().map(|bug| bug.number)));
             list.write(&file).map_err(|error| cache::unwritable(&file, &error))?;
         }
         Ok(result)
+    }
+
+    /// The runs of the open bugs of the project around `root`.
+    pub(crate) fn runs(root: &Path) -> Result<Runs, Error> {
+        Ok(Runs::beside(&file_of(root)?))
     }
 
     fn write(mut self, file: &Path) -> io::Result<()> {

@@ -39,6 +39,7 @@ pub(crate) const NO_GO_FILES: &str = "build constraints exclude all Go files";
 
 const PRINT_MAPPING: &str = "-print-mapping";
 const VALUES: &str = "-values";
+const PRINT: &str = "-print";
 
 /// Whether to instrument the Go code that a command builds.
 #[derive(Clone, Copy)]
@@ -106,6 +107,8 @@ pub(crate) struct Project {
     patterns: Vec<String>,
     /// An overlay file with an earlier version of the files that have been edited.
     kept: Option<PathBuf>,
+    /// A file with the lines and expressions to print.
+    question: Option<PathBuf>,
 }
 
 impl Project {
@@ -135,6 +138,7 @@ impl Project {
             flags,
             patterns: Vec::new(),
             kept: None,
+            question: None,
         }
     }
 
@@ -185,6 +189,16 @@ impl Project {
         observer: &'static dyn Observer,
     ) -> Result<Overlay, Error> {
         self.overlay(settings, Some(VALUES), observer)
+    }
+
+    /// As a simulated [`Project::instrument`], with the prints that the file `question` describes.
+    pub(super) fn instrument_prints(
+        &self,
+        question: &Path,
+        settings: &Settings,
+        observer: &'static dyn Observer,
+    ) -> Result<Overlay, Error> {
+        Project { question: Some(question.into()), ..self.clone() }.overlay(settings, Some(PRINT), observer)
     }
 
     /// Instruments the project in the same way as for `other`.
@@ -249,7 +263,7 @@ impl Project {
         fs::create_dir_all(&out).map_err(Error::at(&out))?;
         let _lock = cache::lock(&out)?;
         let mut command = Command::new(&toolchain.rewriter);
-        command.arg("-out").arg(&out).arg("-runtime").arg(&toolchain.runtime).args(mode);
+        command.arg("-out").arg(&out).arg("-runtime").arg(&toolchain.runtime).args(mode).args(&self.question);
         if let Some(kept) = &self.kept {
             command.arg("-kept").arg(kept);
         }
@@ -276,6 +290,14 @@ impl Project {
         if let Some((_, cause)) = notes.split_once(refusal::PREFIX).filter(|_| !done.status.success()) {
             return Err(Error::Refused(cause.lines().next().unwrap_or_default().into()));
         }
+        if mode == Some(PRINT) {
+            // Its only error is about the user's line or expression.
+            return if done.status.success() {
+                Ok((printed, out))
+            } else {
+                Err(Error::Other(last_line(&notes).into()))
+            };
+        }
         // The first build has printed the other notes.
         let notes = notes.lines().filter(|line| mode != Some(VALUES) || line.contains("the values of"));
         notes.for_each(|line| observer.note(&line.trim_start_matches("peerscope: ").replace('\t', "    ")));
@@ -284,6 +306,10 @@ impl Project {
         }
         Ok((printed, out))
     }
+}
+
+fn last_line(text: &str) -> &str {
+    text.lines().next_back().unwrap_or_default()
 }
 
 /// Marks the trace of a test that exceeded `go test -timeout`, which the runtime cannot observe. Returns whether one did.

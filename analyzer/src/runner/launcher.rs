@@ -6,7 +6,6 @@ mod kept;
 mod linking;
 mod meter;
 mod parts;
-#[allow(dead_code)]
 pub(crate) mod probe;
 mod refused;
 mod rust;
@@ -15,8 +14,11 @@ mod variants;
 use std::ffi::OsString;
 use std::path::Path;
 
+use peerscope_report::executions::files::Extent;
+
 use self::command::CommandTarget;
 use self::detailed::{Detailed, When};
+use self::probe::{Original, Probe};
 use self::rust::RustTarget;
 use super::captured::Tail;
 use super::outcome::{Checker, Outcome};
@@ -197,6 +199,26 @@ impl Launcher {
             _ => Detailed::of_loops(outcome, self.session().checks())
                 .or_else(|| Detailed::of_end(outcome, self.session().checks())),
         }
+    }
+
+    /// Repeats `run`, and leaves a recording of what `probe` asks for in `directory`. Without a `probe`, that has all
+    /// statements and values, which only Go can record.
+    pub(crate) fn probe(
+        &self,
+        probe: Option<&Probe>,
+        run: &Run<'_>,
+        original: &Original<'_>,
+        directory: &Path,
+    ) -> Result<(), Error> {
+        let run = Run { echo: false, allowance: None, has_started: None, jobs: None, ..*run };
+        let end = match (self, probe) {
+            (Launcher::Command(target), _) => target.probe(probe, &run, original.test, directory)?,
+            (Launcher::Rust(_), Some(_)) => return Err(Error::Other("lines of Rust are not recorded".into())),
+            (Launcher::Rust(_), None) => return Err(Error::Other("only Go records all values of a run".into())),
+        };
+        let extent =
+            Extent { counts_all: probe.is_none(), probe: probe.cloned().unwrap_or_default(), ..Extent::default() };
+        probe::finish(self.session(), directory, original, end, extent)
     }
 
     /// Removes the build's files, and lets signals end the process again. No run can follow.

@@ -50,6 +50,8 @@ pub(crate) struct Run<'a> {
     pub(crate) is_experiment: bool,
     pub(crate) slice: Option<&'a dyn Slice>,
     pub(crate) subtests: Subtests,
+    /// Whether it repeats a run that was cut back to a hang.
+    pub(crate) may_hang: bool,
 }
 
 /// Lets a long simulated run take turns with others. Its clock is virtual, so it does not notice.

@@ -4,6 +4,7 @@
 pub(super) mod compare;
 pub(crate) mod hangs;
 pub(crate) mod left_out;
+pub(crate) mod recipe;
 pub(crate) mod refusal;
 pub(crate) mod replay;
 

@@ -65,11 +65,15 @@ pub(super) fn update(
     uses_numbers: bool,
 ) -> Result<(), Error> {
     let Some(root) = summary.source_root.clone() else { return Ok(()) };
+    let runs = List::runs(&root)?;
     List::update(&root, progress::STDERR, |list| {
         let bugs = causes::of(summary);
         let numbers = list.add(&root, bugs.iter().map(|bug| entry(bug, options)).collect(), revision);
         let by_folder = BTreeMap::from_iter(bugs.iter().map(|bug| bug.first().1.run.folder.clone()).zip(&numbers));
         for (bug, number) in bugs.into_iter().zip(numbers.iter().copied()) {
+            if let Err(error) = runs.keep(number, &bug.first().1.run.folder) {
+                progress::say(&[format!("the run of bug {number} was not kept: {error}")]);
+            }
             let details = output::plain(|out| text::write_details(summary, &causes::Bug { number, ..bug }, out));
             list.get(number).into_iter().for_each(|it| it.details.clone_from(&details));
         }

@@ -198,6 +198,9 @@ impl Soak<'_> {
         } else if record.cause.is_some() {
             record.replay = Replay::of_madsim(self.target(), &done.run, outcome);
         }
+        if let Some(replay) = &record.replay {
+            replay.save(folder, outcome, self.target().session())?;
+        }
         if record.cause.is_some() && plan.until_failure {
             self.enough.store(true, Relaxed);
         }

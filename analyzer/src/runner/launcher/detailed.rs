@@ -9,11 +9,11 @@ use std::time::Duration;
 use std::{fs, slice};
 
 use super::command::{Build, CommandTarget};
-use super::kept;
+use super::probe::{self, Original};
 use crate::detect::finding::Severity;
 use crate::diagnose::request;
 use crate::facts::Facts;
-use crate::model::{EventId, Trace};
+use crate::model::EventId;
 use crate::read;
 use crate::report::escape::{Escaped, clip, quoted};
 use crate::report::verdicts::Verdict;
@@ -27,6 +27,7 @@ use crate::runner::simulation::left_out::Selection;
 use crate::runner::supervisor::End;
 use crate::runner::target::Run;
 use crate::vocabulary::Kind;
+use peerscope_report::executions::files;
 use peerscope_report::report::values::{self, PLACES, Question, Replay, Story, diagram};
 
 /// The subdirectory of a run for its detailed replay.
@@ -213,8 +214,7 @@ impl CommandTarget {
     fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {
         let settings = &self.session.checker.settings;
         let project = self.project.as_ref().ok_or("it is not Go")?;
-        let instrument = |kept| project.restored(kept).instrument_values(settings, self.session.options.observer);
-        let overlay = kept::undoing_edits(&self.session, instrument).map_err(|error| error.to_string())?;
+        let overlay = self.instrument_values(project).map_err(|error| error.to_string())?;
         if !overlay.statements().is_file() {
             return Err("the rewriter wrote no table of statements".into());
         }
@@ -297,6 +297,7 @@ impl CommandTarget {
             (VARIABLE, format!("{} {limit}{left_out}", prefix.display())),
             ("GOGC", "off".into()),
             ("GOMEMLIMIT", "700MiB".into()),
+            probe::count_all_steps(&prefix),
         ];
         let variables = [run.variables, &own].concat();
         let selection = if run.test.is_some() { Selection::default() } else { self.left_out().selection(false) };
@@ -306,17 +307,15 @@ impl CommandTarget {
         if extent.ends_at_hang {
             self.check(&place, attempt.end, run).map_err(|error| error.to_string())?;
         }
-        let has_test = |file: &PathBuf| {
-            let has = |trace: Trace| trace.tests().ids().any(|id| trace.tests().id(id).to_string() == test);
-            read::read(slice::from_ref(file)).is_ok_and(|(trace, _)| has(trace))
-        };
-        let file = place.traces().into_iter().find(has_test).ok_or("the replay did not reach the test")?;
-        for other in place.files().into_iter().filter(|other| *other != file) {
-            let _ = fs::remove_file(other);
-        }
+        let file = probe::keep_trace_of(test, &place)?;
         let written = prefix.with_extension(process_of(&file).unwrap_or_default().to_string());
         let statements = build.overlay.as_ref().map(|overlay| overlay.statements()).unwrap_or_default();
         values::collect(directory, &statements, &written).map_err(unusable)?;
+        probe::collect_steps(directory, &statements, &written).map_err(unusable)?;
+        let covered = files::Extent { counts_all: true, ..files::Extent::default() };
+        // The caller compares the events, and drops a replay that differs.
+        probe::finish(&self.session, directory, &Original { test, traces: &[] }, attempt.end, covered)
+            .map_err(|error| error.to_string())?;
         let left = fs::read_dir(directory).map_err(unusable)?.flatten().map(|entry| entry.path());
         left.filter(|it| it.file_name().is_some_and(|it| it.to_string_lossy().starts_with("process.")) && *it != file)
             .for_each(|file| _ = fs::remove_file(file));

@@ -12,7 +12,9 @@ use crate::report::escape::{Escaped, quoted};
 use crate::runner::Error;
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
+use crate::runner::session::Session;
 use crate::runner::shell;
+use crate::runner::simulation::recipe::{Arguments, Recipe};
 use crate::runner::simulation::{compare, hangs};
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Sharing, Target};
@@ -43,6 +45,9 @@ pub(crate) struct Replay {
     pub(crate) has_passed: bool,
     /// The failed test, if it does not repeat without the other tests.
     needs_suite: Option<String>,
+    /// The words of the command, if the run is simulated.
+    #[serde(skip)]
+    arguments: Option<Arguments>,
 }
 
 impl Replay {
@@ -74,7 +79,16 @@ impl Replay {
         let seed = madsim_seed(target, outcome).map(|seed| format!("{MADSIM_SEED}={seed} MADSIM_TEST_NUM=1 "));
         let words = target.command(run).unwrap_or_else(|| target.session().words(run));
         let command = seed.unwrap_or_default() + &shell::command("test", &own, &words);
-        Replay { command, directory, ..Replay::default() }
+        let arguments = run.seed.map(|_| Arguments { options: own, command: words });
+        Replay { command, directory, arguments, ..Replay::default() }
+    }
+
+    /// Leaves the command in the `folder` of its run, for later questions about that run.
+    pub(crate) fn save(&self, folder: &Path, outcome: &Outcome, session: &Session) -> Result<(), Error> {
+        match &self.arguments {
+            Some(arguments) if outcome.build_failure.is_none() => Recipe::save(folder, arguments, outcome, session),
+            _ => Ok(()),
+        }
     }
 
     /// As [`Replay::new`], if a test failed under madsim.

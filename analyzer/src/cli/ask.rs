@@ -1,0 +1,70 @@
+//! The commands that ask a finished run about its source lines.
+
+pub(super) mod lines;
+pub(super) mod print;
+mod recordings;
+mod run;
+
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+
+use peerscope_analyzer::report::duration;
+
+/// The arguments that all of them have.
+#[derive(clap::Args)]
+struct Common {
+    /// The folder of a simulated run, or the number of an open bug
+    #[arg(value_name = "RUN")]
+    run: PathBuf,
+    /// Ask about this test of the run [default: the first one that failed]
+    #[arg(long, value_name = "NAME")]
+    test: Option<String>,
+    /// Answer only from what is already recorded, and never replay the run
+    #[arg(long)]
+    recorded: bool,
+}
+
+/// A range of simulated time, in nanoseconds.
+#[derive(Clone)]
+struct Times {
+    range: RangeInclusive<u64>,
+    /// As the user has written it.
+    text: String,
+}
+
+impl Default for Times {
+    fn default() -> Times {
+        Times { range: 0..=u64::MAX, text: String::new() }
+    }
+}
+
+fn times(text: &str) -> Result<Times, &'static str> {
+    const EXPECTED: &str = "expected a range of time, such as 1.5s..2s, 300ms.. or ..2s";
+    let bound = |text: &str, default: u64| match text.trim() {
+        "" => Ok(default),
+        "0" => Ok(0),
+        time => duration::parse(time).ok_or(EXPECTED),
+    };
+    let (from, to) = text.split_once("..").ok_or(EXPECTED)?;
+    let range = bound(from, 0)?..=bound(to, u64::MAX)?;
+    if range.is_empty() {
+        return Err("the range ends before it begins");
+    }
+    Ok(Times { range, text: text.into() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn either_end_of_a_range_may_be_missing() {
+        let range = |text| times(text).map(|it| it.range).ok();
+        assert_eq!(range("1.5s..2 s"), Some(1_500_000_000..=2_000_000_000));
+        assert_eq!(range("0..3ms"), Some(0..=3_000_000));
+        assert_eq!(range("2s.."), Some(2_000_000_000..=u64::MAX));
+        for wrong in ["2s", "1..2", "3s..2s", "a..b"] {
+            assert_eq!(range(wrong), None, "{wrong}");
+        }
+    }
+}

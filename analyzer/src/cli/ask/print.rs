@@ -1,0 +1,315 @@
+//! `peerscope print`: lists every execution of some lines, as if they had had a print.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use peerscope_report::executions::{self, Answers, Execution, Executions, Recording, Who, split};
+use serde_json::json;
+
+use super::run::{self, Run};
+use super::{Common, Times};
+use crate::cli::args::{self, Format, Where};
+use crate::cli::{Exit, Failure, output};
+use crate::model::Trace;
+use crate::report::escape::{Escaped, quoted};
+use crate::report::{self, duration};
+use crate::runner::launcher::probe::Probe;
+use crate::runner::private;
+use crate::words::names;
+use peerscope_report::report::values::Replay;
+
+const HELP: &str = "\
+Without an expression, a line shows its operands, whether its condition held, and in Go what it assigns. An expression is \
+in the program's language, and is evaluated just before the line runs. Peerscope adds it to a copy of the source and \
+replays the run, so your files do not change.
+
+In --where, each operand or expression is a field, and so is `outcome`. The rows are also written into a copy of the \
+trace, as events with the topic `print`.
+
+Examples:
+  peerscope print 1 server.go:91                           every execution of that line in the run of bug 1
+  peerscope print 1 server.go:91 --where 'shard==0 peer:2'
+  peerscope print run raft.go:212 args 'len(rf.log)' --last 5
+  peerscope print run src/lib.rs:10 src/lib.rs:24 --time 2s..3s
+
+Exit status:
+  0  the question was answered
+  2  invalid arguments, a wrong expression, or a run that cannot be replayed";
+
+/// The folder in a run for the trace with the latest answer.
+const FOLDER: &str = "print";
+
+/// List every execution of some lines in a simulated run, with their values
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(in crate::cli) struct Args {
+    #[command(flatten)]
+    common: Common,
+    /// One or more lines as FILE:LINE, and then any expressions to print there
+    #[arg(value_name = "FILE:LINE|EXPRESSION", required = true)]
+    words: Vec<String>,
+    #[command(flatten)]
+    filter: Where,
+    /// Show only this range of simulated time, such as `1.5s..2s` or `3s..`
+    #[arg(long, value_name = "FROM..TO", value_parser = super::times)]
+    time: Option<Times>,
+    /// Show only the first N of those
+    #[arg(long, value_name = "N", value_parser = args::count)]
+    first: Option<usize>,
+    /// Show only the last N of those
+    #[arg(long, value_name = "N", value_parser = args::count)]
+    last: Option<usize>,
+    /// Select the output format
+    #[arg(long, value_enum, default_value_t)]
+    format: Format,
+}
+
+/// What is printed.
+struct Answer<'a> {
+    trace: &'a Trace,
+    /// The text of each asked line, by its `file:line`.
+    lines: BTreeMap<String, String>,
+    rows: Vec<&'a (Execution, Who)>,
+    total: usize,
+    matched: usize,
+    /// The trace with the matched rows among its events.
+    merged: Option<PathBuf>,
+    notes: Vec<String>,
+}
+
+pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
+    let query = args.filter.query()?;
+    let run = run::find(&args.common)?;
+    let probe = parse(&args.words, &run)?;
+    let (recording, executions) = executions(&run, &probe)?;
+    let mut opened = run.open(recording)?;
+    let mut notes = std::mem::take(&mut opened.notes);
+    notes.extend(executions.gap);
+
+    let mut answers = Answers::new(&opened.trace, executions.all, &opened.tests);
+    let total = answers.rows.len();
+    let times = args.time.unwrap_or_default();
+    answers.rows.retain(|(execution, _)| times.range.contains(&execution.moment.ts));
+    notes.extend(answers.keep_matching(&query).map_err(Failure::at(&run.folder))?);
+
+    let merged = save(&answers, &run.folder.join(FOLDER)).unwrap_or_else(|error| {
+        notes.push(format!("the rows were not saved as events in {}: {error}", run.folder.display()));
+        None
+    });
+    let answer = Answer {
+        trace: &opened.trace,
+        lines: quote(&probe, &run, &opened.recording, &answers)?,
+        rows: ends(&answers.rows, args.first, args.last),
+        total,
+        matched: answers.rows.len(),
+        merged,
+        notes,
+    };
+    output::print(Exit::Clean, |out| match args.format {
+        Format::Text => answer.write_text(out),
+        Format::Json => report::write_json(out, &answer.to_json()),
+    })
+}
+
+/// The lines come first. No expression of Go or Rust ends in a colon and a number.
+fn parse(words: &[String], run: &Run) -> Result<Probe, Failure> {
+    let mut probe = Probe::default();
+    for word in words {
+        if let Some((file, line)) = split(word) {
+            let path = run.source_file(file)?;
+            let length = source_lines(&path)?.len();
+            if !(1..=length).contains(&(line as usize)) {
+                return Err(Failure::Usage(format!("no line {word}: that file has {}", names::count(length, "line"))));
+            }
+            probe.files.push(path.clone());
+            probe.lines.push((path, line));
+        } else if probe.lines.is_empty() {
+            return Err(Failure::Usage(format!("invalid line `{word}`: expected FILE:LINE, such as raft.go:212")));
+        } else {
+            probe.expressions.push(word.clone());
+        }
+    }
+    probe.files.sort();
+    probe.files.dedup();
+    probe.lines.sort();
+    probe.lines.dedup();
+    Ok(probe)
+}
+
+fn source_lines(path: &Path) -> Result<Vec<String>, Failure> {
+    let text = fs::read_to_string(path).map_err(Failure::at(path))?;
+    Ok(text.lines().map(str::to_owned).collect())
+}
+
+/// Answers from a recording at hand if that is complete, and otherwise replays the run.
+fn executions(run: &Run, probe: &Probe) -> Result<(Recording, Executions), Failure> {
+    let mut partial = None;
+    for recording in run.current_recordings(&probe.files) {
+        let is_for_this = recording.extent.probe == *probe;
+        let has_operands = recording.extent.counts_all && probe.expressions.is_empty();
+        if !is_for_this && !has_operands {
+            continue;
+        }
+        let executions = read(run, probe, &recording)?;
+        if is_for_this || executions.gap.is_none() {
+            return Ok((recording, executions));
+        }
+        partial = Some((recording, executions));
+    }
+    if let Some(partial) = partial.filter(|_| !run.can_replay()) {
+        return Ok(partial);
+    }
+    let recording = run.record(Some(probe))?;
+    let executions = read(run, probe, &recording)?;
+    Ok((recording, executions))
+}
+
+fn read(run: &Run, probe: &Probe, recording: &Recording) -> Result<Executions, Failure> {
+    // Go's rewriter has checked the lines of expressions, and has left no table.
+    let has_table = !recording.table.sites.is_empty();
+    let srcs = if has_table { spelled(run, probe, recording)? } else { BTreeSet::new() };
+    let executions = if Replay::is_in(&recording.directory) { recording.operands(&srcs) } else { recording.printed() };
+    executions.map_err(Failure::Input)
+}
+
+/// The asked lines as the recording spells them. It is an error if one has no statement, because "never ran" would be false.
+fn spelled(run: &Run, probe: &Probe, recording: &Recording) -> Result<BTreeSet<String>, Failure> {
+    let mut srcs = BTreeSet::new();
+    for (path, line) in &probe.lines {
+        let sites = run.sites_in(path, recording)?;
+        if let Some((_, site)) = sites.get(line) {
+            srcs.insert(site.src.clone());
+            continue;
+        }
+        let nearest = [sites.range(..line).next_back(), sites.range(line..).next()];
+        let nearest = Vec::from_iter(nearest.into_iter().flatten().map(|(_, (_, site))| site.src.clone()));
+        let notes = String::from_iter(recording.table.notes.iter().map(|note| format!("; {note}")));
+        let nearest = nearest.join(" or ");
+        return Err(Failure::Usage(format!("no recorded statement begins on line {line}; try {nearest}{notes}")));
+    }
+    Ok(srcs)
+}
+
+/// The text of each asked line.
+fn quote(
+    probe: &Probe,
+    run: &Run,
+    recording: &Recording,
+    answers: &Answers<'_>,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let in_rows = answers.rows.iter().filter_map(|(execution, _)| Some(split(&execution.src)?.0));
+    let in_table = recording.sites().filter_map(|(_, site)| Some(split(&site.src)?.0));
+    let files = BTreeSet::from_iter(in_rows.chain(in_table));
+    let mut lines = BTreeMap::new();
+    for (path, line) in &probe.lines {
+        let spelled = files.iter().find(|file| run.sources.locate(file).as_ref() == Some(path));
+        let file = spelled.copied().or_else(|| path.file_name()?.to_str()).unwrap_or_default();
+        let text = source_lines(path)?.get(*line as usize - 1).map(|text| text.trim().to_owned());
+        lines.insert(format!("{file}:{line}"), text.unwrap_or_default());
+    }
+    Ok(lines)
+}
+
+/// The first and the last rows, or all if neither is asked for.
+fn ends<T>(rows: &[T], first: Option<usize>, last: Option<usize>) -> Vec<&T> {
+    if first.is_none() && last.is_none() {
+        return rows.iter().collect();
+    }
+    let head = first.unwrap_or(0).min(rows.len());
+    let tail = rows.len().saturating_sub(last.unwrap_or(0)).max(head);
+    rows[..head].iter().chain(&rows[tail..]).collect()
+}
+
+/// Replaces the previous answer in `folder`.
+fn save(answers: &Answers<'_>, folder: &Path) -> io::Result<Option<PathBuf>> {
+    let path = folder.join(format!("{}.pscope", executions::TOPIC));
+    if answers.rows.is_empty() {
+        let _ = fs::remove_file(path);
+        return Ok(None);
+    }
+    private::create_dir_all(folder)?;
+    // A viewer may have mapped the previous file.
+    let unfinished = path.with_extension(format!("{}.tmp", std::process::id()));
+    let mut out = BufWriter::new(private::file_options().truncate(true).open(&unfinished)?);
+    answers.write_trace(&mut out)?;
+    out.flush()?;
+    fs::rename(unfinished, &path)?;
+    Ok(Some(path))
+}
+
+impl Answer<'_> {
+    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        for (src, text) in &self.lines {
+            writeln!(out, "{}  {}", Escaped(src), Escaped(text))?;
+        }
+        let cells =
+            |(execution, who): &(Execution, Who)| (duration::format(execution.moment.ts), who.describe(self.trace));
+        let heads = Vec::from_iter(self.rows.iter().copied().map(cells));
+        let time_width = heads.iter().map(|(time, _)| time.chars().count()).max().unwrap_or(0);
+        let who_width = heads.iter().map(|(_, who)| who.chars().count()).max().unwrap_or(0);
+        for ((time, who), (execution, _)) in heads.iter().zip(&self.rows) {
+            let src =
+                if self.lines.len() > 1 { format!("{}  ", names::file_name(&execution.src)) } else { String::new() };
+            let row = format!("  {time:>time_width$}  {who:who_width$}  {src}{}", execution.describe());
+            writeln!(out, "{}", Escaped(row.trim_end()))?;
+        }
+        writeln!(out, "{}", self.summary())?;
+        if let Some(merged) = &self.merged {
+            writeln!(out, "among the messages: peerscope log {}", Escaped(quoted(merged)))?;
+        }
+        self.notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(note)))
+    }
+
+    fn summary(&self) -> String {
+        let mut text = names::count(self.total, "execution");
+        if self.matched < self.total {
+            text += &format!(", {} selected", names::grouped(self.matched));
+        }
+        if self.rows.len() < self.matched {
+            text += &format!(", {} shown", names::grouped(self.rows.len()));
+        }
+        text
+    }
+
+    fn to_json(&self) -> serde_json::Value {
+        let trace = self.trace;
+        let row = |(execution, who): &(Execution, Who)| {
+            json!({
+                "src": execution.src,
+                "source": self.lines.get(&execution.src),
+                "ts": execution.moment.ts,
+                "task": who.task.map(|_| execution.moment.task),
+                "cluster": who.cluster.map(|cluster| trace.clusters().name(cluster)),
+                "peer": who.peer.map(|peer| trace.peers().name(peer)),
+                "term": who.term.map(|term| term.0),
+                "after": execution.moment.events.checked_sub(1),
+                "outcome": execution.outcome,
+                "values": execution.values,
+            })
+        };
+        json!({
+            "executions": Vec::from_iter(self.rows.iter().copied().map(row)),
+            "total": self.total,
+            "matched": self.matched,
+            "trace": self.merged.as_ref().map(|path| path.to_string_lossy()),
+            "notes": self.notes,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_and_the_last_rows_do_not_overlap() {
+        let shown = |first, last| Vec::from_iter(ends(&[1, 2, 3, 4], first, last).into_iter().copied());
+        assert_eq!(shown(None, None), [1, 2, 3, 4]);
+        assert_eq!(shown(Some(1), None), [1]);
+        assert_eq!(shown(None, Some(9)), [1, 2, 3, 4]);
+        assert_eq!(shown(Some(1), Some(2)), [1, 3, 4]);
+        assert_eq!(shown(Some(3), Some(3)), [1, 2, 3, 4]);
+    }
+}
