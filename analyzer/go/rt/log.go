@@ -175,7 +175,7 @@ func DebugLine(format string, args []interface{}) {
 }
 
 // logPassively records a line that the program itself may never format. Unlike fmt, it calls no
-// methods, which could deadlock. It treats nearly every verb as %v.
+// methods, which could deadlock. It treats nearly every verb as %v or %+v.
 func logPassively(site *Site, format string, args []interface{}) {
 	out := make([]byte, 0, 256)
 	for i := 0; i < len(format); i++ {
@@ -183,37 +183,41 @@ func logPassively(site *Site, format string, args []interface{}) {
 			out = append(out, format[i])
 			continue
 		}
-		for i++; i < len(format) && strings.IndexByte("+-# .0123456789", format[i]) >= 0; {
-			i++
+		hasNames := false
+		for i++; i < len(format) && strings.IndexByte("+-# .0123456789", format[i]) >= 0; i++ {
+			hasNames = hasNames || format[i] == '+' || format[i] == '#'
 		}
 		if i == len(format) || format[i] == '%' || len(args) == 0 {
 			out = append(out, '%')
 		} else {
-			out, args = describeArgument(out, format[i], args[0]), args[1:]
+			out, args = describeArgument(out, format[i], hasNames, args[0]), args[1:]
 		}
 	}
 	for _, arg := range args {
 		if len(out) > 0 {
 			out = append(out, ' ')
 		}
-		out = describeArgument(out, 'v', arg)
+		out = describeArgument(out, 'v', false, arg)
 	}
 	logLine(site, "debug", unsafe.String(unsafe.SliceData(out), len(out)))
 }
 
-func describeArgument(out []byte, verb byte, arg interface{}) []byte {
+func describeArgument(out []byte, verb byte, hasNames bool, arg interface{}) []byte {
 	switch v := reflect.ValueOf(arg); {
 	case verb == 'T' && v.IsValid():
 		return append(out, v.Type().String()...)
 	case values == nil || raceEnabled || verb == 'p':
-		return describe(out, v)
+		return describeFields(out, v, hasNames)
 	default:
 		return append(out, contentsOf(v)...)
 	}
 }
 
 // describe follows no pointers, which could race.
-func describe(out []byte, v reflect.Value) []byte {
+func describe(out []byte, v reflect.Value) []byte { return describeFields(out, v, false) }
+
+// describeFields is describe, optionally with the names of the fields of structs.
+func describeFields(out []byte, v reflect.Value, hasNames bool) []byte {
 	switch k := v.Kind(); {
 	case k == reflect.Invalid, k == reflect.Pointer && v.IsNil():
 		return append(out, "<nil>"...)
@@ -228,7 +232,7 @@ func describe(out []byte, v reflect.Value) []byte {
 	case k == reflect.String:
 		return append(out, v.String()...)
 	case k == reflect.Interface:
-		return describe(out, v.Elem())
+		return describeFields(out, v.Elem(), hasNames)
 	case k == reflect.Slice, k == reflect.Array:
 		return append(strconv.AppendInt(append(out, "[len "...), int64(v.Len()), 10), ']')
 	case k == reflect.Struct:
@@ -237,7 +241,10 @@ func describe(out []byte, v reflect.Value) []byte {
 			if i > 0 {
 				out = append(out, ' ')
 			}
-			out = describe(out, v.Field(i))
+			if hasNames {
+				out = append(append(out, v.Type().Field(i).Name...), ':')
+			}
+			out = describeFields(out, v.Field(i), hasNames)
 		}
 		return append(out, '}')
 	}

@@ -47,3 +47,16 @@ func TestEachFieldOfALineIsRestoredOnce(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestAPlusGivesTheNamesOfFields(t *testing.T) {
+	type entry struct{ Term int }
+	value := struct {
+		Valid bool
+		Last  interface{}
+	}{true, entry{3}}
+	for hasNames, want := range map[bool]string{false: "{true {3}}", true: "{Valid:true Last:{Term:3}}"} {
+		if got := string(describeArgument(nil, 'v', hasNames, value)); got != want {
+			t.Errorf("got %s, expected %s", got, want)
+		}
+	}
+}
