@@ -233,11 +233,14 @@ impl Baton {
     fn note_log_line(&mut self, text: &[u8]) {
         const MAX_BYTES: usize = 480;
         let (site, running, text) = (self.look(), self.running, &text[..text.len().min(MAX_BYTES)]);
-        let is_of_peer = self.has_peers() && site.place.is_printing && site.place.line != 0;
-        if (site.place.is_logging || is_of_peer) && self.recorder.is_none() && self.has_room() {
+        let origin = if site.place.is_logging { Some(site.origin) } else { self.print_of_peer() };
+        let Some(origin) = origin else { return };
+        if self.recorder.is_none() && self.has_room() {
             let continues = !site.place.is_logging && text.len() < MAX_BYTES && !text.ends_with(b"\n");
+            let before = self.log.len();
             self.record_text(running, text);
-            self.record_for(running, site.origin, Kind::Print, [text.len() as u64, continues.into(), 0]);
+            self.record_for(running, origin, Kind::Print, [text.len() as u64, continues.into(), 0]);
+            self.printed_records += self.log.len() - before;
         }
     }
 

@@ -25,7 +25,7 @@ impl Simulation {
     }
 
     pub(crate) fn can_record_injections(&self) -> bool {
-        self.log.len() <= MAX_INJECTION_RECORDS
+        self.log.len() <= MAX_INJECTION_RECORDS + self.room_for_prints()
     }
 
     /// The value of a [`Kind::Caller`] for the running thread.

@@ -19,7 +19,7 @@ use crate::notes::{LAB_RECORDS, Notes};
 use crate::owners::Owners;
 use crate::plan::{Injection, Plan};
 use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED};
-use crate::protocol::{TASK, Unordered, WakerCall, mix};
+use crate::protocol::{MAX_RECORDS, TASK, Unordered, WakerCall, mix};
 use crate::queue::{CALM_SEEDS, CALM_SLICE, NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
 use crate::sockets::Sockets;
 use crate::spinning::Spin;
@@ -142,6 +142,8 @@ pub(crate) struct Simulation {
     stamp: u64,
     fired_timers: u64,
     pub(crate) is_truncated: bool,
+    /// How many records hold what the program has printed.
+    pub(crate) printed_records: usize,
     pub(crate) is_calm: bool,
 }
 
@@ -179,6 +181,7 @@ impl Simulation {
             stamp: 0,
             fired_timers: 0,
             is_truncated: false,
+            printed_records: 0,
         }
     }
 
@@ -220,6 +223,11 @@ impl Simulation {
     #[inline(always)]
     pub(crate) fn look(&mut self) -> Site {
         self.places.locate(&self.threads[&self.running].stack)
+    }
+
+    /// Where the running thread prints, in a program that has peers.
+    pub(crate) fn print_of_peer(&mut self) -> Option<Origin> {
+        if self.has_peers() { self.places.print_statement(&self.threads[&self.running].stack) } else { None }
     }
 
     #[inline(always)]
@@ -316,10 +324,15 @@ impl Simulation {
         }
     }
 
+    /// The records that do not count against a limit, so that an added print does not end anything sooner.
+    pub(crate) fn room_for_prints(&self) -> usize {
+        self.printed_records.min(MAX_RECORDS / 4)
+    }
+
     /// Whether locks and waits are still recorded.
     pub(crate) fn has_room(&mut self) -> bool {
         let is_recorded = |own: &Self| !own.tasks.is_helper(own.running) && !own.is_killed(own.running);
-        let limit = if self.notes == Notes::None { DETAILED_RECORDS } else { LAB_RECORDS };
+        let limit = if self.notes == Notes::None { DETAILED_RECORDS + self.room_for_prints() } else { LAB_RECORDS };
         let limit = limit + self.plan.watch.map_or(0, |watch| watch.records);
         if self.log.len() >= limit && is_recorded(self) && !core::mem::replace(&mut self.is_truncated, true) {
             self.record(Kind::Truncate, [0; 3]);

@@ -100,6 +100,14 @@ impl Places {
         site
     }
 
+    /// The user's call of a macro such as `eprintln!`, if the calling thread is inside one. The text can come from the
+    /// user's own `Debug`, so that need not be the innermost line.
+    pub(crate) fn print_statement(&mut self, stack: &Range<usize>) -> Option<Origin> {
+        let places = self.offsets(stack).map(|offset| (offset, self.get(offset)));
+        let (caller, _) = places.skip_while(|(_, place)| !place.is_printing).find(|(_, place)| place.line != 0)?;
+        Some(Origin { caller, ..Origin::default() })
+    }
+
     /// The calling thread's innermost return address in test code, or 0.
     pub(crate) fn caller_in_test(&mut self, stack: &Range<usize>) -> u32 {
         self.offsets(stack).find(|offset| self.get(*offset).is_in_test).unwrap_or(0)
