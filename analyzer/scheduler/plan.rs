@@ -166,6 +166,8 @@ pub(crate) struct Plan {
     seed: u64,
     /// By [`Class::at`] and arrival, either with 0 for any. A shrinking plan has thousands of rules for single arrivals.
     rules: BTreeMap<(u64, u64), Vec<Rule>>,
+    /// For a line that an edit has moved, the hash that it had when the schedule was saved.
+    moved: BTreeMap<u64, u64>,
     /// A bit for each class that has rules.
     classes: u64,
     /// By [`Class::at`] and test.
@@ -193,12 +195,14 @@ impl Plan {
         for (index, line) in lines.enumerate() {
             let (mut rule, mut point, mut effect, mut choice) = (Rule { index, ..Rule::default() }, None, None, None);
             let mut applies = true;
+            let mut drawn_as = None;
             for field in line.split('\t') {
                 match field.split_once('=')? {
                     ("point", name) => point = POINTS.iter().position(|it| *it == name),
                     ("effect", name) => effect = Some(name),
                     ("kind", name) => choice = CHOICES.iter().position(|it| *it == name),
                     ("at", at) => rule.line = hash(at),
+                    ("as", at) => drawn_as = Some(hash(at)),
                     ("test", name) => rule.test = hash(name),
                     ("nth", number) => rule.nth = number.parse().ok()?,
                     ("ppm", number) => rule.per_million = number.parse().ok()?,
@@ -209,6 +213,9 @@ impl Plan {
                     // Only the recorder knows peers.
                     _ => applies = false,
                 }
+            }
+            if let (Some("line"), Some(drawn_as)) = (effect, drawn_as) {
+                plan.moved.insert(rule.line, drawn_as);
             }
             if effect == Some("watch") {
                 let Rule { nth: hold, limit: until, duration, line, .. } = rule;
@@ -241,6 +248,11 @@ impl Plan {
         self.classes >> class.number() & 1 == 1
     }
 
+    /// What stands for the place of an arrival in random draws. An edit that moves its line does not change it.
+    fn place_in_draws(&self, class: Class, arrival: Arrival) -> u64 {
+        class.at(self.moved.get(&arrival.line).copied().unwrap_or(arrival.line))
+    }
+
     /// Counts an arrival, and returns its number.
     fn count(&mut self, class: Class, arrival: Arrival) -> u64 {
         count(&mut self.arrivals, (class.at(arrival.line), arrival.test))
@@ -253,7 +265,7 @@ impl Plan {
         // is the same whether its rule names one line or all, which shrinking changes.
         let draw = |rule: &Rule| {
             let takes_time = matches!(class, Class::Delay(_) | Class::Pause | Class::PauseTask | Class::Fault(_));
-            let place = if takes_time && rule.line != 0 { anywhere } else { here };
+            let place = if takes_time && rule.line != 0 { anywhere } else { self.place_in_draws(class, arrival) };
             mix(mix(mix(self.seed, place ^ u64::from(rule.is_stall)), rule.duration), nth)
         };
         let is_selected = |rule: &&Rule| {
@@ -318,7 +330,7 @@ impl Plan {
 
     fn preempt_in(&mut self, class: Class, arrival: Arrival) -> Option<Injection> {
         let nth = self.count(class, arrival);
-        let random_rank = self.rank(arrival.thread, class.at(arrival.line), nth);
+        let random_rank = self.rank(arrival.thread, self.place_in_draws(class, arrival), nth);
         let rule = self.select(class, arrival, nth)?;
         Some(rule.inject(nth, if rule.rank == 0 { random_rank } else { rule.rank }))
     }
@@ -353,7 +365,7 @@ impl Plan {
         let is_stubborn = rule.salt >= STUBBORN_SALT && nth <= STUBBORN_ARRIVALS;
         Some(Chosen {
             injection: rule.inject(nth, rule.salt),
-            random: Random(mix(mix(rule.salt, here), if is_stubborn { 1 } else { nth })),
+            random: Random(mix(mix(rule.salt, self.place_in_draws(class, arrival)), if is_stubborn { 1 } else { nth })),
             is_reported: count(&mut self.chosen, (here, arrival.test)) <= REPORTED_CHOICES,
         })
     }

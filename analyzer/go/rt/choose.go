@@ -61,7 +61,7 @@ func (c choice) value() uint64 {
 	if c.rule.salt >= stubbornSalt && nth <= stubbornArrivals {
 		nth = 1
 	}
-	return mix(mix(mix(c.rule.salt, hashString(string(c.rule.kind))), hashString(c.site.Src)), nth)
+	return mix(mix(mix(c.rule.salt, hashString(string(c.rule.kind))), plan.placeInDraws(c.site)), nth)
 }
 
 // record takes a phrase that completes "the range at query.go:7 ...", or an empty one.

@@ -75,7 +75,7 @@ func (p *runPlan) pauseFor(line *lineArrivals, s *Site, scope *Scope) (rule *pla
 			continue
 		}
 		// The draw is the same whether the rule names one line or all.
-		who := mix(mix(hashString(string(r.effect)), hashString(scope.Test)), hashString(s.Src))
+		who := mix(mix(hashString(string(r.effect)), hashString(scope.Test)), p.placeInDraws(s))
 		draw := mix(mix(mix(p.seed, who), r.duration), line.count)
 		if (r.perMillion == 0 || draw%1e6 < r.perMillion) && p.takeQuota(r, scope) {
 			rule = r

@@ -25,6 +25,7 @@ const (
 	chooses    effect = "choose"
 	drives     effect = "step" // A step of a scenario.
 	watches    effect = "watch"
+	movesLine  effect = "line" // An edit has moved it since the schedule was saved.
 )
 
 // planRule selects arrivals at a point. An empty or zero field selects all.
@@ -41,6 +42,7 @@ type planRule struct {
 	salt                    uint64 // Of a choice.
 	action                  string // Of a step, which then waits for the duration.
 	who, amount             uint64
+	drawnAs                 string // Of a moved line: where it was.
 }
 
 // sourceRange is a function in which nothing is delayed.
@@ -60,6 +62,7 @@ type runPlan struct {
 	choices  []*planRule
 	steps    []*planRule
 	watch    *planRule
+	moved    table[uint64] // The hash of each moved line's old place, by that of its new one.
 	exempt   []sourceRange
 	sites    table[*plannedSite]
 	arrivals table[uint64] // By line, point, test and incarnation, so a count does not depend on the rules.
@@ -96,7 +99,7 @@ func parsePlan(text string) (*runPlan, error) {
 	p := &runPlan{seed: seed}
 	for i, line := range lines[1:] {
 		r := &planRule{index: i}
-		texts := map[string]*string{"at": &r.at, "action": &r.action, "point": (*string)(&r.point), "effect": (*string)(&r.effect), "kind": (*string)(&r.kind), "test": &r.test, "cluster": &r.cluster, "peer": &r.peer}
+		texts := map[string]*string{"at": &r.at, "as": &r.drawnAs, "action": &r.action, "point": (*string)(&r.point), "effect": (*string)(&r.effect), "kind": (*string)(&r.kind), "test": &r.test, "cluster": &r.cluster, "peer": &r.peer}
 		numbers := map[string]*uint64{"inc": &r.life, "nth": &r.nth, "ppm": &r.perMillion, "limit": &r.limit, "for": &r.duration, "rank": &r.rank, "salt": &r.salt, "who": &r.who, "amount": &r.amount}
 		for _, field := range strings.Split(line, "\t") {
 			key, value, _ := strings.Cut(field, "=")
@@ -115,6 +118,8 @@ func parsePlan(text string) (*runPlan, error) {
 			p.pauses = push(p.pauses, r)
 		case watches:
 			p.watch = r
+		case movesLine:
+			p.moved.put(hashString(r.at), hashString(r.drawnAs))
 		case drives:
 			p.steps = push(p.steps, r)
 		case chooses:
@@ -124,6 +129,15 @@ func parsePlan(text string) (*runPlan, error) {
 		}
 	}
 	return p, nil
+}
+
+// placeInDraws stands for a site in random draws. An edit that moves its line does not change it.
+func (p *runPlan) placeInDraws(s *Site) uint64 {
+	place := hashString(s.Src)
+	if saved := p.moved.get(place); saved != 0 {
+		return saved
+	}
+	return place
 }
 
 // appliesToTest ignores the number of a test's run. A package and its external tests may also have tests of one name.
@@ -233,7 +247,7 @@ func (p *runPlan) arrive(s *Site, at point, does effect, scope *Scope) (nth uint
 		// change. That of a preemption is the same whether its rule names one line or all.
 		draw = mix(mix(mix(p.seed, who), r.duration), nth)
 		if r.at == "" && (does == delays || does == delaysTest) || does == preempts {
-			draw = mix(draw, hashString(s.Src))
+			draw = mix(draw, p.placeInDraws(s))
 		}
 		switch {
 		case r.cluster != "" && r.cluster != cluster, r.peer != "" && r.peer != peer, r.life != 0 && r.life != uint64(scope.Inc)+1:

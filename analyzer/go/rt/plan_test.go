@@ -180,6 +180,28 @@ func TestPausesAndStallsShareArrivals(t *testing.T) {
 	}
 }
 
+func TestAMovedLineDrawsAsBefore(t *testing.T) {
+	const rules = "effect=choose kind=random salt=5\neffect=preempt point=lock\neffect=pause for=1 ppm=500000\n"
+	draws := func(src, moves string) (all string) {
+		usePlan(t, rules+moves)
+		site, by := &Site{Src: src, key: 1}, visitor{scope: NewScope("t", nil, nil, 0)}
+		for i := 0; i < 20; i++ {
+			c, _ := plan.choose(randomValue, site, by)
+			_, _, draw := plan.arrive(site, beforeLock, preempts, by.scope)
+			pause, _ := plan.pauseFor(countArrival(string(pauses), site, by.scope, plan.pauses), site, by.scope)
+			all += fmt.Sprintln(c.value(), draw, pause != nil)
+		}
+		return all
+	}
+	before := draws("a:1", "")
+	if after := draws("a:2", "effect=line at=a:2 as=a:1\n"); after != before {
+		t.Errorf("got\n%swant\n%s", after, before)
+	}
+	if draws("a:2", "") == before {
+		t.Error("another line has the same draws")
+	}
+}
+
 // If these values change, saved schedules no longer replay.
 func TestChosenValuesNeverChange(t *testing.T) {
 	for _, rules := range []string{"effect=choose kind=random salt=5\n", "effect=choose kind=select salt=6\neffect=choose kind=random salt=5 at=a:1\n"} {

@@ -105,7 +105,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let root = program.source_root();
     let scratch = schedule.as_ref().map(|_| cache::Temporary::new("plans")).transpose()?;
     let install = |((path, schedule), scratch): (&(&Path, Schedule), &cache::Temporary)| {
-        schedules::install(scratch.path(), schedule.seed, &schedules::fit(path, schedule, root.as_deref())?)
+        schedules::fit(path, schedule, root.as_deref())?.install(scratch.path())
     };
     let plan = schedule.as_ref().zip(scratch.as_ref()).map(install).transpose()?;
     let overlay = match program {

@@ -1,5 +1,6 @@
 //! `peerscope test`: runs a test command with tracing enabled, and checks each test.
 
+mod passed;
 mod printed;
 mod provoked;
 
@@ -31,6 +32,7 @@ use crate::runner::place::Place;
 use crate::runner::session::Options;
 use crate::runner::simulation::recipe::Arguments;
 use crate::runner::simulation::replay::Replay;
+use crate::runner::simulation::{digest, earlier};
 use crate::runner::target::{Run, Sharing, Target};
 use crate::runner::wrapper::Wrapper;
 use crate::runner::{Error, cache, go};
@@ -219,9 +221,10 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     if may_split && instead.is_none() {
         launcher.prepare_parts();
     }
-    let rules = schedule
-        .as_ref()
-        .map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, launcher.session().source_root()))?;
+    let fitted = match &schedule {
+        Some((path, schedule)) => schedules::fit(path, schedule, launcher.session().source_root())?,
+        None => schedules::Fitted::default(),
+    };
     let directory = cache::run_directory(args.output.as_deref())?;
     let Args { verbose, values, save, format, .. } = args;
     let wanted = Wanted { keep: args.keep || args.output.is_some(), verbose, values, save, format };
@@ -240,7 +243,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
             ControlFlow::Continue(earlier) => printed = earlier,
         }
     }
-    let plan = schedule.as_ref().map(|(_, it)| schedules::install(&directory, it.seed, &rules)).transpose()?;
+    let plan = schedule.is_some().then(|| fitted.install(&directory)).transpose()?;
     let added = Vec::from_iter(schedule.iter().flat_map(|(path, _)| ["--schedule".into(), path.as_os_str().into()]));
     let place = Place::new(Some(&directory), &program).map_err(Failure::Input)?;
     let (begin, has_started) = (Instant::now(), AtomicBool::new(false));
@@ -275,8 +278,11 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
         detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values.into());
         let failure = causes::of_outcome(&outcome, launcher.session().checks());
         if let Some((failure, seed)) = failure.zip(seed).filter(|_| save && outcome.build_failure.is_none()) {
-            let schedule = Schedule::of(seed, true, &rules, &schedules::sources(launcher.session().source_root()));
+            let sources = schedules::sources(launcher.session().source_root());
             let owner = Owner::in_run(launcher.target(), &run, &outcome, Some(&failure.0));
+            let schedule = Schedule::of(seed, true, &fitted.rules, &sources)
+                .drawing_at(&Vec::from_iter(fitted.drawn_as.lines()), &fitted.drawn_as, &sources)
+                .with_digest(digest::of_failed(&outcome, owner.test.as_deref(), launcher.session().checks()));
             saved::save(
                 launcher.session().source_root().unwrap_or(Path::new(".")),
                 &saved::describe(schedule, failure, launcher.session(), &run, &owner),
@@ -296,7 +302,17 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
         detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values.into());
         (outcome, replays)
     };
-    let applied = Applied::new(&rules, &outcome.reports);
+    let applied = Applied::new(&fitted.rules, &outcome.reports);
+    applied.write_missed(&mut printed.after)?;
+    if !outcome.reports.is_empty() {
+        let session = launcher.session();
+        match (&schedule, outcome.has_failed(session.checks())) {
+            (Some(_), true) => {}
+            (Some((path, schedule)), false) => passed::write_for_schedule(&mut printed.after, path, schedule, &place)?,
+            (None, true) => earlier::remember_all(session, &run, &directory, &outcome),
+            (None, false) => passed::write_for_seed(&mut printed.after, session, &run, &place, &outcome)?,
+        }
+    }
     let is_repeated = applied.is_complete() && outcome.has_failed(launcher.session().checks());
     if let Some((path, schedule)) = schedule.as_ref().filter(|_| is_repeated) {
         provoked::write_cause(&mut printed.before, (path, schedule), &mut outcome.reports)?;
@@ -309,7 +325,6 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     }
     let exit = applied.exit(results.exit());
     applied.write_fired(&mut printed.before)?;
-    applied.write_missed(&mut printed.after)?;
     printed.print(&results, keep.then_some(&directory), &wanted, exit)
 }
 

@@ -15,6 +15,7 @@ use crate::runner::Error;
 use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
 use crate::runner::session::Session;
+use crate::runner::simulation::digest;
 use crate::runner::target::{Run, Slice, Target};
 
 /// One run to execute.
@@ -112,7 +113,11 @@ impl Done {
     /// This run as a saved failure, if it is simulated and has failed.
     pub(crate) fn to_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
         let Some((failure, seed)) = self.verdict.failure.clone().zip(self.run.seed) else { return Ok(None) };
-        let schedule = self.schedule()?.map_or_else(|| Schedule::of(seed, true, &[], &|_| None), |(_, it)| it);
+        let only_seed = || {
+            let digest = digest::of_failed(&self.outcome, self.verdict.owner.test.as_deref(), session.checks());
+            Schedule::of(seed, true, &[], &|_| None).with_digest(digest)
+        };
+        let schedule = self.schedule()?.map_or_else(only_seed, |(_, it)| it);
         let saved = saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner);
         Ok(Some(saved.with_cause(self.verdict.deciding.as_ref().map(|it| it.headline()))))
     }

@@ -25,7 +25,7 @@ use crate::explore::explain::MAX_DECIDING;
 use crate::explore::fairness::Baseline;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
-use crate::explore::schedule;
+use crate::explore::schedule::{self, DrawnAs};
 use crate::explore::search::{Means, Search};
 use crate::explore::steering::Strategy;
 use crate::explore::tuning::experiment as tuning;
@@ -35,6 +35,7 @@ use crate::runner::Error;
 use crate::runner::outcome::Outcome;
 use crate::runner::session::Session;
 use crate::runner::simulation::replay::Replay;
+use crate::runner::simulation::{digest, earlier};
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Target};
 use crate::vocabulary::Kind;
@@ -246,6 +247,11 @@ impl Provoker {
     ) -> Result<Executed, Error> {
         let experiment = Run { slice: None, is_experiment: true, ..*run };
         let (baseline, begin, runs) = (Baseline::default(), target.now(), Cell::default());
+        let drawn_as = match sought {
+            // A run with another seed is not meant to repeat any draw.
+            Some(Sought::Known(aim)) if aim.seed == seed => &aim.drawn_as,
+            _ => &DrawnAs::default(),
+        };
         let mut attempts = Attempts {
             judge: &self.judge,
             has_passed: &self.has_passed,
@@ -253,6 +259,7 @@ impl Provoker {
             target,
             folder,
             run,
+            drawn_as,
             subject: None,
             baseline,
             begin,
@@ -459,10 +466,17 @@ fn save(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, verify: 
     let (setup, mut options) = (Setup { base: trial.used_base(), ..trial.setup.clone() }, Vec::new());
     if !plan.is_empty() || !setup.base.is_empty() {
         options = vec!["--schedule".into(), folder.join(SCHEDULE).into()];
-        schedules::save(folder, (setup.seed, run), &[&*plan, &setup.base].concat(), target.session())?;
+        let mut schedule = attempts.schedule_of(trial, &plan, verify && trial.counts())?;
+        if run.seed.is_some() && trial.counts() {
+            schedule = schedule.with_digest(digest::of(&trial.outcome, trial.failed_test()));
+        }
+        schedules::save(folder, &schedule)?;
         if verify && trial.counts() && run.seed.is_none() {
             note.reproduced = attempts.repeat(trial, &plan)?;
         }
+    } else if note.shrunk {
+        // The other runs with a known cause are not reported.
+        earlier::remember(target.session(), &attempts.run_of(&setup), folder, &trial.outcome, trial.failed_test());
     }
     // The search of a suite can have many failures that do not count, and needs the time.
     if !(verify && run.seed.is_some()) || !trial.counts() && attempts.judge.policy.measures_margins() {

@@ -170,24 +170,7 @@ pub(super) fn located(mut schedule: Schedule, holder: &Path, root: &Path) -> Sch
         // The package has been moved, so only the name can identify the test.
         schedule = schedule.in_package(None);
     }
-    schedule.follow_renames(&schedules::sources(Some(root)), |gone| files_like(root, gone));
+    schedule.follow_renames(&schedules::sources(Some(root)), |gone| schedules::files_like(root, gone));
     schedule.follow_failing_line(&schedules::sources(Some(root)));
     schedule
-}
-
-/// Returns the project's source files in the language of `file`.
-fn files_like(root: &Path, file: &str) -> Vec<String> {
-    let (mut found, mut pending) = (Vec::new(), vec![root.to_owned()]);
-    while let Some(directory) = pending.pop() {
-        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-            let path = entry.path();
-            if entry.file_type().is_ok_and(|it| it.is_dir()) {
-                let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-                pending.extend((!is_hidden && !path.join("CACHEDIR.TAG").exists()).then_some(path));
-            } else if path.extension() == Path::new(file).extension() {
-                found.push(relative(root, &path));
-            }
-        }
-    }
-    found
 }

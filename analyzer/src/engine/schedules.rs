@@ -5,14 +5,13 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use crate::explore::plan::{self, Fired, Injection};
-use crate::explore::schedule::Schedule;
+use crate::explore::schedule::{DrawnAs, Schedule};
 use crate::model::Trace;
 use crate::read::{self, pinned};
 use crate::report::Report;
 use crate::runner::Error;
+use crate::runner::os::paths::relative;
 use crate::runner::private;
-use crate::runner::session::Session;
-use crate::runner::target::Run;
 
 /// The schedule in the directory of a provoked run that failed.
 pub(crate) const SCHEDULE: &str = "schedule.toml";
@@ -45,24 +44,51 @@ pub(crate) fn load(path: &Path) -> Result<Schedule, Error> {
     Schedule::parse(&text).map_err(|it| Error::Other(format!("{}:{}: {}", path.display(), it.line, it.why)))
 }
 
-/// The rules of the schedule from `path`, at their lines in the source below `root`.
-pub(crate) fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Result<Vec<Injection>, Error> {
-    schedule.injections(&sources(root)).map_err(|why| Error::Other(format!("{}: {why}", path.display())))
+/// A schedule in the current source.
+#[derive(Default)]
+pub(crate) struct Fitted {
+    seed: u64,
+    pub(crate) rules: Vec<Injection>,
+    pub(crate) drawn_as: DrawnAs,
 }
 
-pub(super) fn save(
-    folder: &Path,
-    (seed, run): (u64, &Run<'_>),
-    rules: &[Injection],
-    session: &Session,
-) -> Result<(), Error> {
-    let schedule = Schedule::of(seed, run.seed.is_some(), rules, &sources(session.source_root()));
-    write(&folder.join(SCHEDULE), &schedule.on(session.date(run)).to_text())
+impl Fitted {
+    /// Writes its plan to the directory of a run, and returns the environment variable that names it.
+    pub(crate) fn install(&self, folder: &Path) -> Result<(&'static str, String), Error> {
+        install_text(folder, &(plan::encode_all(self.seed, &self.rules) + &self.drawn_as.encode()))
+    }
 }
 
-/// Writes a plan to the directory of a run, and returns the environment variable that names it.
-pub(crate) fn install(folder: &Path, seed: u64, rules: &[Injection]) -> Result<(&'static str, String), Error> {
-    install_text(folder, &plan::encode_all(seed, rules))
+/// Finds the lines of the schedule from `path` in the source below `root`.
+pub(crate) fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Result<Fitted, Error> {
+    let sources = sources(root);
+    let mut schedule = schedule.clone();
+    if let Some(root) = root {
+        schedule.follow_renames(&sources, |gone| files_like(root, gone));
+    }
+    let rules = schedule.injections(&sources).map_err(|why| Error::Other(format!("{}: {why}", path.display())))?;
+    Ok(Fitted { seed: schedule.seed, rules, drawn_as: schedule.drawn_as(&sources) })
+}
+
+/// Returns the project's source files in the language of `file`.
+pub(super) fn files_like(root: &Path, file: &str) -> Vec<String> {
+    let (mut found, mut pending) = (Vec::new(), vec![root.to_owned()]);
+    while let Some(directory) = pending.pop() {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            let path = entry.path();
+            if entry.file_type().is_ok_and(|it| it.is_dir()) {
+                let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+                pending.extend((!is_hidden && !path.join("CACHEDIR.TAG").exists()).then_some(path));
+            } else if path.extension() == Path::new(file).extension() {
+                found.push(relative(root, &path));
+            }
+        }
+    }
+    found
+}
+
+pub(super) fn save(folder: &Path, schedule: &Schedule) -> Result<(), Error> {
+    write(&folder.join(SCHEDULE), &schedule.to_text())
 }
 
 pub(super) fn install_text(folder: &Path, text: &str) -> Result<(&'static str, String), Error> {

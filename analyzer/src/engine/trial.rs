@@ -13,7 +13,7 @@ use crate::explore::plan::{self, Effect, Fired, Injection};
 use crate::explore::scenario::{self, Story};
 use crate::model::Trace;
 use crate::report::Report;
-use crate::runner::outcome::Outcome;
+use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
 use crate::runner::supervisor::End;
 
@@ -100,6 +100,28 @@ impl Trial {
             .filter(|it| self.chosen.contains(&it.effect) || is_midnight(it.effect))
             .cloned()
             .collect()
+    }
+
+    /// The lines of its events.
+    pub(super) fn lines(&self) -> BTreeSet<String> {
+        let events = self.outcome.traces.iter().flat_map(Trace::events);
+        BTreeSet::from_iter(events.filter_map(|event| event.src())).into_iter().map(str::to_owned).collect()
+    }
+
+    /// The lines at which a rule has made a choice whose result depends on the line.
+    pub(super) fn lines_of_choices(&self) -> BTreeSet<String> {
+        let depends_on_line = |it: &Fired| {
+            matches!(it.exact.effect, Effect::Choose { kind: Choice::MapOrder | Choice::Select | Choice::Random, .. })
+        };
+        let fired = self.outcome.traces.iter().flat_map(plan::fired);
+        fired.filter(depends_on_line).filter_map(|it| it.exact.rule.at).collect()
+    }
+
+    /// The test that its failure belongs to.
+    pub(super) fn failed_test(&self) -> Option<&Test> {
+        let id = self.failed.as_ref()?.test.as_ref()?;
+        let namesakes = || self.outcome.tests.iter().filter(|test| test.id == *id);
+        namesakes().find(|test| !test.findings.1.is_empty()).or_else(|| namesakes().next())
     }
 
     /// Whether the rules of its base have made all its choices, so that it is the same run with any seed.

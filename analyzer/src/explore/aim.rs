@@ -49,6 +49,8 @@ pub struct Aim {
     pub(crate) is_simulated: bool,
     #[cfg(feature = "cli")]
     pub(crate) date: super::schedule::Date,
+    #[cfg(feature = "cli")]
+    pub(crate) drawn_as: super::schedule::DrawnAs,
     /// How it showed. It is `None` for a schedule that does not say.
     pub failure: Option<Failure>,
     /// The lines at which it may be reported now.
@@ -104,6 +106,8 @@ impl Aim {
             is_simulated: schedule.is_simulated,
             #[cfg(feature = "cli")]
             date: schedule.date,
+            #[cfg(feature = "cli")]
+            drawn_as: schedule.drawn_as(sources),
             failure: schedule.failure.clone(),
             failing_lines,
             entries,

@@ -176,6 +176,13 @@ impl Injection {
         matches!(self.effect, Effect::Step(_))
     }
 
+    /// Whether the seed decides to which arrivals it applies, or their ranks.
+    #[cfg(feature = "cli")]
+    pub(crate) fn is_random(&self) -> bool {
+        let draws_rank = matches!(self.effect, Effect::Preempt { rank: None } | Effect::PreemptTask { rank: None, .. });
+        draws_rank || self.rule.per_million.is_some()
+    }
+
     /// Whether it can make a timer expire.
     pub(crate) fn takes_time(&self) -> bool {
         !self.is_preemption() && !self.is_choice() && !self.is_census() && !self.is_step()

@@ -6,6 +6,7 @@ mod date;
 mod parse;
 #[cfg(feature = "cli")]
 mod renames;
+mod saved_run;
 
 use std::ops::RangeInclusive;
 
@@ -15,14 +16,17 @@ use super::source::split;
 use crate::report::escape::clip;
 
 pub(crate) use self::date::Date;
+use self::saved_run::SavedRun;
+#[cfg(feature = "cli")]
+pub(crate) use self::saved_run::{Digest, DrawnAs};
 pub use super::source::{Anchor, Sources};
 
 /// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
 /// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
 /// added the date, async tasks, and the cause of a failure. Version 6 added the steps of a scenario, version 7
 /// more kinds of step, version 8 those of a sharded service, and version 9 those of nodes. Version 10 added the
-/// package of a failure.
-const VERSION: u64 = 10;
+/// package of a failure, and version 11 what a replay needs after an edit.
+const VERSION: u64 = 11;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
 /// An hour. A longer delay is a typing error, since tests time out sooner.
@@ -121,6 +125,7 @@ pub struct Schedule {
     pub(crate) date: Date,
     pub(super) entries: Vec<(Injection, Option<Anchor>)>,
     pub(super) failure: Option<Failure>,
+    run: SavedRun,
 }
 
 /// Why a file is not a schedule.
@@ -143,13 +148,38 @@ impl Schedule {
         let anchor = |rule: &Rule| Anchor::of(rule.at.as_deref()?, sources);
         let mut entries = Vec::from_iter(injections.iter().map(|it| (it.clone(), anchor(&it.rule))));
         entries.sort_by_key(|(it, _)| position(it));
-        Schedule { seed, is_simulated, date: Date::UNNAMED, entries, failure: None }
+        Schedule { seed, is_simulated, date: Date::UNNAMED, entries, failure: None, run: SavedRun::default() }
     }
 
     /// Sets the date, unless the run was in real time.
     #[cfg(feature = "cli")]
     pub(crate) fn on(self, date: Date) -> Schedule {
         if self.is_simulated { Schedule { date, ..self } } else { self }
+    }
+
+    /// Adds the current `lines` at which its run has made draws that depend on the line.
+    #[cfg(feature = "cli")]
+    pub(crate) fn drawing_at(mut self, lines: &[&str], drawn_as: &DrawnAs, sources: Sources<'_>) -> Schedule {
+        self.run.set_lines(lines, drawn_as, sources);
+        self
+    }
+
+    /// Finds those lines in the current source.
+    #[cfg(feature = "cli")]
+    pub(crate) fn drawn_as(&self, sources: Sources<'_>) -> DrawnAs {
+        self.run.drawn_as(sources)
+    }
+
+    /// Adds the digest of its failing run.
+    #[cfg(feature = "cli")]
+    pub(crate) fn with_digest(mut self, digest: Option<Digest>) -> Schedule {
+        self.run.digest = digest;
+        self
+    }
+
+    #[cfg(feature = "cli")]
+    pub(crate) fn digest(&self) -> Option<&Digest> {
+        self.run.digest.as_ref()
     }
 
     /// Makes this a saved failure.
@@ -168,6 +198,11 @@ impl Schedule {
         let failure = self.failure.iter_mut().filter(|it| it.anchor.is_some()).map(|it| &mut it.at);
         for at in entries.chain(failure) {
             *at = at.as_deref().and_then(split).map(|(file, line)| format!("{}:{line}", rename(file)));
+        }
+        for line in &mut self.run.lines {
+            if let Some((file, number)) = split(&line.at) {
+                line.at = format!("{}:{number}", rename(file));
+            }
         }
         if let Some(package) = self.failure.as_mut().and_then(|it| it.package.as_mut()) {
             *package = Package::new(rename(&package.directory), package.target.take());
@@ -237,7 +272,7 @@ impl Schedule {
 
     /// The contents of the file, in the oldest version that can express it.
     pub fn to_text(&self) -> String {
-        let Schedule { seed, is_simulated, date, entries, failure } = self;
+        let Schedule { seed, is_simulated, date, entries, failure, run } = self;
         let (comment, least) = match failure {
             Some(failure) => (SAVED_COMMENT, if failure.others.is_empty() { 3 } else { 4 }),
             None => (SCHEDULE_COMMENT, if entries.is_empty() { 4 } else { 1 }),
@@ -248,6 +283,7 @@ impl Schedule {
         let least = if has_scope { 6 } else { least };
         let package = failure.as_ref().and_then(|it| it.package.as_ref());
         let least = if package.is_some() { 10 } else { least };
+        let least = if run.is_empty() { least } else { 11 };
         let version = entries.iter().map(|(it, _)| first_version(it.effect)).fold(least, u64::max);
         let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
         write_keys(&mut out, [("date", date)]);
@@ -311,6 +347,7 @@ impl Schedule {
             ];
             write_keys(&mut out, conditions);
         }
+        run.write(&mut out);
         out
     }
 

@@ -3,6 +3,8 @@
 //! A line is identified by its text and by the function around it. That needs neither a parser nor the old file, so it
 //! also works for a schedule that was saved many commits ago.
 
+mod essential;
+
 /// Returns the text of a source file, given its name in a trace.
 pub type Sources<'s> = &'s dyn Fn(&str) -> Option<String>;
 
@@ -23,7 +25,14 @@ impl Anchor {
         let source = sources(file)?;
         let Line { function, text, .. } = lines(&source).nth(number - 1)?;
         let anchor = Anchor { function, text: text.to_owned(), occurrence: 1, occurrences: 1 };
-        let same = anchor.matching(&source);
+        let mut same = anchor.matching(&source);
+        if same.len() > 1 {
+            // Lines of prints, and those after the function, come and go with edits that change no behavior.
+            let essential = anchor.essentially_matching(&source);
+            if essential.contains(&number) && essential.len() < same.len() {
+                same = essential;
+            }
+        }
         let occurrence = same.iter().position(|other| *other == number)? as u64 + 1;
         Some(Anchor { occurrence, occurrences: same.len() as u64, ..anchor })
     }
@@ -33,10 +42,21 @@ impl Anchor {
         numbers(source, |line| line.function == self.function && line.text == self.text)
     }
 
+    /// The same if prints and comments are ignored, and only up to the end of the function.
+    fn essentially_matching(&self, source: &str) -> Vec<usize> {
+        let language = essential::language_of(source);
+        let wanted = essential::line(&self.text, language);
+        let code = essential::lines(source, language);
+        numbers(source, |line| line.function == self.function && code.get(&line.number) == Some(&wanted))
+    }
+
     /// The line, unless it is gone or has become ambiguous.
     pub(super) fn exact(&self, source: &str) -> Option<usize> {
-        let same = self.matching(source);
-        same.get(self.occurrence as usize - 1).copied().filter(|_| same.len() as u64 == self.occurrences)
+        let select = |same: Vec<usize>| {
+            let is_complete = same.len() as u64 == self.occurrences;
+            is_complete.then(|| same[self.occurrence as usize - 1])
+        };
+        select(self.matching(source)).or_else(|| select(self.essentially_matching(source)))
     }
 
     /// The lines that are most likely to do what this one did. The result is empty if there are none.
@@ -105,6 +125,31 @@ fn declared_function(line: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Where the line with this number of `before` is in `after`.
+    fn moved(before: &str, number: usize, after: &str) -> Option<usize> {
+        Anchor::of(&format!("a:{number}"), &|_| Some(before.into())).unwrap().exact(after)
+    }
+
+    #[test]
+    fn a_line_is_found_beside_prints_and_comments() {
+        let go = "package a\nfunc a() {\n\tmu.Lock()\n}\n";
+        for print in ["DPrintf(\")\", f(x)); ", "/* Why. */ ", "if x > 1 { log.Println(x) }; "] {
+            assert_eq!(moved(go, 3, &go.replace("\tmu", &format!("\n\t{print}mu"))), Some(4), "{print}");
+        }
+        assert_eq!(moved(go, 3, &go.replace("\tmu", "\tx++; mu")), None);
+    }
+
+    #[test]
+    fn a_closing_brace_is_found_after_prints_in_blocks_and_after_a_move() {
+        let (a, b) = ("fn a() {\n{\nlet g = m.lock();\n}\n}\n", "fn b() {}\n");
+        let before = format!("impl S {{\n{b}{a}}}\n");
+        assert_eq!(moved(&before, 6, &before), Some(6));
+        assert_eq!(moved(&before, 6, &format!("impl S {{\n{a}{b}}}\n")), Some(5));
+        let printing = before.replace("fn a() {", "fn a() {\nfor x in y {\nif x {\nlog::info!(\n\"a\"\n);\n}\n}");
+        assert_eq!(moved(&before, 6, &printing), Some(13));
+        assert_eq!(moved(&before, 6, &printing.replace("log::info!", "stop")), None);
+    }
 
     #[test]
     fn an_edited_line_is_replaced_by_its_function() {

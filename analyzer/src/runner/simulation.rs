@@ -1,7 +1,9 @@
 //! The seeds and dates of simulated runs. The submodules handle hangs, tests that cannot be simulated, and the
 //! comparison of a run with its replay.
 
-pub(super) mod compare;
+pub(crate) mod compare;
+pub(crate) mod digest;
+pub(crate) mod earlier;
 pub(crate) mod hangs;
 pub(crate) mod left_out;
 pub(crate) mod recipe;

@@ -44,6 +44,22 @@ fn the_vectors_hold() {
 }
 
 #[test]
+fn a_moved_line_draws_as_it_did_before() {
+    let draws = |line: &str, moves: &[&str]| {
+        let rules = ["effect=preempt ppm=500000", "for=5 ppm=500000", "effect=choose kind=random salt=1"];
+        let mut plan = plan(7, &[&rules, moves].concat());
+        let mut arrive = |_| {
+            let rank = plan.preempt(at(line), Point::Sync).map(|it| it.amount);
+            let is_delayed = plan.delay(at(line), Point::Sync).is_some();
+            (rank, is_delayed, plan.choose(at(line), Choice::Random).unwrap().random.next())
+        };
+        Vec::from_iter((0..40).map(&mut arrive))
+    };
+    assert_eq!(draws("a:2", &["effect=line at=a:2 as=a:1"]), draws("a:1", &[]));
+    assert_ne!(draws("a:2", &[]), draws("a:1", &[]));
+}
+
+#[test]
 fn a_program_that_records_itself_gets_the_rules_of_all_tests() {
     let mut plan = Plan::load("peerscope-plan 1 7\npoint=lock\tfor=5\ttest=u\n").unwrap();
     assert!(plan.delay(at("a:1"), Point::Lock).is_none());

@@ -7,6 +7,7 @@
 
 mod bug_list;
 mod disk;
+mod edits;
 mod gaps;
 mod go_checks;
 mod links;

@@ -31,8 +31,8 @@ impl Repeat {
         let (path, mut plan) = (self.folder.join(schedules::SCHEDULE), None);
         if path.is_file() {
             let schedule = schedules::load(&path).ok()?;
-            let rules = schedules::fit(&path, &schedule, launcher.session().source_root()).ok()?;
-            plan = Some(schedules::install(&self.folder, schedule.seed, &rules).ok()?);
+            let fitted = schedules::fit(&path, &schedule, launcher.session().source_root()).ok()?;
+            plan = Some(fitted.install(&self.folder).ok()?);
         }
         let run = Run { variables: plan.as_slice(), test: self.test.as_deref(), others: &self.others, ..self.run };
         launcher.replay_in_detail(&Place::new(Some(&self.folder), Path::new("")).ok()?, &run, outcome, values.into())

@@ -26,6 +26,7 @@ use crate::runner::place::Place;
 use crate::runner::private;
 use crate::runner::recording::NO_MATCH;
 use crate::runner::recording::Unrecorded;
+use crate::runner::simulation::earlier;
 use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Target};
@@ -229,6 +230,9 @@ impl Soak<'_> {
         if let Some(cause) = &record.cause {
             let is_known = lock(&self.summary).records.values().any(|other| other.cause.as_ref() == Some(cause));
             let test = outcome.failed_tests(target.session().checks()).next();
+            if !is_known {
+                earlier::remember(target.session(), run, done.0.path(), outcome, test);
+            }
             record.replay = Some(match is_known && !self.plan.verify {
                 true => Replay::new(target, run, outcome, &[]),
                 false => Replay::verified(target, run, done, test, &[])?,

@@ -2,6 +2,7 @@
 //! one that shows the failure best is in the run's directory.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
@@ -16,6 +17,7 @@ use crate::engine::trial::{Setup, Trial};
 use crate::explore::fairness::Baseline;
 use crate::explore::pair::Watch;
 use crate::explore::plan::{self, Injection};
+use crate::explore::schedule::{DrawnAs, Schedule};
 use crate::explore::shrink;
 use crate::report::twin::PASSING;
 use crate::runner::Error;
@@ -73,6 +75,8 @@ pub(in crate::engine) struct Attempts<'a> {
     pub(in crate::engine) target: &'a dyn Target,
     pub(in crate::engine) folder: &'a Path,
     pub(in crate::engine) run: &'a Run<'a>,
+    /// The lines of the saved failure that it repeats, if any.
+    pub(in crate::engine) drawn_as: &'a DrawnAs,
     /// The bug that is being examined. A run that has several fails with this one.
     pub(in crate::engine) subject: Option<Cause>,
     /// What clocks decided in the control.
@@ -101,6 +105,7 @@ impl Attempts<'_> {
     ) -> Result<R, Error> {
         let mut text = plan::encode_all(setup.seed, &[plan, &setup.base].concat());
         text.extend(setup.watch.as_ref().map(Watch::encode));
+        text += &self.drawn_as.encode();
         let plan = schedules::install_text(folder, &text)?;
         let mut variables = [self.run.variables, &[plan]].concat();
         // Under madsim nothing is delayed, and the seed chooses the interleaving. Its default changes only once a second.
@@ -257,18 +262,56 @@ impl Attempts<'_> {
         Ok(())
     }
 
+    /// The schedule that repeats `trial` with `plan`, also after edits that move lines. `may_run` allows one more execution.
+    pub(in crate::engine) fn schedule_of(
+        &self,
+        trial: &Trial,
+        plan: &[Injection],
+        may_run: bool,
+    ) -> Result<Schedule, Error> {
+        let session = self.target.session();
+        let sources = schedules::sources(session.source_root());
+        let rules = [plan, &trial.used_base()].concat();
+        let schedule = Schedule::of(trial.setup.seed, self.run.seed.is_some(), &rules, &sources);
+        let schedule = schedule.on(session.date(self.run));
+        if self.run.seed.is_none() {
+            return Ok(schedule);
+        }
+        let mut lines = trial.lines_of_choices();
+        // A rule that leaves anything to chance draws wherever a task arrives, also where it then does nothing.
+        if plan.iter().any(Injection::is_random) {
+            lines.extend(trial.lines());
+            if may_run {
+                lines.extend(self.lines_of_census(trial)?);
+            }
+        }
+        Ok(schedule.drawing_at(&Vec::from_iter(lines.iter().map(String::as_str)), self.drawn_as, &sources))
+    }
+
+    /// Repeats `trial` with a census, which also shows the arrivals that have no event, such as atomic operations.
+    fn lines_of_census(&self, trial: &Trial) -> Result<BTreeSet<String>, Error> {
+        if trial.setup.base.iter().any(Injection::is_census) {
+            return Ok(BTreeSet::new());
+        }
+        let mut setup = trial.setup.clone();
+        setup.base.push(Injection::census());
+        let folder = self.folder.join("census");
+        let census = self.execute_in(&folder, &setup, &trial.plan);
+        let _ = fs::remove_dir_all(&folder);
+        match census {
+            Ok(census) => Ok(census.lines()),
+            Err(Error::Refused(_)) => Ok(BTreeSet::new()),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Runs `setup` with `plan`. If it passes, its traces and its schedule stay beside those of the failure.
     pub(super) fn keep_twin(&self, setup: &Setup, plan: &[Injection]) -> Result<Option<Trial>, Error> {
         let folder = self.folder.join(PASSING);
         let _ = fs::remove_dir_all(&folder);
         match self.execute_in(&folder, setup, plan) {
             Ok(twin) if twin.has_passed() => {
-                schedules::save(
-                    &folder,
-                    (setup.seed, self.run),
-                    &[plan, &twin.used_base()].concat(),
-                    self.target.session(),
-                )?;
+                schedules::save(&folder, &self.schedule_of(&twin, plan, false)?)?;
                 Ok(Some(twin))
             }
             Ok(_) | Err(Error::Refused(_)) => fs::remove_dir_all(&folder).map(|()| None).map_err(Error::at(&folder)),

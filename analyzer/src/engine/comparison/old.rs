@@ -109,8 +109,8 @@ impl Comparison {
             if is_skipped || old.session().is_interrupted() {
                 continue;
             }
-            let note = series.showing("repeating a failure in the old version", || retry::saved(&series, saved))?;
-            let note = note.map(|it| format!("in the old version, {it}"));
+            let lines = series.showing("repeating a failure in the old version", || retry::saved(&series, saved))?;
+            let note = lines.first().map(|it| format!("in the old version, {it}"));
             let failures = series.failures();
             let Some(done) = failures.iter().find(|done| done.verdict.is(aim)) else {
                 match saved.bug {

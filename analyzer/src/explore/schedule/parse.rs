@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use super::saved_run::{Digest, DrawingLine, SavedRun};
 use super::{Date, Failure, MAX_DELAY_NS, MAX_PAUSE_NS, MAX_RANK, POSITIVE, RANDOM, Schedule, TABLES, VERSION};
 use crate::explore::choices::Choice;
 use crate::explore::network::Fault;
@@ -43,6 +44,21 @@ impl<'t> Keys<'t> {
         self.take(key, &format!("an integer from {}{limit}", range.start()), |value| integer(value, &range))
     }
 
+    fn table(&mut self, key: &str) -> Result<Option<Keys<'t>>, Problem> {
+        let offset = self.table.get(key).map_or(0, |it| it.span().start);
+        self.take(key, &format!("a [{key}] table"), |it| Some(Keys { table: it.as_table()?.clone(), offset }))
+    }
+
+    fn tables(&mut self, key: &str) -> Result<Vec<Keys<'t>>, Problem> {
+        let tables = self.take(key, &format!("[[{key}]] tables"), |value| {
+            let table = |it: &Spanned<_>| {
+                Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start })
+            };
+            value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty())
+        })?;
+        Ok(tables.unwrap_or_default())
+    }
+
     fn require<T>(&self, key: &str, value: Option<T>) -> Result<T, Problem> {
         value.ok_or_else(|| (self.offset, format!("missing `{key}`; is this a complete schedule from --provoke?")))
     }
@@ -66,19 +82,11 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
     let seed = keys.number("seed", 0..=u64::MAX)?;
     let is_simulated = keys.take("simulated", "true or false", DeValue::as_bool)?;
     let date = keys.take("date", "a date in quotes, such as \"2026-01-31\"", |value| value.as_str()?.parse().ok())?;
-    let offset = keys.table.get("failure").map_or(0, |it| it.span().start);
-    let failure =
-        keys.take("failure", "a [failure] table", |it| Some(Keys { table: it.as_table()?.clone(), offset }))?;
-    let failure = failure.map(parse_failure).transpose()?;
+    let failure = keys.table("failure")?.map(parse_failure).transpose()?;
+    let run = keys.table("run")?.map(parse_run).transpose()?.unwrap_or_default();
     let mut entries = Vec::new();
     for key in TABLES {
-        let tables = keys.take(key, &format!("[[{key}]] tables"), |value| {
-            let table = |it: &Spanned<_>| {
-                Some(Keys { table: DeValue::as_table(it.get_ref())?.clone(), offset: it.span().start })
-            };
-            value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>().filter(|tables| !tables.is_empty())
-        })?;
-        for table in tables.into_iter().flatten() {
+        for table in keys.tables(key)? {
             if key != "delay" && is_simulated == Some(false) {
                 return Err((table.offset, format!("a {key} needs `simulated = true`")));
             }
@@ -94,7 +102,28 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
         date: date.unwrap_or(Date::UNNAMED),
         entries: keys.require("[[delay]]", Some(entries).filter(|all| !all.is_empty() || may_be_empty))?,
         failure,
+        run,
     })
+}
+
+fn parse_run(mut keys: Keys<'_>) -> Result<SavedRun, Problem> {
+    let mut digest = None;
+    if let Some(steps) = keys.number("steps", 0..=*POSITIVE.end())? {
+        let expected = "the digits that Peerscope has written for this number of steps";
+        let marks = keys.take("digest", expected, |value| Digest::parse_marks(value.as_str()?, steps))?;
+        digest = Some(Digest { test: keys.text("test")?, steps, marks: keys.require("digest", marks)? });
+    }
+    let lines = keys.tables("lines")?.into_iter().map(parse_drawing_line).collect::<Result<_, _>>()?;
+    keys.finish()?;
+    Ok(SavedRun { digest, lines })
+}
+
+fn parse_drawing_line(mut keys: Keys<'_>) -> Result<DrawingLine, Problem> {
+    let (at, anchor) = parse_line(&mut keys)?;
+    let at = keys.require("at", at)?;
+    let drawn_as = keys.text("drawn_as")?.unwrap_or_else(|| at.clone());
+    keys.finish()?;
+    Ok(DrawingLine { at, anchor: keys.require("text", anchor)?, drawn_as })
 }
 
 fn parse_step(mut keys: Keys<'_>) -> Result<Injection, Problem> {

@@ -18,14 +18,16 @@ impl Schedule {
     /// Moves each line whose function has left its file to the one of `candidates` that has it, if there is exactly one.
     pub(crate) fn follow_renames(&mut self, sources: Sources<'_>, candidates: impl Fn(&str) -> Vec<String>) {
         let entries = self.entries.iter_mut().map(|(it, anchor)| (&mut it.rule.at, &*anchor));
-        for (at, anchor) in entries.chain(self.failure.iter_mut().map(|it| (&mut it.at, &it.anchor))) {
-            let Some(((file, line), anchor)) = at.as_deref().and_then(split).zip(anchor.as_ref()) else { continue };
+        let optional = entries.chain(self.failure.iter_mut().map(|it| (&mut it.at, &it.anchor)));
+        let anchored = optional.filter_map(|(at, anchor)| at.as_mut().zip(anchor.as_ref()));
+        for (at, anchor) in anchored.chain(self.run.lines.iter_mut().map(|it| (&mut it.at, &it.anchor))) {
+            let Some((file, line)) = split(at) else { continue };
             let has_line = |other: &String| sources(other).is_some_and(|text| anchor.exact(&text).is_some());
             let is_gone =
                 sources(file).is_none_or(|text| source::lines(&text).all(|it| it.function != anchor.function));
             let others = if is_gone { candidates(file) } else { Vec::new() };
             if let [only] = &Vec::from_iter(others.into_iter().filter(has_line))[..] {
-                *at = Some(format!("{only}:{line}"));
+                *at = format!("{only}:{line}");
             }
         }
     }
@@ -48,6 +50,8 @@ impl Schedule {
         for (injection, anchor) in &mut self.entries {
             names.extend(injection.rule.test.iter_mut().chain(anchor.as_mut().map(|it| &mut it.function)));
         }
+        names.extend(self.run.lines.iter_mut().map(|line| &mut line.anchor.function));
+        names.extend(self.run.digest.as_mut().and_then(|digest| digest.test.as_mut()));
         if let Some(failure) = &mut self.failure {
             names.extend(failure.anchor.as_mut().map(|it| &mut it.function));
             names.extend(failure.test.iter_mut().chain(&mut failure.others).chain(&mut failure.rows));

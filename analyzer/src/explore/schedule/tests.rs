@@ -21,6 +21,40 @@ fn lines_in(source: &str) -> Result<Vec<String>, String> {
 }
 
 #[test]
+#[cfg(feature = "cli")]
+fn a_line_keeps_the_number_of_its_draws_through_edits_and_other_directories() {
+    let before = "func a() {\n\trand.Int()\n}\n";
+    let after = format!("// A comment.\n{before}");
+    let digest = Digest { test: Some("TestA".into()), steps: 2, marks: vec![1, 0xabcd] };
+    let save = |at, drawn_as: &DrawnAs, source: &str| {
+        let empty = Schedule::of(1, true, &[], &|_| None).with_digest(Some(digest.clone()));
+        empty.drawing_at(&[at, at, "/go/dependency.go:2"], drawn_as, &|_| Some(source.into()))
+    };
+    let text = "# A schedule for `peerscope test --schedule`.\nversion = 11\nseed = 1\nsimulated = true\n\n[run]\n\
+        test = \"TestA\"\nsteps = 2\ndigest = \"0001abcd\"\n\
+        lines = [\n  { at = \"a.go:2\", function = \"a\", text = \"rand.Int()\" },\n]\n";
+    let mut schedule = Schedule::parse(text).unwrap();
+    assert_eq!(schedule, save("a.go:2", &DrawnAs::default(), before));
+    assert_eq!(schedule.to_text(), text);
+    assert_eq!(schedule.drawn_as(&|_| Some(before.into())).encode(), "");
+
+    schedule.rename_files(|file| format!("p/{file}"));
+    let moved = schedule.drawn_as(&|_| Some(after.clone()));
+    assert_eq!(moved.encode(), "point=sync\tfor=0\teffect=line\tat=p/a.go:3\tas=a.go:2\n");
+    let saved_again = Schedule::parse(&save("p/a.go:3", &moved, &after).to_text()).unwrap();
+    assert_eq!(saved_again.drawn_as(&|_| Some(after.clone())).encode(), moved.encode());
+
+    for (from, to, why) in [
+        ("0001abcd", "0001", "invalid `digest`"),
+        ("0001abcd", "000\u{e9}bcd", "invalid `digest`"),
+        ("steps = 2", "steps = 9223372036854775807", "invalid `digest`"),
+        ("at = \"a.go:2\", ", "", "missing `at`"),
+    ] {
+        assert!(Schedule::parse(&text.replace(from, to)).unwrap_err().why.contains(why), "{to}");
+    }
+}
+
+#[test]
 fn version_1_opens_whole() {
     let rules = [
         Rule {
@@ -65,7 +99,7 @@ fn a_delay_follows_its_rust_function_and_needs_no_source_of_a_dependency() {
 #[test]
 fn errors_name_the_line_and_the_cause() {
     for (from, to, line, why) in [
-        ("version = 1", "version = 11\nnovel = 1", 1, "upgrade Peerscope"),
+        ("version = 1", "version = 12\nnovel = 1", 1, "upgrade Peerscope"),
         ("nth = 3", "nth = 0", 17, "invalid `nth`"),
         ("nth = 3", "ntth = 3", 17, "unknown key `ntth`"),
         ("\"700ms\"", "\"700", 18, "invalid TOML"),

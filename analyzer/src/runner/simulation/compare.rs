@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 use peerscope_format::value::{FromValue, Id, ValueRef};
 use regex::Regex;
-use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::facts::Facts;
 use crate::model::{Event, Trace};
@@ -27,12 +27,32 @@ const IDS: [&str; 13] =
 /// Rust's simulator gives each event its own nanosecond, so a note that only one run has shifts the events after it.
 const TOLERANCE_NS: u64 = 100;
 
+/// Prints can record thousands of events at one instant.
+const TOLERANCE_AFTER_EDIT_NS: u64 = 100_000;
+
+/// What two runs must have in common.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Sameness {
+    Exact,
+    /// The places in the source and the messages can differ.
+    AfterEdit,
+}
+
 /// Describes the first difference between the traces of two runs, in the test with this ID or else anywhere.
 pub(crate) fn difference(first: &[PathBuf], second: &[PathBuf], test: Option<&str>) -> Option<String> {
+    first_difference(first, second, test, Sameness::Exact)
+}
+
+/// The same for runs of two versions of the source. It ignores the places of events, and all `log` events.
+pub(crate) fn difference_after_edit(before: &[PathBuf], after: &[PathBuf], test: Option<&str>) -> Option<String> {
+    first_difference(before, after, test, Sameness::AfterEdit)
+}
+
+fn first_difference(first: &[PathBuf], second: &[PathBuf], test: Option<&str>, sameness: Sameness) -> Option<String> {
     let (mut first, mut second) = (traces(first, test), traces(second, test));
     loop {
         match (first.next(), second.next()) {
-            (Some(first), Some(second)) => match between(&first, &second, test) {
+            (Some(first), Some(second)) => match between(&first, &second, test, sameness) {
                 None => {}
                 difference => return difference,
             },
@@ -43,7 +63,7 @@ pub(crate) fn difference(first: &[PathBuf], second: &[PathBuf], test: Option<&st
 }
 
 /// The readable traces that have `test`, in an order that is the same in each run.
-fn traces<'f>(files: &'f [PathBuf], test: Option<&'f str>) -> impl Iterator<Item = Trace> + 'f {
+pub(super) fn traces<'f>(files: &'f [PathBuf], test: Option<&'f str>) -> impl Iterator<Item = Trace> + 'f {
     let mut files: Vec<_> = files.iter().collect();
     files.sort_by_cached_key(|file| {
         let process = Process::read(file.to_path_buf());
@@ -56,13 +76,23 @@ fn traces<'f>(files: &'f [PathBuf], test: Option<&'f str>) -> impl Iterator<Item
     })
 }
 
-fn between(first: &Trace, second: &Trace, test: Option<&str>) -> Option<String> {
-    let tolerance_ns = if first.sources().iter().any(|source| source.is_go()) { 0 } else { TOLERANCE_NS };
-    let (mut ones, mut others) = (steps(first, test), steps(second, test));
+fn between(first: &Trace, second: &Trace, test: Option<&str>, sameness: Sameness) -> Option<String> {
+    let tolerance_ns = match sameness {
+        _ if first.sources().iter().any(|source| source.is_go()) => 0,
+        Sameness::Exact => TOLERANCE_NS,
+        Sameness::AfterEdit => TOLERANCE_AFTER_EDIT_NS,
+    };
+    let (mut ones, mut others) = (steps(first, test, sameness), steps(second, test, sameness));
     loop {
         let (one, other) = (ones.next(), others.next());
         match (&one, &other) {
             (Some(one), Some(other)) if one.key == other.key && one.at_ns.abs_diff(other.at_ns) <= tolerance_ns => {}
+            // The two times would often look the same when rounded.
+            (Some(one), Some(other)) if one.key == other.key && sameness == Sameness::AfterEdit => {
+                let shift = duration::format(one.at_ns.abs_diff(other.at_ns));
+                let direction = if other.at_ns > one.at_ns { "later" } else { "earlier" };
+                return Some(format!("the replay {}, {shift} {direction} than the first run", other.words()));
+            }
             // A test that never ends is stopped later if it starts earlier.
             (None, _) if other.is_none() || test.is_some() && !has_ended(second, test) => return None,
             _ => {
@@ -81,16 +111,16 @@ fn has_ended(trace: &Trace, test: Option<&str>) -> bool {
     trace.events_of(&[Kind::TestEnd]).any(|end| is_of(end, test))
 }
 
-struct Step<'t> {
+pub(super) struct Step<'t> {
     event: Event<'t>,
     /// Since the start of the test.
     at_ns: u64,
     /// A hash that is equal for the same event of two runs.
-    key: u64,
+    pub(super) key: u64,
 }
 
 impl Step<'_> {
-    fn words(&self) -> String {
+    pub(super) fn words(&self) -> String {
         let (trace, id) = (self.event.trace(), self.event.id());
         let (author, text) = (words::names::author(trace, id), words::event_text(&Facts::new(trace, &[]), id));
         let src = self.event.src().map(|src| format!(" at {src}")).unwrap_or_default();
@@ -99,7 +129,11 @@ impl Step<'_> {
 }
 
 /// The events to compare. A test's goroutines can outlive it, so it counts only until its end.
-fn steps<'t>(trace: &'t Trace, test: Option<&str>) -> impl Iterator<Item = Step<'t>> + use<'t> {
+pub(super) fn steps<'t>(
+    trace: &'t Trace,
+    test: Option<&str>,
+    sameness: Sameness,
+) -> impl Iterator<Item = Step<'t>> + use<'t> {
     let bound = |kind| test.and_then(|_| trace.events_of(&[kind]).find(|event| is_of(*event, test)));
     let (begin, end) = (bound(Kind::TestBegin), bound(Kind::TestEnd));
     let events = trace.events().filter(move |event| {
@@ -115,29 +149,33 @@ fn steps<'t>(trace: &'t Trace, test: Option<&str>) -> impl Iterator<Item = Step<
     };
     // Only the runs of a search note how they use the clock, so a replay without a schedule has no such events.
     let is_note = |event: &Event<'_>| event.is_search_note() || matches!(event.topic(), Some("clock" | PRINTED_TOPIC));
+    let is_print = move |event: &Event<'_>| sameness == Sameness::AfterEdit && event.kind() == Some(Kind::Log);
     let mut numbers = FxHashMap::default();
-    events.filter(move |event| !is_first_use(event) && !is_note(event)).map(move |event| {
+    events.filter(move |event| !is_first_use(event) && !is_note(event) && !is_print(event)).map(move |event| {
         let at_ns = event.ts().saturating_sub(begin.map_or(0, Event::ts));
-        Step { event, at_ns, key: key(event, &mut numbers) }
+        Step { event, at_ns, key: key(event, &mut numbers, sameness) }
     })
 }
 
 /// `numbers` renumbers tasks and objects in the order of their appearance.
-fn key<'t>(event: Event<'t>, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>) -> u64 {
-    let (trace, mut key) = (event.trace(), FxHasher::default());
+fn key<'t>(event: Event<'t>, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>, sameness: Sameness) -> u64 {
+    let (trace, mut key) = (event.trace(), Key::default());
     let mut number = |sort, id| {
         let next = numbers.len();
         *numbers.entry((sort, id)).or_insert(next)
     };
     let task = event.task().map(|task| number("child", trace.tasks().id(task)));
     let peer = event.peer().map(|peer| trace.peers().id(peer));
-    (event.kind_name(), event.src(), task, peer, event.term()).hash(&mut key);
+    let src = if sameness == Sameness::Exact { event.src() } else { None };
+    (event.kind_name(), src, task, peer, event.term()).hash(&mut key);
     // Messages can hold anything, such as the name of a temporary file. A global object's `seq` spans all tests.
     let fields = event.record().fields().filter(|_| !matches!(event.kind(), None | Some(Kind::Log | Kind::TaskEnd)));
     // Only a rule for one line records the callers of a preemption.
     // A Unix socket usually has a temporary name.
     let is_compared = |name: &str| !matches!(name, "seq" | "why" | "rule" | "caller" | "overtaken_caller" | "listener");
-    for (name, _, value) in fields.filter(|(name, ..)| is_compared(name)) {
+    // The origin of a lost write is a hash of its line.
+    let is_place = |name: &str| sameness == Sameness::AfterEdit && matches!(name, "src" | "origin");
+    for (name, _, value) in fields.filter(|(name, ..)| is_compared(name) && !is_place(name)) {
         name.hash(&mut key);
         match (IDS.contains(&name).then(|| Id::from_value(value)).flatten(), value) {
             // Rust's objects are known by their address. Which address is used again depends on the size of the schedule.
@@ -145,11 +183,38 @@ fn key<'t>(event: Event<'t>, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>) 
                 if matches!(name, "lock" | "cond" | "chan" | "var") && !trace.source(event.source()).is_go() => {}
             (Some(id), _) => number(name, id).hash(&mut key),
             (None, ValueRef::U64(count)) => count.hash(&mut key),
-            (None, ValueRef::Text(text)) => without_pointers(text).hash(&mut key),
-            (None, other) => without_pointers(&other.to_string()).hash(&mut key),
+            (None, ValueRef::Text(text)) => comparable(text, sameness).hash(&mut key),
+            (None, other) => comparable(&other.to_string(), sameness).hash(&mut key),
         }
     }
     key.finish()
+}
+
+/// Schedules store hashes of these keys, so they must not change with the version of a library.
+#[derive(Default)]
+struct Key(u64);
+
+impl Hasher for Key {
+    fn write(&mut self, bytes: &[u8]) {
+        for chunk in bytes.chunks(8) {
+            let mut word = [0; 8];
+            word[..chunk.len()].copy_from_slice(chunk);
+            self.0 =
+                (self.0 ^ u64::from_le_bytes(word)).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29);
+        }
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
+    }
+}
+
+fn comparable(text: &str, sameness: Sameness) -> Cow<'_, str> {
+    static PLACE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"[\w./-]*\.(go|rs)(:[0-9]+)+").expect("a valid pattern"));
+    let text = without_pointers(text);
+    let has_place = sameness == Sameness::AfterEdit && (text.contains(".go:") || text.contains(".rs:"));
+    if has_place { PLACE.replace_all(&text, "").into_owned().into() } else { text }
 }
 
 fn without_pointers(text: &str) -> Cow<'_, str> {
@@ -159,8 +224,29 @@ fn without_pointers(text: &str) -> Cow<'_, str> {
 
 #[cfg(test)]
 mod tests {
-    use super::between;
+    use super::Sameness;
+    use crate::model::Trace;
     use crate::testing::trace_from_jsonl;
+
+    fn between(first: &Trace, second: &Trace, test: Option<&str>) -> Option<String> {
+        super::between(first, second, test, Sameness::Exact)
+    }
+
+    #[test]
+    fn an_edit_may_move_lines_and_add_prints_but_change_nothing_else() {
+        let run = |line: u32, print: &str, ts: u32, length: u32| {
+            let start =
+                format!(r#"{{"ts":1,"task":1,"kind":"task.begin","name":"f@a.rs:{line}","src":"a.rs:{line}"}}"#);
+            trace_from_jsonl(&format!(
+                "{start}\n{print}\n{{\"ts\":{ts},\"task\":1,\"kind\":\"sleep\",\"for\":{length}}}"
+            ))
+        };
+        let print = r#"{"ts":2,"task":2,"kind":"log","msg":"m"}"#;
+        let difference = |after| super::between(&run(5, "", 3, 1), &after, None, Sameness::AfterEdit);
+        assert_eq!(difference(run(9, print, 3, 1)), None);
+        assert!(difference(run(9, print, 3, 2)).unwrap().contains("but the replay has"));
+        assert!(difference(run(9, print, 2_000_003, 1)).unwrap().ends_with("2 ms later than the first run"));
+    }
 
     #[test]
     fn a_lock_at_another_address_makes_no_difference() {
