@@ -17,7 +17,10 @@ type contentLimits struct {
 	isWhole                bool // Strings are quoted, and bytes and times are shown.
 }
 
-const maxContentBytes = 600
+const (
+	maxContentBytes = 600
+	maxInnerBytes   = 48
+)
 
 // argumentContents is for an argument of a log message.
 var argumentContents = contentLimits{bytes: maxContentBytes, elements: 10, depth: 5}
@@ -47,7 +50,7 @@ func (c *contents) value(v reflect.Value, depth int) {
 	case kind == reflect.Interface:
 		c.value(v.Elem(), depth)
 	case kind == reflect.String && c.isWhole:
-		c.quote(v.String())
+		c.quote(v.String(), c.bytes)
 	case c.isTime(v):
 		c.time(v)
 	case kind == reflect.String && depth > 0 && v.Len() > maxTail:
@@ -59,10 +62,8 @@ func (c *contents) value(v reflect.Value, depth int) {
 		c.open = append(c.open, v)
 		c.value(v.Elem(), depth)
 		pop(&c.open)
-	case isEncoded(v) && c.isWhole && kind == reflect.Slice:
-		c.put("[]byte(")
-		c.quote(string(v.Bytes()))
-		c.put(")")
+	case isEncoded(v) && c.isWhole:
+		c.encoded(v.Bytes(), depth)
 	case isEncoded(v):
 		c.put("[" + strconv.Itoa(v.Len()) + " bytes]")
 	case kind == reflect.Slice, kind == reflect.Array:
@@ -81,13 +82,24 @@ func (c *contents) value(v reflect.Value, depth int) {
 	}
 }
 
-func (c *contents) quote(text string) {
-	if len(text) <= c.bytes {
+func (c *contents) quote(text string, most int) {
+	if len(text) <= most {
 		c.text = strconv.AppendQuote(c.text, text)
 		return
 	}
-	c.text = strconv.AppendQuote(c.text, text[:c.bytes])
-	c.put("…" + strconv.Itoa(len(text)-c.bytes) + " more bytes")
+	c.text = strconv.AppendQuote(c.text, text[:most])
+	c.put("…" + strconv.Itoa(len(text)-most) + " more bytes")
+}
+
+func (c *contents) encoded(bytes []byte, depth int) {
+	most := c.bytes
+	if depth > 0 {
+		// A saved state or a snapshot would hide the fields around it.
+		most = maxInnerBytes
+	}
+	c.put("[]byte(")
+	c.quote(string(bytes), most)
+	c.put(")")
 }
 
 func (c *contents) isTime(v reflect.Value) bool {
@@ -130,10 +142,15 @@ func (c *contents) fields(v reflect.Value, depth int) {
 			shown = append(shown, i)
 		}
 	}
+	room := c.bytes
 	c.list("{", "}", len(shown), len(shown), func(i int) {
 		c.put(v.Type().Field(shown[i]).Name)
 		c.put(":")
 		c.value(v.Field(shown[i]), depth+1)
+		if c.isWhole && depth == 0 {
+			// A long log must not push out the fields after it, so each field gets the room of a whole value.
+			c.bytes = len(c.text) + room
+		}
 	})
 }
 

@@ -5,10 +5,12 @@ pub(super) mod print;
 mod recordings;
 mod run;
 
+use std::io::{self, Write};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use peerscope_analyzer::report::duration;
+use peerscope_analyzer::report::escape::Escaped;
 
 /// The arguments that all of them have.
 #[derive(clap::Args)]
@@ -51,6 +53,10 @@ fn times(text: &str) -> Result<Times, &'static str> {
         return Err("the range ends before it begins");
     }
     Ok(Times { range, text: text.into() })
+}
+
+fn write_notes(notes: &[String], out: &mut dyn Write) -> io::Result<()> {
+    notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(note)))
 }
 
 #[cfg(test)]

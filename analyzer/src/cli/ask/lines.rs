@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, Write};
 use std::ops::RangeInclusive;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use peerscope_report::executions::files::{Site, Steps};
 use peerscope_report::executions::{Column, Counts, Recording, split};
@@ -26,7 +26,7 @@ body. Each --peer and each --time gets a column.
 
 Examples:
   peerscope lines 1                                        the functions that ran in the run of bug 1
-  peerscope lines 1 server.go:copyShard
+  peerscope lines 1 server.go:copyShard                    or only: copyShard
   peerscope lines run raft.go:AppendEntries --peer 0 --peer 2
   peerscope lines run relay.go --time ..4s --time 4s..     before and after a fault
 
@@ -81,10 +81,8 @@ struct Function {
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let run = run::find(&args.common)?;
-    // The name of a Rust method has colons too.
-    let (file, function) = match args.place.as_deref().map(|place| (place, place.split_once(':'))) {
-        Some((_, Some((file, function)))) => (Some(run.source_file(file)?), Some(function)),
-        Some((file, None)) => (Some(run.source_file(file)?), None),
+    let (file, function) = match &args.place {
+        Some(place) => find_place(place, &run).map(|(file, function)| (Some(file), function))?,
         None => (None, None),
     };
     let probe = Probe { files: Vec::from_iter(file.clone()), ..Probe::default() };
@@ -109,6 +107,34 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
         Format::Text => answer.write_text(out),
         Format::Json => report::write_json(out, &answer),
     })
+}
+
+/// Returns the file that `place` names, and the function if it names one.
+fn find_place<'p>(place: &'p str, run: &Run) -> Result<(PathBuf, Option<&'p str>), Failure> {
+    let is_file = |name: &str| name.ends_with(".go") || name.ends_with(".rs");
+    // The name of a Rust method has colons too.
+    if let Some((file, function)) = place.split_once(':').filter(|(file, _)| is_file(file)) {
+        return Ok((run.source_file(file)?, Some(function)));
+    }
+    if is_file(place) {
+        return Ok((run.source_file(place)?, None));
+    }
+    let (recording, _) = steps(run, &Probe::default())?;
+    let entries = recording.table.sites.iter().filter(|site| site.is_entry && has_name(&site.function, place));
+    let files = Vec::from_iter(BTreeSet::from_iter(entries.filter_map(|site| Some(split(&site.src)?.0))));
+    match files[..] {
+        [file] => Ok((run.source_file(file)?, Some(place))),
+        [] => Err(Failure::Usage(format!("no recorded function `{place}`; without it, `lines` lists the functions"))),
+        _ => {
+            let listed = names::enumerate(&Vec::from_iter(files.iter().map(|file| format!("{file}:{place}"))), 8);
+            Err(Failure::Usage(format!("`{place}` can mean {listed}; name one of those")))
+        }
+    }
+}
+
+/// The name of a method may lack its type.
+fn has_name(function: &str, name: &str) -> bool {
+    function.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with(['.', ':']))
 }
 
 /// Uses a recording at hand if that is complete, and otherwise replays the run.
@@ -197,7 +223,11 @@ fn functions(recording: &Recording, counts: &Counts) -> Vec<Function> {
         counts: counts.of(number).to_vec(),
     };
     let mut functions = Vec::from_iter(entries.map(function));
-    functions.sort_by(|one, other| split(&one.src).cmp(&split(&other.src)));
+    // The package under test comes first. Go names the files of the others from there.
+    functions.sort_by_cached_key(|function| {
+        let (file, line) = split(&function.src).unwrap_or_default();
+        (file.starts_with(".."), file.to_owned(), line)
+    });
     functions
 }
 
@@ -249,7 +279,7 @@ fn function_extents<'s>(
 fn select(name: &str, extents: &[(&str, RangeInclusive<u32>)]) -> Result<Vec<RangeInclusive<u32>>, Failure> {
     let is_meant = |(function, lines): &&(&str, RangeInclusive<u32>)| match name.parse() {
         Ok(line) => lines.contains(&line),
-        Err(_) => function.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with(['.', ':'])),
+        Err(_) => has_name(function, name),
     };
     let selected = Vec::from_iter(extents.iter().filter(is_meant).map(|(_, lines)| lines.clone()));
     if selected.is_empty() {
@@ -271,6 +301,7 @@ impl Answer {
             Some(counts) => row(counts.iter().map(u64::to_string).collect()),
             None => row(vec![String::new(); widths.len()]),
         };
+        super::write_notes(&self.notes, out)?;
         if self.columns != ["all"] {
             writeln!(out, "{}", Escaped(row(self.columns.clone())))?;
         }
@@ -304,6 +335,6 @@ impl Answer {
         if !unused_files.is_empty() {
             writeln!(out, "no calls in {}", Escaped(unused_files.join(", ")))?;
         }
-        self.notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(note)))
+        Ok(())
     }
 }

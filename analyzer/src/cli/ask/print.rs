@@ -76,7 +76,9 @@ struct Answer<'a> {
     matched: usize,
     /// The trace with the matched rows among its events.
     merged: Option<PathBuf>,
-    notes: Vec<String>,
+    /// What is wrong with the rows. It precedes them, because a reader may stop after the first ones.
+    warnings: Vec<String>,
+    hints: Vec<String>,
 }
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
@@ -85,17 +87,22 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let probe = parse(&args.words, &run)?;
     let (recording, executions) = executions(&run, &probe)?;
     let mut opened = run.open(recording)?;
-    let mut notes = std::mem::take(&mut opened.notes);
-    notes.extend(executions.gap);
+    let mut warnings = std::mem::take(&mut opened.notes);
+    warnings.extend(executions.gap);
 
     let mut answers = Answers::new(&opened.trace, executions.all, &opened.tests);
     let total = answers.rows.len();
     let times = args.time.unwrap_or_default();
     answers.rows.retain(|(execution, _)| times.range.contains(&execution.moment.ts));
-    notes.extend(answers.keep_matching(&query).map_err(Failure::at(&run.folder))?);
+    let mut hints = Vec::from_iter(answers.keep_matching(&query).map_err(Failure::at(&run.folder))?);
+
+    let shows_nothing = |(execution, _): &(Execution, Who)| execution.values.is_empty();
+    if !answers.rows.is_empty() && answers.rows.iter().all(shows_nothing) {
+        hints.push("to see a value here, such as a struct or a map, name it after the line".into());
+    }
 
     let merged = save(&answers, &run.folder.join(FOLDER)).unwrap_or_else(|error| {
-        notes.push(format!("the rows were not saved as events in {}: {error}", run.folder.display()));
+        hints.push(format!("the rows were not saved as events in {}: {error}", run.folder.display()));
         None
     });
     let answer = Answer {
@@ -105,7 +112,8 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
         total,
         matched: answers.rows.len(),
         merged,
-        notes,
+        warnings,
+        hints,
     };
     output::print(Exit::Clean, |out| match args.format {
         Format::Text => answer.write_text(out),
@@ -241,6 +249,7 @@ fn save(answers: &Answers<'_>, folder: &Path) -> io::Result<Option<PathBuf>> {
 
 impl Answer<'_> {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
+        super::write_notes(&self.warnings, out)?;
         for (src, text) in &self.lines {
             writeln!(out, "{}  {}", Escaped(src), Escaped(text))?;
         }
@@ -259,7 +268,7 @@ impl Answer<'_> {
         if let Some(merged) = &self.merged {
             writeln!(out, "among the messages: peerscope log {}", Escaped(quoted(merged)))?;
         }
-        self.notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(note)))
+        super::write_notes(&self.hints, out)
     }
 
     fn summary(&self) -> String {
@@ -294,7 +303,7 @@ impl Answer<'_> {
             "total": self.total,
             "matched": self.matched,
             "trace": self.merged.as_ref().map(|path| path.to_string_lossy()),
-            "notes": self.notes,
+            "notes": Vec::from_iter(self.warnings.iter().chain(&self.hints)),
         })
     }
 }

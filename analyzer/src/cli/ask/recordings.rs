@@ -12,6 +12,7 @@ use crate::cli::{Failure, input, progress, test};
 use crate::model::{TestId, Trace};
 use crate::runner::launcher::probe::{Original, Probe};
 use crate::runner::{cache, place, private, shell, target};
+use crate::words::names;
 
 /// How many recordings for questions a run keeps. Each can take a few hundred megabytes.
 const KEPT: usize = 6;
@@ -111,6 +112,20 @@ impl Run {
         result
     }
 
+    /// What may have made a replay differ.
+    fn suspects(&self, recording: &Recording) -> Vec<String> {
+        let mut suspects = Vec::new();
+        let variables = self.recipe.changed_variables();
+        if !variables.is_empty() {
+            suspects.push(format!("the environment, which has changed in {}", names::enumerate(&variables, 8)));
+        }
+        if recording.extent.probe.expressions.iter().any(|expression| expression.contains('(')) {
+            suspects.push("a call in an expression".into());
+        }
+        suspects.push("an edit since the run".into());
+        suspects
+    }
+
     /// Reads the trace of a recording.
     pub(super) fn open(&self, recording: Recording) -> Result<Opened, Failure> {
         let trace = input::open(&place::traces(&recording.directory))?.trace;
@@ -119,12 +134,9 @@ impl Run {
 
         let mut notes = Vec::from_iter(self.note_on_test());
         if let Some(difference) = &recording.extent.difference {
-            let has_call = recording.extent.probe.expressions.iter().any(|it| it.contains('('));
-            let suspects =
-                if has_call { "a call in an expression, or an edit since the run," } else { "an edit since the run" };
+            let suspects = self.suspects(&recording).join(", or ");
             notes.push(format!(
-                "the replay differs from the run, so this is about another run: {difference}. The cause can be {suspects} \
-                 or input that the seed does not control"
+                "the replay differs from the run, so this is about another run: {difference}. The cause can be {suspects}"
             ));
         }
         if recording.extent.was_stopped {

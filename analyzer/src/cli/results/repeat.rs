@@ -5,10 +5,12 @@ use std::path::{Path, PathBuf};
 use crate::cli::args::launch::When;
 use crate::engine::campaign::Done;
 use crate::engine::schedules;
+use crate::runner::Error;
 use crate::runner::launcher::Launcher;
 use crate::runner::launcher::detailed::Detailed;
 use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
+use crate::runner::simulation::replay::Replay;
 use crate::runner::target::Run;
 
 /// What it takes to repeat a finished run.
@@ -24,6 +26,14 @@ impl Repeat {
         // The time of the search does not limit the replay.
         let run = Run { allowance: None, echo: false, ..done.run };
         Repeat { folder: done.folder.clone(), run, test: done.test.clone(), others: done.others.clone() }
+    }
+
+    /// Leaves in the folder of the run what a later question needs to repeat it.
+    pub(crate) fn save(&self, outcome: &Outcome, launcher: &Launcher) -> Result<(), Error> {
+        let schedule = self.folder.join(schedules::SCHEDULE);
+        let options = if schedule.is_file() { vec!["--schedule".into(), schedule.into()] } else { Vec::new() };
+        let run = Run { test: self.test.as_deref(), others: &self.others, ..self.run };
+        Replay::new(launcher.target(), &run, outcome, &options).save(&self.folder, outcome, launcher.session())
     }
 
     /// Returns the story of the run, which had this `outcome`, if that is wanted and possible.

@@ -4,6 +4,7 @@ use super::causes;
 use super::summary::{Found, Summary, Test};
 use super::text::MAX_STORIES;
 use crate::cli::args::launch::When;
+use crate::cli::progress;
 use crate::cli::results::repeat::Repeat;
 use crate::engine::judge::test::TestResult;
 use crate::runner::launcher::Launcher;
@@ -23,6 +24,11 @@ pub(super) fn add(summary: &mut Summary, launcher: &Launcher, asked: Option<When
     }
     let tests = &summary.tests;
     let is_unfinished = |id: &_| tests.iter().any(|test| test.id == *id && test.result == TestResult::Unfinished);
+    for stopped in summary.stopped.iter().filter(|stopped| is_unfinished(&stopped.id)) {
+        if let Err(error) = Repeat::of(&stopped.longest).save(&stopped.longest.outcome, launcher) {
+            progress::say(&[format!("`print` and `lines` cannot ask about {}: {error}", stopped.id)]);
+        }
+    }
     // Tests that never end usually share one reason, and each replay takes several seconds.
     for stopped in summary.stopped.iter_mut().filter(|stopped| is_unfinished(&stopped.id)).take(MAX_STORIES) {
         stopped.story = Repeat::of(&stopped.longest).in_detail(&stopped.longest.outcome, launcher, values);

@@ -1,10 +1,13 @@
 //! What a run's folder knows about how to repeat the run, so that `print` and `lines` need only that folder.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
+use std::hash::{BuildHasher, BuildHasherDefault, RandomState};
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use rustc_hash::FxHasher;
 use serde::{Deserialize, Serialize};
 
 use crate::runner::outcome::{Outcome, Test};
@@ -34,6 +37,9 @@ pub(crate) struct Recipe {
     pub(crate) arguments: Arguments,
     /// The text of the schedule.
     pub(crate) schedule: Option<String>,
+    /// A digest of each variable of the environment. It is too short to give a secret away.
+    #[serde(default)]
+    environment: BTreeMap<String, u16>,
     /// Whether real time has ended the run.
     pub(crate) was_stopped: bool,
     pub(crate) has_hung: bool,
@@ -90,6 +96,7 @@ impl Recipe {
             directory,
             arguments,
             schedule,
+            environment: environment(),
             was_stopped: matches!(outcome.end, End::Interrupted | End::TookTooLong(_)),
             has_hung: matches!(outcome.end, End::Hung(_)),
             tests,
@@ -113,10 +120,25 @@ impl Recipe {
             .map_err(|error| Error::Other(format!("{}: {error}; record the run again", path.display())))
     }
 
+    /// The names of the variables that have changed since the run.
+    pub(crate) fn changed_variables(&self) -> Vec<String> {
+        let now = environment();
+        let names = BTreeSet::from_iter(now.keys().chain(self.environment.keys()));
+        names.into_iter().filter(|name| now.get(*name) != self.environment.get(*name)).cloned().collect()
+    }
+
     /// Whether this user has made the run. A folder from elsewhere must not decide which command a question runs.
     pub(crate) fn is_own(&self) -> bool {
         owner().is_ok_and(|owner| owner == self.owner)
     }
+}
+
+fn environment() -> BTreeMap<String, u16> {
+    // A shell changes these by itself.
+    let is_of_shell = |name: &OsString| ["_", "PWD", "OLDPWD", "SHLVL"].iter().any(|own| name == own);
+    let digest = |value: OsString| BuildHasherDefault::<FxHasher>::default().hash_one(value) as u16;
+    let variables = env::vars_os().filter(|(name, _)| !is_of_shell(name));
+    variables.map(|(name, value)| (name.to_string_lossy().into_owned(), digest(value))).collect()
 }
 
 /// A word that is chosen once for each cache, and that nobody else can read.
@@ -127,7 +149,7 @@ fn owner() -> Result<String, Error> {
     if let Ok(token) = fs::read_to_string(&path) {
         return Ok(token);
     }
-    let token = format!("{:016x}", std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), place::mark()));
+    let token = format!("{:016x}", RandomState::new().hash_one(place::mark()));
     fs::write(&path, &token).map_err(|error| cache::unwritable(&path, &error))?;
     Ok(token)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rustc_hash::FxHashMap;
 
-use super::log::Number;
+use super::log::{Kind, Number};
 use super::{Replay, StepId};
 use crate::executions::Execution;
 use crate::executions::files::Moment;
@@ -41,7 +41,9 @@ impl Replay {
             }
             let execution = &mut executions[index];
             execution.outcome = execution.outcome.or(step.outcome);
-            for value in step.values {
+            for mut value in step.values {
+                // The log has a function's parameters as assignments.
+                value.is_write &= !record.is(Kind::Enter);
                 let is_shown = execution.values.iter().any(|it| it.name == value.name && it.text == value.text);
                 if value.is_write || !is_shown {
                     execution.values.push(value);
