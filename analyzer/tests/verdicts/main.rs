@@ -14,6 +14,7 @@ mod links;
 mod nodes;
 mod nodes_process;
 mod project;
+mod questions;
 mod rafts;
 mod stubs;
 mod versions;

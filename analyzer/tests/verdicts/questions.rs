@@ -1,0 +1,103 @@
+//! `print` and `lines` on Go tests.
+
+use crate::project::{Project, folder};
+
+fn failed(test: &str) -> Project {
+    let project = Project::new(folder("questions"));
+    project.expect(&format!("peerscope test --simulate --seed 1 -o run -- $TESTS -run '{test}'"), 1, "");
+    project
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn the_recording_of_a_report_answers_without_a_replay() {
+    let project = failed("Sells|Passes");
+    let ask = |question: &str, patterns: &str| project.expect(&format!("peerscope {question} --recorded"), 0, patterns);
+    ask("print run till.go:26", "^5 executions$\n^ +4.001 s .*true .*len\\(known\\)=3\nnot note:");
+    ask("print run till.go:32 --where 'sale.Price==2'", "t.total becomes 3$\n^3 executions, 1 selected");
+    ask("print run till.go:26 --where outcome==true --last 1", "^ +5.001 s \n^5 executions, 2 selected, 1 shown");
+    ask(
+        "print run till.go:26 till.go:32 --time 1.5s..2.5s",
+        "till.go:26  false\ntill.go:32  \n8 executions, 2 selected",
+    );
+    project.expect("peerscope log run/print --topic print,lock", 0, "lock.acquired.*\\n.*false .*till.go:26");
+    ask("print run till.go:29", "^0 executions$");
+    ask("lines run", "^ +5  till.go:23  Till.Sell$\n^ +0  till.go  .*Till.Unused");
+    ask("lines run Sell --time ..3.5s --time 3.5s..", "^ +0 +2  27 +return$\n^ +3 +0  32 \nnot Total");
+    ask("lines run till.go:27 --format json", r#""function": ?"Till.Sell""#);
+
+    for (question, error) in [
+        ("print run till.go:30", "no recorded statement begins on line 30; try till.go:29 or till.go:31"),
+        ("print run till.go:999", "that file has 62 lines"),
+        ("print run total", "expected FILE:LINE"),
+        ("print run till.go:26 sale --recorded", "nothing is recorded about this"),
+        ("lines run till.go:Buy", "no recorded function `Buy`.*Till.Sell"),
+        ("lines run --peer 1", "no peers"),
+        ("lines run --test TestOther", "this run has TestSells and TestPasses"),
+        ("lines 7", "no bug 7"),
+    ] {
+        project.expect(&format!("peerscope {question}"), 2, error);
+    }
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn an_expression_is_shown_whole_and_changes_nothing() {
+    let project = failed("Sells");
+    let whole = r#"sale=\{Item:"a pen with a long name" Price:1\}  t=&\{sold:map\[\] total:0 opened:start\+"#;
+    let patterns = format!("{whole}\n<panic: .*index out of range\n^13 executions$\nnot note:");
+    let line = r#"peerscope print run till.go:26 till.go:28 till.go:51 sale t 't.sold[sale.Item][0].Price'"#;
+    project.expect(line, 0, &patterns);
+    project.expect("git status --porcelain", 0, "not till");
+    project.expect("peerscope print run till.go:26 price", 2, "till.go:26: `price`: undefined: price");
+    project.expect("peerscope print run till.go:26 't.mu.Lock()'", 2, "expected an expression with one value");
+}
+
+#[test]
+#[ignore = "slow; .ci/long runs it"]
+fn a_replay_that_differs_says_so() {
+    let project = failed("Sells");
+    project.expect(
+        "peerscope print run till.go:45 till.go:47 't.Total()'",
+        0,
+        "^note: the replay differs from the run",
+    );
+    project.expect("sed -i '1i // The lines move.' till.go && peerscope lines run Sell", 0, "^ +3  33 \nnot note:");
+    project.expect(
+        "sed -i 's/> 2/> 9/' till.go && SHOP=1 peerscope lines run Sell",
+        0,
+        "^ +5  33 \nthe replay differs.*changed in SHOP",
+    );
+}
+
+#[test]
+#[ignore = "slow; .ci/long runs it"]
+fn answers_cover_a_run_that_is_longer_than_the_log_of_values() {
+    let project = failed("Long");
+    project.expect("peerscope lines run sum --recorded", 0, "^ +900000  59 \nnot note:");
+    project.expect("peerscope print run till.go:32 --recorded", 0, "only 0 of the 1 statements");
+    project.expect("peerscope print run till.go:32", 0, "t.total becomes 7\nnot note:");
+    project.expect("peerscope print run till.go:59 --last 1", 0, "i=899999\nonly [0-9]+ of the 900000 statements");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_run_that_cannot_be_replayed_gets_a_remedy() {
+    let project = failed("Sells");
+    project.expect("peerscope test -o real -- $TESTS -run Passes", 0, "");
+    project.expect("peerscope lines real", 2, "did not run in the simulator.*peerscope soak");
+    // A folder from elsewhere can be read, but its command is not run.
+    project.expect(r#"sed -i 's/"owner":"/&x/' run/run.recipe && peerscope lines run Sell"#, 0, "^ +3  32 ");
+    project.expect("peerscope print run till.go:26 sale", 2, "is not run unasked.*peerscope test .*--seed 1");
+}
+
+#[test]
+#[ignore = "slow; .ci/long runs it"]
+fn an_open_bug_keeps_its_run_also_under_nodes() {
+    let project = Project::new(folder("../../../samples/go-store"));
+    project.expect("sed -i 's/bug == \"local-read\"/true/' server.go", 0, "");
+    project.expect("peerscope search -j 1 --for 60min -n 12 --until-failure -o runs -- $TESTS; rm -r runs", 0, "");
+    project.expect("peerscope lines 1 server.go:handle --peer 0 --peer 1", 0, "peer 0 +peer 1\nnot note:");
+    project.expect("peerscope print 1 server.go:12 m", 0, "peer 2 +m=\\{\nnot note:");
+    project.expect("peerscope bugs --close 1 && peerscope lines 1", 2, "bug 1 is closed");
+}
