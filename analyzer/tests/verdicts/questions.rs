@@ -20,7 +20,7 @@ fn the_recording_of_a_report_answers_without_a_replay() {
         "print run till.go:26 till.go:32 --time 1.5s..2.5s",
         "till.go:26  false\ntill.go:32  \n8 executions, 2 selected",
     );
-    project.expect("peerscope log run/print --topic print,lock", 0, "lock.acquired.*\\n.*false .*till.go:26");
+    project.expect("peerscope log run/print --topic print,lock", 0, "lock.acquire .*\\n.*false .*till.go:26");
     ask("print run till.go:29", "^0 executions$");
     ask("lines run", "^ +5  till.go:23  Till.Sell$\n^ +0  till.go  .*Till.Unused");
     ask("lines run Sell --time ..3.5s --time 3.5s..", "^ +0 +2  27 +return$\n^ +3 +0  32 \nnot Total");

@@ -38,8 +38,11 @@ pub(super) fn finish(
     let traces = place::traces(directory);
     let was_stopped = matches!(end, End::Interrupted | End::TookTooLong(_));
     let is_comparable = !was_stopped && !original.traces.is_empty();
-    let difference =
-        if is_comparable { compare::difference(original.traces, &traces, Some(original.test)) } else { None };
+    let difference = if is_comparable {
+        compare::difference_after_edit(original.traces, &traces, Some(original.test))
+    } else {
+        None
+    };
 
     let table = Table::load(directory).map_err(Error::Other)?;
     let mut files = BTreeSet::from_iter(table.sites.iter().filter_map(|site| Some(split(&site.src)?.0)));
