@@ -18,6 +18,8 @@ pub(crate) fn access<A, T: Ord>(atomic: &A, operation: impl FnOnce() -> (T, T)) 
     if let Some(mut baton) = baton {
         watched.into_iter().for_each(|point| baton.record_atomic(point, address, old != new));
         baton.accessed(address, Change::between(&old, &new));
+    } else {
+        crate::probe::values::note_atomic();
     }
     old
 }

@@ -67,6 +67,17 @@ impl Baton {
         Some(Baton(STATE.load(Relaxed)))
     }
 
+    /// Returns to the program, whose operations are no steps until [`Baton::pick_up`].
+    pub(crate) fn put_aside(self) {
+        core::mem::forget(self);
+    }
+
+    /// # Safety
+    /// The calling thread must have put the baton aside.
+    pub(crate) unsafe fn pick_up() -> Baton {
+        Baton(STATE.load(Relaxed))
+    }
+
     /// Waits for the first turn of a new thread.
     pub(crate) fn receive(own: &Turn) -> Baton {
         own.wait();

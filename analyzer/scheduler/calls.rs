@@ -5,6 +5,7 @@ use crate::baton::Baton;
 use crate::clock::{MONOTONIC, REALTIME, SECOND};
 use crate::files::{CHANGING, FileType, file_type};
 use crate::kernel::{self, *};
+use crate::probe::values;
 use crate::protocol::{Choice, Refusal};
 use crate::queue::NEVER;
 
@@ -44,6 +45,7 @@ pub(crate) unsafe fn dispatch(number: usize, arguments: Arguments) -> isize {
                     baton.on_machine(number, arguments, |baton| baton.simulate(number, arguments))
                 })
             }),
+            None if values::is_evaluating() => values::answer(number, arguments),
             None => kernel::call(number, arguments),
         }
     }

@@ -71,7 +71,7 @@ impl Clock {
     }
 }
 
-fn is_wall_clock(clock: usize) -> bool {
+pub(crate) fn is_wall_clock(clock: usize) -> bool {
     const REALTIME_COARSE: usize = 5;
     const TAI: usize = 11;
     matches!(clock as u32 as usize, REALTIME | REALTIME_COARSE | TAI)

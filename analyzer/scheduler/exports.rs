@@ -276,6 +276,7 @@ unsafe extern "C" fn pthread_setname_np(handle: usize, name: *const c_char) -> c
 #[no_mangle]
 extern "C" fn peerscope_scheduler_attach(tasks: extern "C" fn() -> u64) -> Option<extern "C" fn() -> u64> {
     extern "C" fn stamp() -> u64 {
+        crate::probe::values::note_event();
         Baton::take().map_or(0, |mut baton| baton.stamp())
     }
     let mut baton = Baton::take()?;

@@ -18,6 +18,7 @@ use crate::machines::{MachineId, Machines};
 use crate::notes::{LAB_RECORDS, Notes};
 use crate::owners::Owners;
 use crate::plan::{Injection, Plan};
+use crate::probe::Probe;
 use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED};
 use crate::protocol::{MAX_RECORDS, TASK, Unordered, WakerCall, mix};
 use crate::queue::{CALM_SEEDS, CALM_SLICE, NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
@@ -132,6 +133,7 @@ pub(crate) struct Simulation {
     pub(crate) places: Places,
     pub(crate) log: Log,
     pub(crate) notes: Notes,
+    pub(crate) probe: Probe,
     /// Returns [`Record::tasks`] for the calling thread. It only reads thread-local variables.
     pub(crate) recorder: Option<extern "C" fn() -> u64>,
     pub(crate) steps: u64,
@@ -174,6 +176,7 @@ impl Simulation {
             places,
             log,
             notes: Notes::None,
+            probe: Probe::default(),
             recorder: None,
             steps: 0,
             changed_at: 0,
@@ -286,7 +289,15 @@ impl Simulation {
 
     /// A time for an event that differs from all earlier ones. It does not move the clock.
     pub(crate) fn stamp(&mut self) -> u64 {
-        self.stamp = self.queue.now.max(self.stamp + 1);
+        self.stamp = self.next_stamp();
+        self.stamp
+    }
+
+    pub(crate) fn next_stamp(&self) -> u64 {
+        self.queue.now.max(self.stamp + 1)
+    }
+
+    pub(crate) fn last_stamp(&self) -> u64 {
         self.stamp
     }
 

@@ -47,6 +47,9 @@ unsafe extern "C" fn start(count: c_int, arguments: usize, mut environment: *con
     let plan = variable("PEERSCOPE_PLAN").filter(|path| !path.is_empty()).map_or_else(Plan::default, |path| {
         read_plan(path).unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_PLAN"))
     });
+    if let Some(path) = variable(crate::probe::protocol::VARIABLE) {
+        crate::probe::open(path).unwrap_or_else(|| kernel::give_up("it cannot map the file for the lines that run"));
+    }
     use_one_processor(log.get(Header::Processor) as usize);
     let files = Files::new(variable("TMPDIR"));
     let date = variable("PEERSCOPE_DATE").and_then(|text| text.to_str().ok()?.parse().ok());

@@ -73,6 +73,8 @@ mod facade;
 mod runner;
 #[cfg(feature = "cli")]
 mod rust_lab;
+#[cfg(feature = "cli")]
+mod rust_probe;
 pub mod testing;
 
 #[cfg(feature = "cli")]

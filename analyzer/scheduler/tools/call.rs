@@ -2,7 +2,7 @@
 
 use std::env;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 pub(crate) struct Call(pub(crate) Vec<OsString>);
@@ -23,6 +23,11 @@ impl Call {
     /// The position of the crate's root file.
     pub(crate) fn root(&self) -> Option<usize> {
         self.texts().position(|word| word.ends_with(".rs"))
+    }
+
+    /// Cargo gives a relative path for the members of the workspace.
+    pub(crate) fn is_of_member(&self) -> bool {
+        self.root().is_some_and(|root| Path::new(&self.0[root]).is_relative())
     }
 
     /// The directory of the outputs, and their name without an extension. A build script that tests the compiler has none.

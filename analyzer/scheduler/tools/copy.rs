@@ -10,6 +10,7 @@ use std::{env, fs};
 
 use crate::call::{Call, variable};
 use crate::gaps::{self, Gap};
+use crate::recipe;
 
 pub(crate) const LAB: &str = "PEERSCOPE_LAB";
 /// The parts that a solution's copy can do without.
@@ -73,8 +74,10 @@ fn first_that_compiles(mut call: Call, original: &Call, kind: &str) -> io::Resul
     }
     loop {
         let options = scenarios.iter().map(|name| format!("--cfg=peerscope_{name}").into());
-        let done = run(&Call(call.0.iter().cloned().chain(options).collect()))?;
+        let attempt = Call(call.0.iter().cloned().chain(options).collect());
+        let done = run(&attempt)?;
         if done.status.success() {
+            recipe::save(&attempt)?;
             return Ok((done, failures));
         }
         let messages = String::from_utf8_lossy(&done.stderr);

@@ -8,6 +8,7 @@ mod copy;
 mod edits;
 mod gaps;
 mod madsim;
+mod recipe;
 mod runner;
 mod tokio;
 mod wrapper;

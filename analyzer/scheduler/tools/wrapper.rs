@@ -10,7 +10,7 @@ use std::{env, fs};
 
 use crate::call::{Call, variable};
 use crate::gaps::{self, Gap};
-use crate::{copy, madsim, tokio};
+use crate::{copy, madsim, recipe, tokio};
 
 const FLAGS: [&str; 5] =
     ["-Cforce-frame-pointers=yes", "-Cstrip=none", "-Csplit-debuginfo=off", "-l", "dylib=peerscope_scheduler"];
@@ -59,6 +59,9 @@ pub(crate) fn compile(directory: &Path, words: Vec<OsString>) -> io::Result<()> 
         }
         unedited.push(gap("madsim"));
     }
+    if call.is_of_member() {
+        recipe::save(&call)?;
+    }
     if let Some(result) = copy::compile_member(&call) {
         return result;
     }
@@ -98,10 +101,8 @@ fn add_flags(call: &mut Call, directory: &Path) -> io::Result<()> {
     if call.texts().any(|word| word.starts_with("--remap-path-prefix")) {
         flags.push(format!("--remap-path-prefix={0}={0}", env::current_dir()?.display()));
     }
-    // Cargo gives a relative path for the members of the workspace.
-    let is_member = call.root().is_some_and(|root| Path::new(&call.0[root]).is_relative());
     let expansion = variable("PEERSCOPE_EXPANSION");
-    if is_member && !expansion.is_empty() && needs_expansion(variable("CARGO_MANIFEST_DIR").as_ref()) {
+    if call.is_of_member() && !expansion.is_empty() && needs_expansion(variable("CARGO_MANIFEST_DIR").as_ref()) {
         flags.push(expansion);
     }
     if env::var_os(copy::LAB).is_some() && LAB_NETWORK.contains(&&*variable("CARGO_CRATE_NAME")) && !call.has("--test")

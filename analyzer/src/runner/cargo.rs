@@ -8,11 +8,13 @@ pub(crate) mod command;
 pub(crate) mod copies;
 mod event;
 mod events;
+pub(crate) mod executions;
 mod functions;
 mod gaps;
 mod lab;
 mod nextest;
 mod output;
+pub(crate) mod probe;
 pub(crate) mod process;
 #[path = "../../scheduler/protocol.rs"]
 #[rustfmt::skip]

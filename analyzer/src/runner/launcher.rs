@@ -213,7 +213,7 @@ impl Launcher {
         let run = Run { echo: false, allowance: None, has_started: None, jobs: None, ..*run };
         let end = match (self, probe) {
             (Launcher::Command(target), _) => target.probe(probe, &run, original.test, directory)?,
-            (Launcher::Rust(_), Some(_)) => return Err(Error::Other("lines of Rust are not recorded".into())),
+            (Launcher::Rust(target), Some(probe)) => target.probe(probe, &run, original.traces, directory)?,
             (Launcher::Rust(_), None) => return Err(Error::Other("only Go records all values of a run".into())),
         };
         let extent =

@@ -7,10 +7,10 @@ use tempfile::TempDir;
 use super::{Done, shell};
 
 /// A workspace with a build directory of its own.
-struct Project(TempDir);
+pub(super) struct Project(TempDir);
 
 impl Project {
-    fn new(files: &[(&str, &[u8])]) -> Project {
+    pub(super) fn new(files: &[(&str, &[u8])]) -> Project {
         let root = tempfile::tempdir().unwrap();
         for (path, content) in files {
             let path = root.path().join(path);
@@ -19,7 +19,7 @@ impl Project {
         Project(root)
     }
 
-    fn run(&self, line: &str) -> Done {
+    pub(super) fn run(&self, line: &str) -> Done {
         shell(&format!("unset CARGO_TARGET_DIR RUSTFLAGS; cd '{}' && {line}", self.0.path().display()), &[])
     }
 

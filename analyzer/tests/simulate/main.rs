@@ -10,6 +10,7 @@ mod node_processes;
 mod nodes;
 mod panics;
 mod protocols;
+mod questions;
 mod rust_labs;
 mod scenarios;
 mod setups;

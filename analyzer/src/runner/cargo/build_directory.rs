@@ -11,6 +11,9 @@ use crate::runner::cache;
 /// can share the directory.
 type Stamp = (String, BTreeMap<String, String>);
 
+/// The directory of the builds for `peerscope print` and `peerscope lines`, in that of a profile.
+pub(super) const PROBES: &str = "asks";
+
 pub(super) fn inside(target: &Path) -> io::Result<PathBuf> {
     std::path::absolute(target.join("peerscope-simulate"))
 }
@@ -79,7 +82,7 @@ fn duplicate(from: &Path, to: &Path) -> io::Result<()> {
         let is_test = from.ends_with("deps") && source.extension().is_none();
         // The compiler replaces these files, and never writes into them.
         let is_library = source.extension().is_some_and(|it| it == "rlib" || it == "rmeta" || it == "so");
-        if is_test || ["incremental", "copies"].iter().any(|name| source.ends_with(name)) {
+        if is_test || ["incremental", "copies", PROBES].iter().any(|name| source.ends_with(name)) {
             continue;
         } else if metadata.is_dir() {
             duplicate(&source, &copy)?;

@@ -134,7 +134,7 @@ fn directory_of(package: &Package) -> PathBuf {
     package.manifest_path.with_file_name("")
 }
 
-fn write(sources: &Sources, copy: &Path) -> io::Result<()> {
+pub(super) fn write(sources: &Sources, copy: &Path) -> io::Result<()> {
     // A module that the user has deleted must be missing here too, and no old link may lead a write to the user's files.
     if copy.exists() {
         fs::remove_dir_all(copy)?;
@@ -148,7 +148,7 @@ fn write(sources: &Sources, copy: &Path) -> io::Result<()> {
 }
 
 /// Links all that `copy` lacks to the `original`. The code can name any file, with `include_bytes!` or `#[path]`.
-fn link_the_rest(original: &Path, copy: &Path) -> io::Result<()> {
+pub(super) fn link_the_rest(original: &Path, copy: &Path) -> io::Result<()> {
     for entry in fs::read_dir(original)? {
         let entry = entry?;
         let counterpart = copy.join(entry.file_name());

@@ -14,6 +14,7 @@ use peerscope_format::value::Value;
 
 pub(super) use self::nodes::Nodes;
 use super::event::{Event, warning};
+use super::executions::{Actor, Moment};
 use super::functions;
 use super::lab::Lab;
 use super::output::Panic;
@@ -193,9 +194,29 @@ impl<'a> Translator<'a> {
 
     /// The task that the record's thread is running.
     fn task(&mut self) -> u64 {
-        let [own, current] = self.record.tasks;
-        let polled = self.lab.running(self.record.thread).1;
-        if current != 0 && current != own { current.into() } else { polled.unwrap_or(self.me().id) }
+        // The trace lists every actor that has an event.
+        self.me();
+        self.task_of(self.record.thread, self.record.task, self.record.tasks)
+    }
+
+    /// The same for these fields of a record.
+    fn task_of(&self, thread: u32, task: u32, [own, current]: [u32; 2]) -> u64 {
+        if current != 0 && current != own {
+            return current.into();
+        }
+        let actor = if task == 0 { thread } else { task };
+        self.lab.running(thread).1.or(self.id(actor)).unwrap_or(0)
+    }
+
+    /// As [`Event::peer`].
+    fn peer_of(&self, thread: u32) -> usize {
+        self.lab.running(thread).0.max(self.nodes.machine(thread))
+    }
+
+    /// The actor of a line that has run after the latest record.
+    pub(super) fn actor_of(&self, Moment { thread, task, tasks, .. }: Moment) -> Actor {
+        let task = u32::try_from(self.task_of(thread, task, tasks)).unwrap_or(0);
+        Actor { task, peer: self.peer_of(thread) as u32 }
     }
 
     fn emit<const N: usize>(&mut self, kind: &'static str, fields: [(&'static str, Option<Value>); N]) {
@@ -204,7 +225,7 @@ impl<'a> Translator<'a> {
         // With room for `src`, and for two fields that the caller may add.
         let mut present = Vec::with_capacity(fields.iter().filter(|(_, value)| value.is_some()).count() + 3);
         present.extend(fields.into_iter().chain([("src", src)]).filter_map(|(name, value)| Some((name, value?))));
-        let peer = self.lab.running(self.record.thread).0.max(self.nodes.machine(self.record.thread));
+        let peer = self.peer_of(self.record.thread);
         self.events.push(Event { peer, ..Event::new(ts, task, kind, present) });
     }
 

@@ -48,8 +48,7 @@ pub(super) struct MissingEdits(Vec<(String, String)>);
 
 impl MissingEdits {
     pub(super) fn of(binary: &Path) -> MissingEdits {
-        let list = fs::read_to_string(binary.with_extension("gaps"));
-        let list = list.ok().or_else(|| fs::read_to_string(list_of_original(binary)?).ok()).unwrap_or_default();
+        let list = file_beside(binary, "gaps").and_then(|path| fs::read_to_string(path).ok()).unwrap_or_default();
         let lines = list.lines().filter_map(|line| line.split_once('\t'));
         MissingEdits(lines.map(|(edit, detail)| (edit.to_owned(), detail.to_owned())).collect())
     }
@@ -81,13 +80,18 @@ fn describe(edit: &str, detail: &str, course: Option<Course>) -> Option<Gap> {
     })
 }
 
-/// Cargo runs a program or an example as a link or a copy, whose name lacks the hash. This finds the list of the original.
-fn list_of_original(binary: &Path) -> Option<PathBuf> {
+/// The file with this `extension` that the wrapper has written for a binary.
+pub(super) fn file_beside(binary: &Path, extension: &str) -> Option<PathBuf> {
+    let own = binary.with_extension(extension);
+    if own.is_file() {
+        return Some(own);
+    }
+    // Cargo runs a program or an example as a link or a copy, whose name lacks the hash.
     let directory = binary.parent().filter(|directory| !directory.ends_with("deps"))?;
     let prefix = format!("{}-", binary.file_name()?.to_str()?.replace('-', "_"));
     let is_candidate = |list: &PathBuf| {
         let name = list.file_name().unwrap_or_default().to_string_lossy();
-        name.starts_with(&prefix) && name.ends_with(".gaps")
+        name.starts_with(&prefix) && list.extension().is_some_and(|it| it == extension)
     };
     let folders = [directory.to_owned(), directory.join("deps")];
     let files = folders.iter().flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());

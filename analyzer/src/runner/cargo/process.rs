@@ -6,12 +6,13 @@ mod trace;
 mod verdicts;
 
 use std::fs::{self, File};
-use std::io::{self, BufReader, PipeReader, PipeWriter, Read, Write};
+use std::io::{self, BufReader, PipeReader, PipeWriter, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use super::executions::{self, read_words};
 use super::output::Output;
 use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record, Unordered};
 use super::suite::{Suite, Unit};
@@ -22,6 +23,7 @@ use crate::runner::simulation::replay::MADSIM_SEED;
 use crate::runner::supervisor::{End, ns};
 use crate::rust_lab::Course;
 
+pub(crate) use self::trace::context_of;
 pub(crate) use super::protocol::MAX_TESTS;
 
 const LOG: &str = "scheduler.log";
@@ -167,6 +169,7 @@ impl<'s> Process<'s> {
         let own = fs::read_link("/proc/self")?.to_string_lossy().parse().map_err(io::Error::other)?;
         let numbers = [own, os::descriptor(&log), os::descriptor(&asking), os::descriptor(&listening)];
         command.env(protocol::VARIABLE, numbers.map(|number| format!("{number:11}")).concat());
+        command.envs(suite.executions.iter().map(|file| (executions::VARIABLE, &file.path)));
         // The scheduler knows the states of the threads, which the recorder would look for in `/proc`.
         command.env("PEERSCOPE_CENSUS", "off");
         if suite.course == Some(Course::MadRaft) && std::env::var_os(MADSIM_SEED).is_none() {
@@ -345,10 +348,4 @@ fn status(directory: &Path) -> Option<(bool, Duration)> {
 
 fn bytes(words: &[u64]) -> Vec<u8> {
     words.iter().flat_map(|word| word.to_ne_bytes()).collect()
-}
-
-fn read_words<const N: usize>(input: &mut impl Read) -> io::Result<[u64; N]> {
-    let mut words = [[0; 8]; N];
-    input.read_exact(words.as_flattened_mut())?;
-    Ok(words.map(u64::from_ne_bytes))
 }

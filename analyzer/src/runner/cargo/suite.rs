@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::{env, fs};
 
 use super::copies::Copies;
+use super::executions::Executions;
 use super::gaps::{Gap, MissingEdits};
 use super::symbols::Symbols;
 use super::toolchain::{self, TARGET, Toolchain};
@@ -32,6 +33,7 @@ const MODES: [&str; 4] = ["--ignored", "--include-ignored", "--bench", "--test"]
 /// How many tests of a process run at a time by default. A simulated program sees as many processors.
 const TEST_THREADS: &str = "4";
 
+#[derive(Clone)]
 pub(crate) struct Binary {
     pub(super) path: PathBuf,
     pub(super) symbols: Arc<Symbols>,
@@ -89,6 +91,8 @@ pub(crate) struct Suite {
     pub(crate) graph: BuildGraph,
     /// Of a lab that is built from an edited copy.
     pub(crate) course: Option<Course>,
+    /// Where its one process records the lines that run, if a binary was edited for that.
+    pub(crate) executions: Option<Executions>,
     /// Returns the Cargo command again, for its doc tests alone. Our wrapper writes to the given directory.
     /// The flag also builds the packages that seemed unused.
     pub(crate) with_doc_tests: Option<Box<CargoCall>>,

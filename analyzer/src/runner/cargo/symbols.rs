@@ -1,5 +1,6 @@
 //! Reads a binary's debug information: which return addresses are in the user's code, and what that code calls.
 
+use std::collections::BTreeMap;
 use std::ffi::CStr;
 use std::path::{Path, PathBuf};
 use std::slice;
@@ -12,6 +13,7 @@ use super::functions;
 use super::protocol::{self, Origin, Place};
 use super::source::Source;
 use crate::parallel::lock;
+use crate::rust_probe::Columns;
 
 /// What is at one return address.
 #[derive(Default)]
@@ -67,6 +69,8 @@ pub(crate) struct Symbols {
     cache: Mutex<Cache>,
     source: Mutex<Source>,
     environment_lock: OnceLock<u64>,
+    /// By file, how edits have moved the code in its lines.
+    columns: BTreeMap<String, Columns>,
 }
 
 impl Symbols {
@@ -79,7 +83,18 @@ impl Symbols {
             cache: Mutex::default(),
             source: Mutex::default(),
             environment_lock: OnceLock::new(),
+            columns: BTreeMap::new(),
         }
+    }
+
+    /// Those of a `binary` that was built from edited copies. They give the same answers for the same code.
+    pub(super) fn of_copy(&self, binary: &Path, columns: BTreeMap<String, Columns>) -> Symbols {
+        Symbols { columns, ..Symbols::new(binary, &self.root, &self.target) }
+    }
+
+    fn original_column(&self, src: &str, column: u32) -> Option<usize> {
+        let (file, line) = src.rsplit_once(':')?;
+        Some(self.columns.get(file)?.original(line.parse().ok()?, column as usize))
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {
@@ -136,7 +151,8 @@ impl Symbols {
             let in_library = frame.location.as_ref().and_then(|it| library_line(it.file?, it.line?));
             let location = frame.location.filter(|_| !place.is_tracked && !path.starts_with("peerscope_format::"));
             if let Some((src, column)) = location.and_then(|it| Some((self.own_line(it.file?, it.line?)?, it.column))) {
-                let column = column.unwrap_or(0) as u16;
+                let column = column.unwrap_or(0);
+                let column = self.original_column(&src, column).unwrap_or(column as usize) as u16;
                 let is_await = lock(&self.source).is_await(&self.root, &src, column.into());
                 place = Place { line: protocol::hash(&src), column, is_await, ..Place::default() };
                 return Frame {

@@ -2,6 +2,7 @@
 //!
 //! The compiler's flags come from a wrapper of `rustc`, because `RUSTFLAGS` would replace those of the user's configuration.
 
+use std::ffi::OsStr;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -147,6 +148,8 @@ impl Toolchain {
         cargo.env("PATH", env::join_paths(paths.chain([self.directory.clone()])).unwrap_or_default());
         cargo.env(format!("CARGO_TARGET_{}_RUNNER", TARGET.to_uppercase().replace('-', "_")), RUNNER);
         cargo.env("PEERSCOPE_CALLS", calls);
+        let inherited = Vec::from_iter(env::vars_os().map(|(name, _)| name));
+        cargo.env("PEERSCOPE_INHERITED", inherited.join(OsStr::new("=")));
         // Rustdoc links doc tests without the wrapper.
         cargo.env("LIBRARY_PATH", env::join_paths(own_libraries.chain([self.directory.clone()])).unwrap_or_default());
     }

@@ -1,6 +1,7 @@
 //! Repeats a simulated run in order to record the executions of its lines.
 
 mod go;
+mod rust;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

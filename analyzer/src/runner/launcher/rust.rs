@@ -7,7 +7,7 @@ mod unit;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, RwLock};
 use std::time::{Duration, Instant};
@@ -162,7 +162,7 @@ impl Target for RustTarget {
         Sharing::Never
     }
 
-    fn may_use(&self, binary: usize, files: &[std::path::PathBuf]) -> bool {
+    fn may_use(&self, binary: usize, files: &[PathBuf]) -> bool {
         self.suite.may_use(binary, files)
     }
 
@@ -254,7 +254,7 @@ impl RustTarget {
     fn run_single(&self, group: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
         let (index, others) = (group[0], &group[1..]);
         let limit = run.time_limit.unwrap_or(Duration::MAX);
-        let execution = Execution { target: self, index, others, place, run, limit };
+        let execution = Execution { target: self, suite: &self.suite, index, others, place, run, limit };
         let ending = if run.is_alone { execution.run() } else { execution.once() };
         let mut outcome = match ending.map_err(Error::at(place.path()))? {
             Ending::Refused(cause) => return Err(Error::Refused(cause)),
@@ -263,6 +263,37 @@ impl RustTarget {
         };
         outcome.has_written = self.known(index).has_written || self.suite.units[index].is_serial;
         Ok(outcome)
+    }
+
+    /// The units of the one process of `run` that has written one of these `traces`.
+    pub(super) fn only_group(&self, run: &Run<'_>, traces: &[PathBuf]) -> Result<Vec<usize>, Error> {
+        if let Some(messages) = &self.suite.build_failure {
+            return Err(Error::Build(messages.clone()));
+        }
+        let mut selected = self.selected(run);
+        selected.retain(|index| !self.suite.units[*index].is_ignored);
+        let mut groups = self.groups(&selected, run);
+        // Two binaries can have tests with the same name. The name of a trace begins with that of its binary.
+        let binaries = Vec::from_iter(traces.iter().filter_map(|trace| trace.file_name()?.to_str()?.split('.').next()));
+        if groups.len() > 1 {
+            groups.retain(|group| binaries.contains(&&*self.suite.package(&self.suite.units[group[0]])));
+        }
+        match <[_; 1]>::try_from(groups) {
+            Ok([group]) => Ok(group),
+            Err(_) => Err(Error::Other(
+                "cannot tell which test binary to replay; run the test again with `-p PACKAGE` and `--lib` or `--test NAME`".into(),
+            )),
+        }
+    }
+
+    /// Runs `group` with the binaries of another `suite`, and does not check its trace.
+    pub(super) fn run_in(&self, suite: &Suite, group: &[usize], place: &Place, run: &Run<'_>) -> Result<End, Error> {
+        let limit = run.time_limit.unwrap_or(Duration::MAX);
+        let execution = Execution { target: self, suite, index: group[0], others: &group[1..], place, run, limit };
+        match execution.once().map_err(Error::at(place.path()))? {
+            Ending::Refused(cause) => Err(Error::Refused(cause)),
+            Ending::Recorded(end) => Ok(end),
+        }
     }
 
     /// Simulates the tests that `run` selects, apart from those that cannot be simulated.
@@ -335,7 +366,7 @@ impl RustTarget {
             let (own, index, others) = (folders.create(position)?, groups[position][0], &groups[position][1..]);
             let spent = begin.map_or(Duration::ZERO, |it| it.elapsed());
             let limit = self.session.options.time_limit.map_or(Duration::MAX, |it| it.saturating_sub(spent));
-            let ending = Execution { target: self, index, others, place: &own, run, limit }.run();
+            let ending = Execution { target: self, suite: &self.suite, index, others, place: &own, run, limit }.run();
             let end = match ending.map_err(Error::at(own.path()))? {
                 Ending::Recorded(end) => Some(end),
                 // It is not known which of the tests is the reason.

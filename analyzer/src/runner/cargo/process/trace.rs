@@ -18,6 +18,7 @@ use crate::read;
 use crate::report::instrumentation::{SCHEDULER_ONLY, UNORDERED_TASKS};
 use crate::runner::cargo::event::{Event, warning};
 use crate::runner::cargo::events::{Blame, Nodes, Translator};
+use crate::runner::cargo::executions::ActorFinder;
 use crate::runner::cargo::gaps::Gap;
 use crate::runner::cargo::lab::Abort;
 use crate::runner::cargo::output::Output;
@@ -47,12 +48,7 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     };
     translator.blames = own_threads.iter().enumerate().map(blame).collect();
     translator.notes = &log.notes;
-    for record in &log.records {
-        if translator.lab.abort.as_ref().is_some_and(|abort| abort.ts < record.stamp) {
-            break;
-        }
-        translator.add(record);
-    }
+    translate(process, log, &mut translator)?;
     if let Some((Abort { why, src, .. }, verdict)) = translator.lab.abort.as_ref().zip(verdicts.first_mut()) {
         *verdict = Verdict::Failed((why.clone(), src.clone()));
     }
@@ -108,6 +104,9 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     events.extend(binary.gaps.iter().map(Gap::event));
     let nodes = &translator.nodes;
     let peers = if nodes.exist { nodes.contexts() } else { translator.lab.finish(&mut events) };
+    if let Some(executions) = &process.suite.executions {
+        executions.peers.get_or_init(|| peers.clone());
+    }
     events.sort_by_key(|event| event.ts);
     let mut image = merge(header, (&events, &peers), (recorded.as_ref(), nodes), (&tests, &owners))?.finish();
     image.lost_events = recorded.iter().flat_map(|trace| trace.sources()).map(|source| source.lost_events).sum();
@@ -129,6 +128,23 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     let mut file = BufWriter::new(private::create(&partial)?);
     image.write_to(&mut file).and_then(|()| file.flush())?;
     own_file.map_or(Ok(()), fs::remove_file).and_then(|()| fs::rename(partial, path))
+}
+
+/// Translates the records up to the end of the test, and finds the actors of the lines that have run between them.
+fn translate(process: &Process<'_>, log: &Log, translator: &mut Translator<'_>) -> io::Result<()> {
+    let mut finder = process.suite.executions.as_ref().map(ActorFinder::new).transpose()?;
+    let mut find_actors_before = |stamp: u64, translator: &Translator<'_>| match &mut finder {
+        Some(finder) => finder.advance(stamp, |moment| translator.actor_of(moment)),
+        None => Ok(()),
+    };
+    for record in &log.records {
+        if let Some(abort) = translator.lab.abort.as_ref().filter(|abort| abort.ts < record.stamp) {
+            return find_actors_before(abort.ts, translator);
+        }
+        find_actors_before(record.stamp, translator)?;
+        translator.add(record);
+    }
+    find_actors_before(u64::MAX, translator)
 }
 
 fn header(process: &Process<'_>, id: ProcessId, recorded: Option<&Trace>) -> TraceHeader {
@@ -275,7 +291,7 @@ fn merge(
     }
 }
 
-fn context_of(event: model::Event<'_>) -> Context {
+pub(crate) fn context_of(event: model::Event<'_>) -> Context {
     let trace = event.trace();
     Context {
         test: event.test().map(|test| trace.tests().id(test).into()),

@@ -11,6 +11,7 @@ use peerscope_format::header::StopReason;
 use super::RustTarget;
 use crate::runner::captured::OUTPUT;
 use crate::runner::cargo::process::{self, Ending, Process};
+use crate::runner::cargo::suite::Suite;
 use crate::runner::cargo::template;
 use crate::runner::launcher::meter::Meter;
 use crate::runner::os::{self, Job};
@@ -24,6 +25,8 @@ use crate::runner::{private, simulation};
 #[derive(Clone, Copy)]
 pub(super) struct Execution<'a> {
     pub(super) target: &'a RustTarget,
+    /// That of the target, or one with an edited binary.
+    pub(super) suite: &'a Suite,
     pub(super) index: usize,
     pub(super) others: &'a [usize],
     pub(super) place: &'a Place,
@@ -48,10 +51,10 @@ impl Execution<'_> {
     }
 
     pub(super) fn once(self) -> io::Result<Ending> {
-        let Execution { target: rust, index, others, place, run, limit } = self;
+        let Execution { target: rust, suite, index, others, place, run, limit } = self;
         let session = &rust.session;
         let group = [&[index], others].concat();
-        let mut command = rust.suite.command_of_group(&group, run.number);
+        let mut command = suite.command_of_group(&group, run.number);
         command.envs(place.variables().map_err(io::Error::other)?);
         command
             .envs(simulation::variables(run.seed, session.date(run), run.number))
@@ -64,9 +67,9 @@ impl Execution<'_> {
         let output = private::create(&output_path)?;
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
         let (mut scratch, stall) = (Scratch::of_run(&mut command, run), session.options.stall);
-        let mut process = Process::prepare_group(&mut command, (&rust.suite, &group), place.path(), run.seed, stall)?;
+        let mut process = Process::prepare_group(&mut command, (suite, &group), place.path(), run.seed, stall)?;
         let job = match run.seed {
-            Some(_) => match template::start(&rust.suite, &rust.suite.units[index], &command, &output_path) {
+            Some(_) => match template::start(suite, &suite.units[index], &command, &output_path) {
                 Some(job) => job,
                 None => os::with_fixed_addresses(|| Job::unprepared(command))?,
             },

@@ -1,0 +1,5 @@
+#[test]
+fn fails() {
+    let order = asked::work(); // 1
+    panic!("{order}"); // 1
+}
