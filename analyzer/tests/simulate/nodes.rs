@@ -1,5 +1,6 @@
 //! Scenarios with nodes: a search of `samples/rust-store`, and fixed steps for the tests of the machines.
 
+use super::questions::check_peers;
 use super::{Done, marked, shell};
 
 fn search_store(options: &str, cargo: &str) -> Done {
@@ -70,4 +71,11 @@ fn a_scenario_that_we_skip_is_no_pass() {
     let tests = "-- cargo test --features nodes --test nodes";
     shell(&format!("peerscope test -o \"$OUT\" --simulate --together {tests} bad_"), &[])
         .expect(2, &["scenarios with nodes, which need a process of their own"]);
+}
+
+#[test]
+#[ignore = "builds tokio"]
+fn the_line_of_a_node_has_its_peer() {
+    let print = format!("peerscope print \"$OUT\" {} 'node.id()' --format json", line("the message"));
+    check_peers(with_steps("good_tcp_waits_for_its_link", &format!("PEERSCOPE_PLAN=$OUT.plan {print}")));
 }

@@ -30,7 +30,7 @@ fn line(name: &str) -> String {
 #[track_caller]
 fn answer(done: Done) -> Value {
     let done = done.expect(0, &[]);
-    let answer: Value = serde_json::from_str(&done.text[done.text.find("{\n").unwrap()..]).unwrap();
+    let answer: Value = serde_json::from_str(done.text.lines().find(|line| line.starts_with('{')).unwrap()).unwrap();
     assert!(!answer["notes"].to_string().contains("differs"), "{}", answer["notes"]);
     answer
 }
@@ -145,10 +145,21 @@ fn no_expression_changes_the_run() {
 
 #[test]
 #[ignore = "builds tokio"]
-fn lines_of_async_tasks_and_nodes_have_their_tasks_and_peers() {
-    let run = "peerscope test -o \"$OUT\" --simulate --seed 1 -- cargo test --features nodes --test nodes good_";
-    let place = marked("tests/nodes.rs", "the append");
-    let print = format!("peerscope print \"$OUT\" {place} --test TEST --format json");
-    let answer = answer(shell(&format!("{run} >/dev/null 2>&1; {print}"), &[]));
-    assert!(answer["executions"][0]["peer"].is_string(), "{answer}");
+fn the_branches_of_a_select_have_their_async_tasks() {
+    let run = "peerscope test -o \"$OUT\" --simulate --seed 1 -- cargo test --features libraries --test questions";
+    let lines = ["the addition", "the timeout"].map(|comment| marked("tests/questions.rs", comment)).join(" ");
+    let answer = answer(shell(&format!("{run} && peerscope print \"$OUT\" {lines} --format json"), &[]));
+    assert_eq!(rows(&answer), ["sum=0 number=1", "sum=1 number=1", "sum=2 number=10", "sum=12 number=10", "", ""]);
+    let tasks = Vec::from_iter(answer["executions"].as_array().unwrap().iter().map(|it| it["task"].as_u64().unwrap()));
+    let [first, second] = [tasks[0], tasks[2]];
+    assert!(first != second && tasks == [first, first, second, second, first, second], "{tasks:?}");
+}
+
+/// Checks that the only value of each execution is the number of its peer, and that there are several.
+#[track_caller]
+pub(super) fn check_peers(done: Done) {
+    let answer = answer(done);
+    let executions = answer["executions"].as_array().unwrap();
+    assert!(executions.iter().all(|it| it["peer"] == it["values"][0]["text"]), "{answer}");
+    assert!(executions.iter().any(|it| it["peer"] != executions[0]["peer"]), "{answer}");
 }

@@ -9,6 +9,7 @@ use regex::Regex;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use super::questions::check_peers;
 use super::{Done, sample, shell};
 
 #[test]
@@ -55,8 +56,16 @@ fn unedited_labs_get_the_right_blame() {
         assert_eq!(before, lab.checksums(), "the sources or the lock file changed");
         if case.name == "mutex/correct" {
             check_busy_senders(lab);
+            check_questions(lab);
         }
     });
+}
+
+/// The tester's own thread calls `start`, on one peer after another.
+fn check_questions(lab: &Lab) {
+    let run = "peerscope test -o \"$OUT\" --simulate --seed 1 -- cargo test test_fail_agree_2b";
+    let line = "raft/src/raft/mod.rs:$(grep -n -m1 -B1 'Err(Error::NotLeader)' raft/src/raft/mod.rs | sed 's/-.*//;q')";
+    check_peers(lab.run(&format!("{run} && peerscope print \"$OUT\" {line} rf.me --format json")));
 }
 
 /// A leader that sends again after each reply passes. One whose requests multiply is stopped.
