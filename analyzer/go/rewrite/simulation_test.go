@@ -191,6 +191,14 @@ func TestSimulationWithRaceDetector(t *testing.T) {
 	checkReplay(t, simulatedBinary(t, "-race"))
 }
 
+// Delve builds without optimization, where the simulator's part of a system call needs the most stack.
+func TestSimulationInABuildForADebugger(t *testing.T) {
+	skipIfShort(t)
+	if out, _ := simulatedBinary(t, "-gcflags=all=-N -l")("PEERSCOPE_SEED=1", "-test.run=Year"); out != "PASS\n" {
+		t.Error(out)
+	}
+}
+
 func TestSimulationWithToolchainInModuleCache(t *testing.T) {
 	t.Setenv("GOMODCACHE", filepath.Dir(build.Default.GOROOT))
 	if out, _ := simulatedBinary(t)("PEERSCOPE_SEED=1", "-test.run=Year"); out != "PASS\n" {

@@ -48,10 +48,12 @@ func simOwnPid() int {
 //go:norace
 func simProcess(pid int32) *runtime.PeerscopeNode {
 	index := uint(int(pid) - simFirstPid)
-	if index < uint(len(simProcesses)) {
-		return simProcesses[index]
+	if index >= uint(len(simProcesses)) {
+		return nil
 	}
-	return nil
+	// A build for a debugger would keep the bounds check, whose panic needs more stack than a system call may use.
+	first := unsafe.Pointer(unsafe.SliceData(simProcesses))
+	return *(**runtime.PeerscopeNode)(unsafe.Add(first, uintptr(index)*unsafe.Sizeof(first)))
 }
 
 // simCheckKill refuses a call of Kill that could have an effect, or a wrong result. Signal 0 only asks whether a process exists.
