@@ -106,7 +106,7 @@ func (d *detailer) builtin(n *ast.CallExpr, name string) *flow {
 		return result
 	case "copy":
 		// The elements keep their addresses, so the copy counts as a write of the slice itself.
-		stored := &flow{Kind: "same", Parts: d.expressions(n.Args[1])}
+		stored := &flow{Kind: "same", Name: name, Parts: d.expressions(n.Args[1])}
 		if d.pkg.Info.Types[n.Args[0]].Addressable() {
 			d.inPlace("Write", n.Args[0], stored)
 		}

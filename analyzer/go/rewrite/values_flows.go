@@ -15,6 +15,8 @@ import (
 type operand struct {
 	Text string `json:"text"`
 	Flow *flow  `json:"flow,omitempty"` // Of a write, the value that it stores.
+	// Whether the write creates a variable.
+	Defines bool `json:"defines,omitempty"`
 	// The names of its values in the table, from 1.
 	Enumeration int `json:"enumeration,omitempty"`
 	class       *valueClass
@@ -25,7 +27,9 @@ type flow struct {
 	Kind    string   `json:"kind"`
 	Operand int      `json:"operand,omitempty"`
 	Key     int      `json:"key,omitempty"` // The operand of an index, key or lower bound.
+	End     int      `json:"end,omitempty"` // The operand of an upper bound.
 	Index   int      `json:"index,omitempty"`
+	Address bool     `json:"address,omitempty"` // Of a load, whether the expression is its address.
 	Name    string   `json:"name,omitempty"`
 	Names   []string `json:"names,omitempty"`
 	Lines   []string `json:"lines,omitempty"` // Of a literal on several lines, the place of each field.
@@ -137,6 +141,7 @@ func (d *detailer) evaluated(e ast.Expr) int {
 func (d *detailer) define(v *types.Var, value *flow) string {
 	d.current.Targets = append(d.current.Targets, variableTarget(v))
 	id := d.addOperand(v.Name(), value)
+	d.table.Operands[id-1].Defines = true
 	d.table.Operands[id-1].class = d.pkg.constants.ofVariable(v)
 	return fmt.Sprintf("_ps.Define(%d, &%s)", id, v.Name())
 }
@@ -230,7 +235,7 @@ func (d *detailer) assign(e ast.Expr, value *flow, isUpdate bool) {
 		}
 	}
 	if isUpdate {
-		*stored = flow{Kind: "compute", Parts: []*flow{old, value}}
+		*stored = flow{Kind: "compute", Name: d.operation(e), Parts: []*flow{old, value}}
 	}
 	d.current.Targets = append(d.current.Targets, old.Target)
 }
@@ -384,6 +389,8 @@ func (d *detailer) expression(e ast.Expr) *flow {
 				result.Parts = append(result.Parts, d.expression(bound))
 				if id := d.index(bound); bound == n.Low {
 					result.Key = id
+				} else {
+					result.End = id
 				}
 			}
 		}
@@ -406,8 +413,16 @@ func (d *detailer) expression(e ast.Expr) *flow {
 	return constantFlow
 }
 
+// operation is "+" if the result e of an operator is a string, which then contains both operands.
+func (d *detailer) operation(e ast.Expr) string {
+	if basic, ok := d.coreType(e).(*types.Basic); ok && basic.Info()&types.IsString != 0 {
+		return "+"
+	}
+	return ""
+}
+
 func (d *detailer) binary(n *ast.BinaryExpr) *flow {
-	result := &flow{Kind: "compute", Parts: d.expressions(n.X, n.Y)}
+	result := &flow{Kind: "compute", Name: d.operation(n), Parts: d.expressions(n.X, n.Y)}
 	if _, isPlain := d.pkg.Info.TypeOf(n).(*types.Basic); isPlain && (n.Op == token.LAND || n.Op == token.LOR) {
 		result.Kind = map[token.Token]string{token.LAND: "and", token.LOR: "or"}[n.Op]
 		for i, e := range []ast.Expr{n.X, n.Y} {
@@ -439,7 +454,7 @@ func (d *detailer) unary(n *ast.UnaryExpr) *flow {
 	case n.Op == token.AND:
 		// Following a pointer to its target is implicit in all flows.
 		result := d.place(n.X)
-		result.Operand = d.newOperand(n.X, nil)
+		result.Operand, result.Address = d.newOperand(n.X, nil), true
 		d.wrapPointer(n, fmt.Sprintf("_ps.Read(%d, ", result.Operand), ")")
 		return result
 	}
@@ -450,7 +465,7 @@ func (d *detailer) unary(n *ast.UnaryExpr) *flow {
 func (d *detailer) created(e ast.Expr, value *flow) *flow {
 	id := d.addOperand("", value)
 	d.wrapPointer(e, fmt.Sprintf("_ps.Created(%d, ", id), ")")
-	return &flow{Kind: "load", Operand: id}
+	return &flow{Kind: "load", Operand: id, Address: true}
 }
 
 func (d *detailer) literal(n *ast.CompositeLit) *flow {

@@ -71,6 +71,7 @@ func openValues(setting string) *valueLog {
 	}
 	l.records = unsafe.Slice((*valueRecord)(unsafe.Pointer(&mapped[0])), valueWindow+1)
 	l.records[0][1] = valuesVersion
+	openTexts(path + ".texts")
 	return l
 }
 
@@ -306,6 +307,7 @@ func Keyed[T any](operand uint32, isWrite bool, key T) T {
 			kind = writeEntryRecord
 			values.changes++
 		}
+		typeOf((*T)(nil)).keepKey(unsafe.Pointer(&key))
 		f.addValue(kind, operand, pop(&f.maps), unsafe.Pointer(&key), typeOf((*T)(nil)))
 	}
 	return key

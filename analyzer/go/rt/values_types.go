@@ -21,6 +21,7 @@ type valueType struct {
 	size    uintptr
 	isEmpty bool // It is an interface without methods.
 	offsets []uintptr
+	names   []string
 	fields  []*valueType
 }
 
@@ -45,12 +46,13 @@ func describeType(t reflect.Type) *valueType {
 	number := func(n uint64) string { return " " + strconv.FormatUint(n, 10) }
 	rest := number(0)
 	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice:
+	case reflect.Pointer, reflect.Slice, reflect.Array:
 		rest = number(uint64(describeType(t.Elem()).id))
 	case reflect.Struct:
 		for i := 0; i < t.NumField(); i++ {
 			field := t.Field(i)
 			described.offsets, described.fields = push(described.offsets, field.Offset), push(described.fields, describeType(field.Type))
+			described.names = push(described.names, field.Name)
 			rest += " " + field.Name + number(uint64(field.Offset)) + number(uint64(described.fields[i].id))
 		}
 	}
@@ -90,6 +92,9 @@ func (t *valueType) summarize(p unsafe.Pointer) (shown *valueType, number uint64
 			}
 		}
 		number = uint64(len(s))<<32 | mix(hashBytes(unsafe.Pointer(unsafe.StringData(s)), uintptr(len(s))), text[1])>>32
+		if len(s) > len(bytes) {
+			keepText(number, 0, s)
+		}
 	case reflect.Slice:
 		number, text[0] = uint64((*[3]uintptr)(p)[1]), addressKey(*(*unsafe.Pointer)(p))
 	case reflect.Struct:

@@ -1,6 +1,7 @@
-//! Loads and gathers the three files of a detailed replay, which lie beside its trace.
+//! Loads and gathers the files of a detailed replay, which lie beside its trace.
 //!
-//! The rewriter writes `values.statements`. The test process writes `values.types` and `values.records`.
+//! The rewriter writes `values.statements`. The test process writes `values.types`, `values.records` and
+//! `values.texts`.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -13,6 +14,7 @@ use crate::executions::files::Site;
 const STATEMENTS: &str = "values.statements";
 const RECORDS: &str = "values.records";
 const TYPES: &str = "values.types";
+pub(super) const TEXTS: &str = "values.texts";
 const MAX_BYTES: u64 = 256 << 20;
 
 pub(super) fn exist(directory: &Path) -> bool {
@@ -62,6 +64,13 @@ pub fn collect(directory: &Path, statements: &Path, written: &Path) -> io::Resul
     fs::copy(statements, directory.join(STATEMENTS))?;
     fs::rename(with("types"), directory.join(TYPES))?;
     fs::rename(with("records"), directory.join(RECORDS))?;
+    if fs::rename(with("texts"), directory.join(TEXTS)).is_ok() {
+        let mut file = fs::OpenOptions::new().read(true).write(true).open(directory.join(TEXTS))?;
+        let mut used = [0; 8];
+        if file.read_exact(&mut used).is_ok() {
+            file.set_len(u64::from_le_bytes(used).min(MAX_BYTES))?;
+        }
+    }
     // The program has used only a part of the ring.
     let (mut file, mut header) =
         (fs::OpenOptions::new().read(true).write(true).open(directory.join(RECORDS))?, [0; 16]);

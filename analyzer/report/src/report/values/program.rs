@@ -79,6 +79,8 @@ pub(super) struct Operand {
     pub(super) text: String,
     /// Of a write, the value that it stores.
     pub(super) flow: Option<Flow>,
+    /// Whether the write creates a variable.
+    pub(super) defines: bool,
     /// The enumeration that its values are of, from 1.
     enumeration: usize,
 }
@@ -91,9 +93,13 @@ pub(super) struct Flow {
     pub(super) operand: u32,
     /// The operand of an index, a key, a lower bound, or the slice that is appended to.
     pub(super) key: u32,
+    /// The operand of an upper bound.
+    pub(super) end: u32,
+    /// Of a load, whether the expression is the address of what it names.
+    pub(super) address: bool,
     /// The number of a parameter or a result. The receiver is parameter 0.
     pub(super) index: usize,
-    /// The function that is called.
+    /// The function that is called, or `+` for the concatenation of strings.
     pub(super) name: String,
     /// The fields of a literal, or those that a load passes, with `[]` for an index.
     pub(super) names: Vec<String>,
@@ -148,7 +154,7 @@ pub(super) struct Type {
     pub(super) kind: String,
     pub(super) name: String,
     pub(super) size: u64,
-    /// What a pointer or slice points to.
+    /// What a pointer or slice points to, or the element of an array.
     pub(super) element: u16,
     pub(super) fields: Vec<Field>,
 }
@@ -187,6 +193,14 @@ impl Program {
 
     pub(super) fn statements(&self) -> impl Iterator<Item = (u32, &Statement)> {
         (1..).zip(&self.statements)
+    }
+
+    pub(super) fn operands(&self) -> &[Operand] {
+        &self.operands
+    }
+
+    pub(super) fn types(&self) -> impl Iterator<Item = (u16, &Type)> {
+        self.types.iter().map(|(id, it)| (*id, it))
     }
 
     pub(super) fn operand(&self, id: u32) -> Option<&Operand> {
