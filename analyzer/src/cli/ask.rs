@@ -1,5 +1,6 @@
 //! The commands that ask a finished run about its source lines.
 
+pub(super) mod follow;
 pub(super) mod lines;
 pub(super) mod print;
 mod recordings;

@@ -7,6 +7,7 @@ mod convert;
 mod diff;
 mod docs;
 mod files;
+mod follow;
 mod formats;
 mod html;
 mod imports;

@@ -25,7 +25,7 @@ pub struct Who {
 }
 
 impl Who {
-    pub(super) fn of(event: Event<'_>) -> Who {
+    pub(crate) fn of(event: Event<'_>) -> Who {
         Who {
             test: event.test(),
             cluster: event.cluster(),
@@ -37,7 +37,7 @@ impl Who {
     }
 
     /// Whether it belongs to one of these tests. What belongs to no test may serve any.
-    pub(super) fn is_in(&self, tests: &[TestId]) -> bool {
+    pub(crate) fn is_in(&self, tests: &[TestId]) -> bool {
         self.test.is_none_or(|own| tests.contains(&own))
     }
 

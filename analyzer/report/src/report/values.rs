@@ -12,6 +12,8 @@ mod costs;
 #[doc(hidden)]
 pub mod diagram;
 mod files;
+#[doc(hidden)]
+pub mod forwards;
 mod lines;
 mod links;
 mod log;

@@ -182,7 +182,7 @@ fn columns(args: &Args, trace: &Trace) -> Result<Vec<(String, Column)>, Failure>
     Ok(columns)
 }
 
-fn find_peers(name: &str, trace: &Trace) -> Result<Vec<PeerId>, Failure> {
+pub(super) fn find_peers(name: &str, trace: &Trace) -> Result<Vec<PeerId>, Failure> {
     let peers = trace.peers();
     let cluster_of =
         |peer: PeerId| peers.scope(peer).cluster.map(|cluster| trace.clusters().name(cluster).into_owned());

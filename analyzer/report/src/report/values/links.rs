@@ -18,7 +18,7 @@ use crate::model::{Event, EventId, PeerScope, TaskId, Trace};
 const MAX_EVENTS_BACK: usize = 200;
 const MAX_STEPS_BACK: usize = 10_000;
 
-fn number_of(trace: &Trace, task: TaskId) -> Option<u64> {
+pub(super) fn number_of(trace: &Trace, task: TaskId) -> Option<u64> {
     trace.tasks().id(task).to_string().parse().ok()
 }
 

@@ -1,0 +1,151 @@
+//! `peerscope follow`: lists where a run stored, copied and lost one value.
+
+use std::path::{Path, PathBuf};
+
+use peerscope_report::report::values::Replay;
+use peerscope_report::report::values::forwards::output::{Answer, Limit};
+use peerscope_report::report::values::forwards::{self, Question, Recording, Sought};
+
+use super::lines::find_peers;
+use super::run::{self, Run};
+use super::{Common, Times};
+use crate::cli::args::{self, Format};
+use crate::cli::{Exit, Failure, input, output};
+use crate::facts::Facts;
+use crate::model::{TestId, Trace};
+use crate::read::Problem;
+use crate::runner::launcher::detailed;
+use crate::runner::place;
+
+const HELP: &str = "\
+In a simulated Go test, it follows the value through variables, maps, slices, structs, longer strings, channels, RPCs and \
+encoders. In any other run, it follows the value through the events: operations, messages, log entries and crashes. RUN \
+can then also be a trace or a log.
+
+The text folds the steps that repeat a line, and leaves out the least important ones if there are many. --first and \
+--last list the steps one by one. The copies at the end are those at the end of --time.
+
+Examples:
+  peerscope follow 1 v26                     a value in the run of bug 1
+  peerscope follow run 'x 3 7 y' --peer 2
+  peerscope follow run 4711 --time ..2s      who has that number after 2 s
+  peerscope follow run v26 --last 10
+
+Exit status:
+  0  the question was answered, even if nothing has the value
+  2  invalid arguments, unreadable input, or a failed replay";
+
+/// List where a run stored, copied and lost a value, and who has it at the end
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(in crate::cli) struct Args {
+    #[command(flatten)]
+    common: Common,
+    /// A string, or an integer. Digits in double quotes are only a string
+    #[arg(value_name = "VALUE", value_parser = Sought::parse, allow_negative_numbers = true)]
+    value: Sought,
+    /// Show only this peer: an ID or a name, `CLUSTER/PEER`, or `CLUSTER/` for all of its peers
+    #[arg(long, value_name = "PEER")]
+    peer: Vec<String>,
+    /// Show only this range of simulated time, such as `1.5s..2s` or `3s..`
+    #[arg(long, value_name = "FROM..TO", value_parser = super::times)]
+    time: Option<Times>,
+    /// Show only the first N steps of those
+    #[arg(long, value_name = "N", value_parser = args::count, conflicts_with = "last")]
+    first: Option<usize>,
+    /// Show only the last N steps of those
+    #[arg(long, value_name = "N", value_parser = args::count)]
+    last: Option<usize>,
+    /// Select the output format
+    #[arg(long, value_enum, default_value_t)]
+    format: Format,
+}
+
+/// What is known of the run.
+struct Evidence {
+    trace: Trace,
+    problems: Vec<Problem>,
+    recording: Option<Recording>,
+    /// If it is empty, the question is about the whole trace.
+    tests: Vec<TestId>,
+    notes: Vec<String>,
+    source_root: PathBuf,
+}
+
+pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
+    let evidence = match run::find(&args.common) {
+        Ok(run) => of_run(&run)?,
+        // A run that cannot be replayed still has its events.
+        Err(Failure::Input(_)) if args.common.run.exists() => of_files(&args.common)?,
+        Err(failure) => return Err(failure),
+    };
+    let trace = &evidence.trace;
+    input::mention(trace, &evidence.problems);
+    let mut peers = Vec::new();
+    for name in &args.peer {
+        peers.extend(find_peers(name, trace)?);
+    }
+    let times = args.time.unwrap_or_default().range;
+    let question = Question { sought: &args.value, until: *times.end(), tests: &evidence.tests };
+    let history = forwards::follow(&Facts::new(trace, &evidence.problems), evidence.recording.as_ref(), question);
+    let answer = Answer {
+        trace,
+        sought: &args.value,
+        history: &history,
+        peers: &peers,
+        from: *times.start(),
+        limit: args.first.map(Limit::First).or(args.last.map(Limit::Last)),
+        notes: &evidence.notes,
+        source_root: Some(&evidence.source_root),
+    };
+    output::print(Exit::Clean, |out| match args.format {
+        Format::Text => answer.write_text(out, output::style()),
+        Format::Json => answer.write_json(out),
+    })
+}
+
+fn of_run(run: &Run) -> Result<Evidence, Failure> {
+    let source_root = if run.recipe.is_own() { run.recipe.source_root.clone() } else { ".".into() };
+    let mut recordings = run.current_recordings(&[]).into_iter();
+    let mut recording = recordings.find(|it| it.extent.counts_all && Replay::is_in(&it.directory));
+    let is_go = run.traces().first().is_some_and(|trace| is_of_go(trace));
+    if recording.is_none() && is_go && run.can_replay() {
+        recording = Some(run.record(None)?);
+    }
+    if let Some(recording) = recording {
+        let values = Recording::open(&recording.directory).map_err(Failure::Input)?;
+        let opened = run.open(recording)?;
+        return Ok(Evidence {
+            trace: opened.trace,
+            problems: Vec::new(),
+            recording: Some(values),
+            tests: opened.tests,
+            notes: opened.notes,
+            source_root,
+        });
+    }
+    let reading = input::open(&run.traces())?;
+    let all = reading.trace.tests();
+    let tests = all.ids().filter(|id| run.is_same_test(&all.id(*id).to_string())).collect();
+    let notes = Vec::from_iter(run.note_on_test());
+    Ok(Evidence { trace: reading.trace, problems: reading.problems, recording: None, tests, notes, source_root })
+}
+
+fn is_of_go(trace: &Path) -> bool {
+    crate::read::image(trace).is_ok_and(|(image, _)| image.header.meta("language") == Some(&"go".into()))
+}
+
+/// Reads a trace, a log or a folder of them. The folder may have a recording of values.
+fn of_files(args: &Common) -> Result<Evidence, Failure> {
+    let directories = [args.run.clone(), args.run.join(detailed::DIRECTORY)];
+    let directory = directories.iter().find(|directory| Replay::is_in(directory));
+    let recording = directory.map(|it| Recording::open(it)).transpose().map_err(Failure::Input)?;
+    let reading = input::open(&directory.map_or_else(|| vec![args.run.clone()], |it| place::traces(it)))?;
+    let all = reading.trace.tests();
+    let tests = Vec::from_iter(all.ids().filter(|id| args.test.as_deref() == Some(&*all.name(*id))));
+    if let (Some(name), []) = (&args.test, &tests[..]) {
+        return Err(Failure::Usage(format!("{} has no test `{name}`", args.run.display())));
+    }
+    let source_root = ".".into();
+    Ok(Evidence { trace: reading.trace, problems: reading.problems, recording, tests, notes: Vec::new(), source_root })
+}
