@@ -1,5 +1,6 @@
-//! Loads and follows trace files in the background.
+//! Loads and follows trace files in the background, and asks the `peerscope` command about their lines.
 
+pub(crate) mod ask;
 pub mod follow;
 pub mod load;
 pub mod memory;

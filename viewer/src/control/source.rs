@@ -15,7 +15,7 @@ pub(crate) enum View {
 }
 
 /// A change of the main view, the filter, the source pane or the selected statement.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SourceCommand {
     /// Shows or hides the pane.
     Toggle,
@@ -47,6 +47,24 @@ pub(crate) enum SourceCommand {
     Select(StepId),
     /// Selects the statement that wrote a value, given as its statement and its index there.
     GoToWriter(StepId, usize),
+    /// Selects the line with this number in the pane's file.
+    SelectLine(usize),
+    /// Lists the recorded executions of the selected line.
+    ListExecutions,
+    /// Restricts that list to the visible range.
+    ListVisibleRange,
+    CloseExecutions,
+    /// Selects the execution with this index in the list.
+    SelectExecution(usize),
+    NextExecution,
+    PreviousExecution,
+    /// Replays the run to print this expression at the listed line. An empty one returns to the recorded values.
+    Evaluate(String),
+    /// Replays the run to record the listed line.
+    ReplayExecutions,
+    /// Replays the run to count the lines of the pane's file.
+    ReplayCounts,
+    CancelReplay,
 }
 
 /// How many of [`SOURCE_COMMANDS`] are in the Show menu. The others are in the Code menu.
@@ -64,6 +82,10 @@ pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] 
         &[KeyboardShortcut::new(Modifiers::SHIFT, Key::L)],
     ),
     ("Source pane", SourceCommand::Toggle, &[key(Key::Num8)]),
+    ("Close the list of executions", SourceCommand::CloseExecutions, &[shift_alt(Key::E)]),
+    ("List the executions of the line", SourceCommand::ListExecutions, &[alt(Key::E)]),
+    ("Previous execution", SourceCommand::PreviousExecution, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::F7)]),
+    ("Next execution", SourceCommand::NextExecution, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::F8)]),
     ("Previous statement", SourceCommand::PreviousStatement, &[key(Key::F7), alt(Key::K)]),
     ("Next statement", SourceCommand::NextStatement, &[key(Key::F8), alt(Key::J)]),
 ];
@@ -74,6 +96,10 @@ const fn key(key: Key) -> KeyboardShortcut {
 
 const fn alt(key: Key) -> KeyboardShortcut {
     KeyboardShortcut::new(Modifiers::ALT, key)
+}
+
+const fn shift_alt(key: Key) -> KeyboardShortcut {
+    KeyboardShortcut::new(Modifiers::SHIFT.plus(Modifiers::ALT), key)
 }
 
 #[cfg(test)]

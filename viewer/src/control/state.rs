@@ -20,6 +20,7 @@ mod stepping;
 mod story;
 #[cfg(test)]
 pub(crate) mod tests;
+mod visiting;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -39,6 +40,7 @@ pub use self::grouping::{FindingGroup, Grouping, Line, lines};
 pub use self::loaded::Loaded;
 use self::navigation::History;
 use self::stepping::Stepped;
+use self::visiting::Visited;
 use crate::analysis::filter::Filter;
 use crate::analysis::found::Found;
 use crate::analysis::statistics::Counted;
@@ -184,6 +186,7 @@ pub struct State {
     /// Whether the log has only the user's lines. Until the user chooses, it does if any of them match.
     wants_own_lines: Option<bool>,
     stepped: Option<Stepped>,
+    visited: Option<Visited>,
     /// Whether the range was marked more recently than anything was selected.
     is_range_last: bool,
     folding: Folding,
@@ -275,6 +278,7 @@ impl State {
             filter: Filter::default(),
             wants_own_lines: None,
             stepped: None,
+            visited: None,
             is_range_last: false,
             folding: Folding::default(),
             history: History::default(),

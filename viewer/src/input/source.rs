@@ -123,6 +123,11 @@ impl SourceFile {
         names::safe(&clip(self.raw(number), MAX_LINE).replace('\t', "    "), MAX_LINE)
     }
 
+    /// Whether a line has this text, apart from its indentation.
+    pub(crate) fn has_text(&self, number: usize, text: &str) -> bool {
+        self.raw(number).trim() == text.trim()
+    }
+
     /// The lines from the top-level Go function that contains line `number` up to the next one.
     pub(crate) fn function_around(&self, number: usize) -> Range<usize> {
         let starts_function = |line: &usize| self.raw(*line).starts_with("func ");

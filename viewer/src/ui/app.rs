@@ -16,6 +16,7 @@ mod outside;
 mod panes;
 mod past;
 mod places;
+mod questions;
 mod recent;
 mod saving;
 mod searching;
@@ -110,6 +111,8 @@ pub struct App {
     /// The running computation of the selected event's causal past.
     looking_back: Option<LookingBack>,
     editing: Editing,
+    /// The `peerscope` command, which counts and lists the executions of lines.
+    peerscope: Option<PathBuf>,
     message: Option<Message>,
     asking: Option<Asking>,
     saving: Saving,
@@ -147,6 +150,7 @@ impl App {
             context: None,
             looking_back: None,
             editing: Editing::default(),
+            peerscope: None,
             message: None,
             asking: None,
             saving: Saving::No,
@@ -173,8 +177,9 @@ impl App {
         let is_up_to_date = self.following.as_ref().is_none_or(Following::is_up_to_date);
         let is_loaded = self.loading.is_none() && self.redrawing.is_none();
         let is_known = !self.keeper.is_busy() && !self.looking.is_busy() && !self.is_filtering();
+        let is_answered = !self.is_waiting_for_answer();
         let is_idle = is_known && self.looking_back.is_none() && is_up_to_date && !self.is_saving();
-        is_loaded && is_idle && self.at.is_none() && !self.has_new_report
+        is_loaded && is_idle && is_answered && self.at.is_none() && !self.has_new_report
     }
 
     /// The one-line message that is currently shown, if any.
@@ -267,6 +272,7 @@ impl App {
             self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
             context.request_repaint();
         }
+        self.poll_answers(&context);
     }
 
     /// Executes one command, and any effect that it requests.

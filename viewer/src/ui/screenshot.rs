@@ -16,6 +16,7 @@ use crate::control::state::{Settings, Theme};
 use crate::export::raster::{Image, Raster};
 pub use crate::export::raster::{MOST_PIXELS, SIDES, is_possible, possible};
 use crate::export::svg;
+use crate::input::ask;
 use crate::input::remedy::describe;
 use crate::ui::app::App;
 
@@ -103,6 +104,7 @@ fn draw(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(Studio, 
     let mut app = App::patient(Settings { theme, waiting, past, ..Settings::default() });
     app.show_on(axis);
     app.start_with(extras);
+    app.ask_with(ask::find_program());
     if !traces.is_empty() {
         app.open(&studio.context, traces, at);
     }

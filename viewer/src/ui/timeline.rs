@@ -6,6 +6,7 @@
 mod bundle;
 mod corner;
 mod dragging;
+mod executions;
 mod exits;
 mod flags;
 mod found;
@@ -31,6 +32,7 @@ use peerscope_trace::model::EventId;
 pub(crate) use self::corner::ask_for_lanes;
 pub(crate) use self::pointer::pointed_at;
 use crate::control::command::Command;
+use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::lanes::known::stops_early;
 use crate::data::words;
@@ -91,6 +93,17 @@ struct Timeline<'a> {
 /// Shows the timeline in the remaining space of `ui`, and pushes the commands from mouse input to `commands`. Returns
 /// the size of the strip, in points.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) -> (f32, f32) {
+    show_all(ui, state, loaded, commands, &mut Vec::new())
+}
+
+/// As [`show`], with the commands of the marks of executions.
+pub(crate) fn show_all(
+    ui: &mut Ui,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) -> (f32, f32) {
     let all = ui.available_rect_before_wrap();
     ui.advance_cursor_after_rect(all);
     let parts = Parts::new(all, gutter::width(ui, all), state.layout.height());
@@ -113,7 +126,10 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     range::show(&timeline, ui);
     flags::show(&timeline, ui, commands);
     exits::show(&timeline, ui, &picture, commands);
-    hover::show(&timeline, &picture, strip);
+    let is_on_execution = executions::on_peers(&timeline, ui, source_commands);
+    if !is_on_execution {
+        hover::show(&timeline, &picture, strip);
+    }
     (parts.strip.width(), parts.strip.height())
 }
 

@@ -12,6 +12,7 @@ use peerscope_report::report::escape::{clip, escape};
 use crate::args::{Extras, Wish};
 use crate::control::source::SourceCommand;
 use crate::control::state::Settings;
+use crate::input::ask;
 use crate::ui::app::App;
 
 /// The application id, which also names the settings folder.
@@ -101,6 +102,7 @@ impl Window {
         }
         app.show_on(axis);
         app.start_with(extras);
+        app.ask_with(ask::find_program());
         let title = title(&traces);
         if follow {
             app.follow(&context.egui_ctx, traces, at);

@@ -6,6 +6,7 @@ mod cluster;
 mod command_line;
 mod common;
 mod diagrams;
+mod executions;
 mod filter;
 mod findings;
 mod following;

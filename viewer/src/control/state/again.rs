@@ -43,6 +43,7 @@ impl State {
         self.lane = None;
         self.finding = None;
         self.stepped = None;
+        self.visited = None;
         self.move_question(|event| again(old, new, event));
         // The owner of the bookmarks locates them in the new trace. Until then, only drop ids that are out of range.
         for bookmark in self.bookmarks.iter_mut().flat_map(Arc::make_mut) {
@@ -80,7 +81,18 @@ impl State {
                     true => (span(place.view), place.range.map(span)),
                     false => (place.view, place.range),
                 };
-                Place { event, arranged, view, range, stepped: None, lane: None, finding: None, alone: false, ..place }
+                Place {
+                    event,
+                    arranged,
+                    view,
+                    range,
+                    stepped: None,
+                    visited: None,
+                    lane: None,
+                    finding: None,
+                    alone: false,
+                    ..place
+                }
             };
             std::mem::take(&mut self.history).moved(moved)
         } else {

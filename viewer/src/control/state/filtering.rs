@@ -26,19 +26,19 @@ impl State {
         }
     }
 
-    pub(super) fn switch(&mut self, command: SourceCommand, facet: Facet, filtered: &Filtered) {
+    pub(super) fn switch(&mut self, command: &SourceCommand, facet: Facet, filtered: &Filtered) {
         let mut filter = self.filter.clone();
         let hidden = &mut filter.hidden[facet as usize];
         for (index, toggle) in filtered.toggles[facet as usize].iter().enumerate() {
             let was_off = hidden.remove(&toggle.name);
-            let is_off = match command {
+            let is_off = match *command {
                 SourceCommand::Switch(_, chosen) => was_off != (index == chosen),
                 SourceCommand::Solo(_, chosen) => index != chosen,
                 _ => false,
             };
             hidden.extend(is_off.then(|| toggle.name.clone()));
         }
-        if command == SourceCommand::SwitchAllOn(facet) {
+        if *command == SourceCommand::SwitchAllOn(facet) {
             hidden.clear();
         }
         self.set_filter(filter);

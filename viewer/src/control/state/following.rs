@@ -36,6 +36,7 @@ impl State {
     pub(super) fn went(&mut self, loaded: &Loaded) {
         self.at_end &= self.view.contains(loaded.scene.span.end);
         self.stepped.take_if(|stepped| stepped.event != self.event);
+        self.visited.take_if(|visited| visited.event != self.event);
         self.update_rows(loaded);
     }
 

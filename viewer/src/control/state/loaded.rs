@@ -17,6 +17,7 @@ use crate::analysis::past::Past;
 use crate::data::lane::{Look, Subject};
 use crate::data::run::Run;
 use crate::data::scene::{Matches, Scene};
+use crate::input::ask::Answers;
 use crate::input::source::Sources;
 use crate::time::axis::Axis;
 
@@ -44,6 +45,8 @@ pub struct Loaded {
     pub(super) outline_of: Option<usize>,
     /// The source files, under the working directory.
     pub(crate) sources: Sources,
+    /// The counts and the executions of their lines.
+    pub(crate) answers: Answers,
     /// By finding, computed on first use.
     stories: Mutex<BTreeMap<Option<usize>, Option<Arc<Story>>>>,
     /// The last diagram that the user asked for, and the version of the scene whose filter it has.
@@ -76,6 +79,7 @@ impl Loaded {
             past,
             outline_of,
             sources,
+            answers: Answers::default(),
             stories: Mutex::default(),
             excerpt: Mutex::default(),
             filtered: None,

@@ -9,6 +9,7 @@ use peerscope_trace::model::EventId;
 
 use super::again::Around;
 use super::stepping::Stepped;
+use super::visiting::Visited;
 use super::{Effect, Loaded, State};
 use crate::control::command::Command;
 use crate::data::scene::Scene;
@@ -31,6 +32,7 @@ pub(super) struct Place {
     pub(super) scroll: f64,
     pub(super) event: Option<EventId>,
     pub(super) stepped: Option<Stepped>,
+    pub(super) visited: Option<Visited>,
     pub(super) lane: Option<usize>,
     pub(super) finding: Option<usize>,
     pub(super) alone: bool,
@@ -157,7 +159,10 @@ impl State {
             }
             selecting => {
                 self.moment = None;
-                self.stepped.take_if(|_| *selecting != Command::FitSelection);
+                if *selecting != Command::FitSelection {
+                    self.stepped = None;
+                    self.visited = None;
+                }
                 self.select_by(selecting, loaded);
             }
         }
@@ -193,6 +198,7 @@ impl State {
             scroll: self.scroll,
             event,
             stepped: self.stepped,
+            visited: self.visited.clone(),
             lane,
             finding,
             alone: self.alone,
@@ -242,6 +248,7 @@ impl State {
         self.arranged = there.arranged;
         (self.event, self.lane) = (there.event, there.lane.filter(|_| is_here));
         self.stepped = there.stepped;
+        self.visited = there.visited;
         self.folding.visited = self.lane;
         self.update_rows(loaded);
         self.set_scroll(there.scroll);

@@ -32,6 +32,10 @@ impl State {
 
     /// The statement that the user stepped to, or else the one that recorded [`State::source_event`].
     pub(crate) fn statement(&self, loaded: &Loaded) -> Option<StepId> {
+        // The values of that statement would be taken for those of the selected execution.
+        if self.visited.as_ref().is_some_and(|visited| visited.execution.is_some()) {
+            return None;
+        }
         let replay = loaded.run.replay()?;
         let stepped = self.stepped.map(|stepped| stepped.statement);
         stepped.or_else(|| statement_of(replay, loaded.run.trace(), self.source_event(loaded)?))
@@ -39,13 +43,16 @@ impl State {
 
     /// The selected `file:line`, not escaped.
     pub(crate) fn source_location(&self, loaded: &Loaded) -> Option<String> {
+        if let Some(visited) = &self.visited {
+            return Some(visited.src.clone());
+        }
         let event = self.source_event(loaded).filter(|_| self.stepped.is_none());
         let of_event = event.and_then(|event| loaded.run.trace().event(event).src()).map(str::to_owned);
         of_event.or_else(|| Some(loaded.run.replay()?.step(self.statement(loaded)?).src))
     }
 
     /// Carries out a command.
-    pub(crate) fn apply_source(&mut self, command: SourceCommand, loaded: Option<&Loaded>) -> Option<Effect> {
+    pub(crate) fn apply_source(&mut self, command: &SourceCommand, loaded: Option<&Loaded>) -> Option<Effect> {
         let neighbor = |step: fn(&Replay, StepId) -> Option<StepId>, end: &'static str| {
             let current = loaded.and_then(|loaded| Some((loaded.run.replay()?, self.statement(loaded)?)));
             let (replay, current) = current.ok_or("select an event that the detailed replay covers")?;
@@ -59,11 +66,11 @@ impl State {
             }
             (SourceCommand::ToggleStory, _) => return self.toggle_view(View::Story, loaded?),
             (SourceCommand::ToggleFullLog, _) => return self.toggle_view(View::Log, loaded?),
-            (SourceCommand::Show(view), _) => return self.show(view, loaded?),
+            (SourceCommand::Show(view), _) => return self.show(*view, loaded?),
             (SourceCommand::DrawPast, _) => return self.draw_past(loaded?),
             (SourceCommand::DrawRange, _) => return self.draw_range(loaded?),
             (SourceCommand::Page(page), _) => {
-                self.question.as_mut()?.page = page;
+                self.question.as_mut()?.page = *page;
                 return None;
             }
             (SourceCommand::ToggleInternals, _) => {
@@ -79,9 +86,30 @@ impl State {
                 SourceCommand::Switch(facet, _) | SourceCommand::Solo(facet, _) | SourceCommand::SwitchAllOn(facet),
                 _,
             ) => {
-                self.switch(command, facet, loaded?.filtered.as_ref()?);
+                self.switch(command, *facet, loaded?.filtered.as_ref()?);
                 return None;
             }
+            (SourceCommand::SelectLine(line), _) => {
+                self.select_line(*line, loaded?);
+                return None;
+            }
+            (SourceCommand::ListExecutions, _) => return self.show_executions(loaded?),
+            (SourceCommand::SelectExecution(index), _) => {
+                self.select_execution(*index, loaded?);
+                return None;
+            }
+            (SourceCommand::NextExecution, _) => return self.step_to_execution(loaded?, true),
+            (SourceCommand::PreviousExecution, _) => return self.step_to_execution(loaded?, false),
+            // These only start or end a process, which the application does.
+            (
+                SourceCommand::ListVisibleRange
+                | SourceCommand::CloseExecutions
+                | SourceCommand::Evaluate(_)
+                | SourceCommand::ReplayExecutions
+                | SourceCommand::ReplayCounts
+                | SourceCommand::CancelReplay,
+                _,
+            ) => return None,
             (_, None) => (Err("stepping needs the trace of a detailed replay"), Step::Walk),
             (SourceCommand::NextStatement, _) => {
                 (neighbor(Replay::next, "this is the goroutine's last recorded statement"), Step::Walk)
@@ -89,9 +117,9 @@ impl State {
             (SourceCommand::PreviousStatement, _) => {
                 (neighbor(Replay::previous, "this is the goroutine's first recorded statement"), Step::Walk)
             }
-            (SourceCommand::Select(statement), _) => (Ok(statement), Step::Large),
+            (SourceCommand::Select(statement), _) => (Ok(*statement), Step::Large),
             (SourceCommand::GoToWriter(statement, index), Some((loaded, replay))) => {
-                let writer = replay.writer(loaded.run.trace(), statement, index);
+                let writer = replay.writer(loaded.run.trace(), *statement, *index);
                 (writer.ok_or("no recorded statement wrote this value"), Step::Large)
             }
         };
@@ -110,6 +138,7 @@ impl State {
             None => (self.event, self.lane) = (None, None),
         }
         self.stepped = Some(Stepped { statement, event: self.event });
+        self.visited = None;
         (self.moment, self.touched, self.shows_source) = (None, true, true);
         self.went(loaded);
         self.remember(before, step);

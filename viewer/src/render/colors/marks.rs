@@ -1,4 +1,4 @@
-//! Defines the color of each peer in the log panel, and the color that highlights search matches.
+//! Defines the color of each peer in the log panel, and the colors that highlight search matches and executions.
 
 use eframe::egui::Color32;
 
@@ -26,6 +26,11 @@ impl Palette {
     pub fn found(&self) -> Color32 {
         self.pick(rgb(0x4DE3FF), rgb(0x006D86))
     }
+
+    /// The color of the counts of lines, and of the marks of a line's executions.
+    pub(crate) fn execution(&self) -> Color32 {
+        self.pick(rgb(0xFF9BE0), rgb(0xA0147A))
+    }
 }
 
 #[cfg(test)]
@@ -37,7 +42,7 @@ mod tests {
     fn peer_colors_are_legible_on_all_backgrounds() {
         for palette in [Palette::new(true), Palette::new(false)] {
             for ground in [palette.panel(), palette.selection_background(), palette.hovered()] {
-                for color in (0..PEERS.len()).map(|peer| palette.peer(peer)) {
+                for color in (0..PEERS.len()).map(|peer| palette.peer(peer)).chain([palette.execution()]) {
                     assert!(contrast(color, ground) >= 4.5, "{color:?} on {ground:?}: {}", contrast(color, ground));
                 }
             }

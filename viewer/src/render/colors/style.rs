@@ -72,6 +72,8 @@ impl Palette {
         spacing.indent = 14.0;
         spacing.tooltip_width = 460.0;
         spacing.scroll = ScrollStyle { bar_width: 8.0, floating: false, ..ScrollStyle::thin() };
+        // A jump beyond the end of the last frame's content, as to a line of a longer file, would bounce back.
+        spacing.scroll.kinetic.rubber_band = false;
         style
     }
 }

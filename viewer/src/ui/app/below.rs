@@ -71,8 +71,9 @@ pub(super) fn timeline(
     source_commands: &mut Vec<SourceCommand>,
 ) {
     // The size does not depend on what is selected, so that the lanes keep their places while the user clicks around.
-    let is_wanted = state.shows_source && (state.event.is_some() || state.finding.is_some());
-    let has_text = is_wanted && loaded.sources.is_any_found();
+    let has_list = loaded.answers.list().is_some();
+    let is_wanted = state.shows_source && (state.event.is_some() || state.finding.is_some() || has_list);
+    let has_text = is_wanted && (loaded.sources.is_any_found() || has_list);
     // A small window spends a line on the "no source" notice only once the user selects an event.
     if is_wanted && !has_text && (places.is_tall() || state.event.is_some()) {
         let panel = Panel::bottom("source, heading").resizable(false).exact_size(source::HEADING + 4.0);
@@ -82,7 +83,8 @@ pub(super) fn timeline(
         }
     }
     side_by_side(places, ui, state, loaded, commands, has_text.then_some(source_commands));
-    if loaded.run.twin().is_some() {
+    // The marks of a list need the height that the twin would take from the timeline.
+    if loaded.run.twin().is_some() && !has_list {
         let panel = places.twin().frame(Frame::side_top_panel(ui.style()).inner_margin(Margin::ZERO));
         whole(panel, ui, |ui| twin::show(ui, state, loaded, commands));
     }

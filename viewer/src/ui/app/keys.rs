@@ -44,7 +44,7 @@ pub(super) fn pressed_for_source(context: &Context, help: bool, commands: &mut V
     for (_, command, keys) in SOURCE_COMMANDS {
         for key in *keys {
             let presses = context.input_mut(|input| input.count_and_consume_key(key.modifiers, key.logical_key));
-            commands.extend(std::iter::repeat_n(*command, presses.min(32)));
+            commands.extend(std::iter::repeat_n(command.clone(), presses.min(32)));
         }
     }
 }

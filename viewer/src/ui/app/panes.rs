@@ -50,7 +50,8 @@ pub(super) fn show(
     }
     if view == View::Timeline {
         below::timeline(places, ui, state, loaded, commands, source_commands);
-        return Some(CentralPanel::no_frame().show(ui, |ui| timeline::show(ui, state, loaded, commands)).inner);
+        let timeline = |ui: &mut Ui| timeline::show_all(ui, state, loaded, commands, source_commands);
+        return Some(CentralPanel::no_frame().show(ui, timeline).inner);
     }
     below::side_by_side(places, ui, state, loaded, commands, None);
     story::caption(ui, state, loaded, source_commands);

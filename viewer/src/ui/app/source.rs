@@ -31,9 +31,10 @@ impl App {
     /// Applies the commands, and shows why if one has no effect.
     pub(crate) fn apply_source(&mut self, context: &Context, commands: &[SourceCommand]) {
         for command in commands {
-            if let Some(Effect::Say(why)) = self.state.apply_source(*command, self.loaded.as_ref()) {
+            if let Some(Effect::Say(why)) = self.state.apply_source(command, self.loaded.as_ref()) {
                 self.message = Some(Message::note(why));
             }
+            self.ask_for(context, command);
             context.request_repaint();
         }
     }

@@ -19,6 +19,7 @@ const MOUSE: &[(&str, &str)] = &[
     ("drag a peer's name", "move the peer"),
     ("hover", "describe a block, arrow or lane"),
     ("click a value", "go to the statement that wrote it"),
+    ("click a source line", "list its executions, and mark them with squares"),
     ("drop files", "open them as one run"),
 ];
 

@@ -1,13 +1,16 @@
 //! The source pane, which shows the source file at the line of the selected event.
 //!
 //! If the trace is a detailed replay, which records every executed statement, the pane also shows values beside the
-//! lines and can step through the statements.
+//! lines and can step through the statements. The margin has the count of each line, and a click on a line lists its
+//! executions.
 
+mod counts;
+mod executions;
 mod lines;
 #[cfg(test)]
 mod tests;
 
-use eframe::egui::{Align, Button, Label, Layout, RichText, Ui, vec2};
+use eframe::egui::{Align, Button, Frame, Label, Layout, Margin, Panel, Response, RichText, Ui, vec2};
 
 use crate::control::command::{Command, sign};
 use crate::control::source::{IN_SHOW_MENU, SOURCE_COMMANDS, SourceCommand};
@@ -17,6 +20,10 @@ use crate::input::source::{SourceFile, split};
 
 /// The height of the heading, in points.
 pub(crate) const HEADING: f32 = 18.0;
+/// The share of the pane's width that the list of executions takes, unless it is resized, and its least and greatest.
+const LIST: f32 = 0.56;
+const LEAST_LIST: f32 = 0.25;
+const MOST_LIST: f32 = 0.85;
 
 /// Shows the pane in `ui`. Without a file to show, it is only a heading that gives the reason.
 pub(crate) fn show(
@@ -31,8 +38,21 @@ pub(crate) fn show(
     let file = place.and_then(|(name, _)| loaded.sources.file(name));
     ui.spacing_mut().interact_size.y = HEADING;
     ui.spacing_mut().button_padding = vec2(6.0, 0.0);
+    if let Some(list) = loaded.answers.list() {
+        let width = ui.available_width();
+        let panel =
+            Panel::right("executions").resizable(true).frame(Frame::new().inner_margin(Margin::symmetric(6, 0)));
+        panel.default_size(width * LIST).size_range(width * LEAST_LIST..=width * MOST_LIST).show(ui, |ui| {
+            // Otherwise the panel would shrink to its content.
+            ui.expand_to_include_rect(ui.available_rect_before_wrap());
+            executions::show(ui, state, loaded, list, source_commands);
+        });
+    }
     ui.allocate_ui_with_layout(vec2(ui.available_width(), HEADING), Layout::right_to_left(Align::Center), |ui| {
         buttons(ui, state, loaded, commands, source_commands);
+        if let Some(request) = place.and_then(|(name, _)| state.counts(loaded, name)) {
+            counts::status(ui, request, source_commands);
+        }
         ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
             if let Some(src) = &src {
                 let title = format!("Source: {}", names::safe(src, 200));
@@ -65,12 +85,31 @@ pub(crate) fn menu(ui: &mut Ui, state: &State, commands: &mut Vec<SourceCommand>
                 let is_on = *command == SourceCommand::Toggle && state.shows_source;
                 let button = Button::new(*title).shortcut_text(sign(&keys[0], ui.ctx().os().is_mac())).selected(is_on);
                 if ui.add(button).clicked() {
-                    commands.push(*command);
+                    commands.push(command.clone());
                     ui.close();
                 }
             }
         });
     }
+}
+
+/// A button of a heading. Returns whether it was clicked.
+fn button(ui: &mut Ui, title: &str, about: &str) -> bool {
+    ui.button(RichText::new(title).size(12.0)).on_hover_text(about).clicked()
+}
+
+/// One line of at most this width. If that truncates it, the tooltip has the rest.
+fn remark(ui: &mut Ui, text: RichText, width: f32) -> Response {
+    let size = vec2(width.min(ui.available_width()), HEADING);
+    ui.allocate_ui(size, |ui| ui.add(Label::new(text.size(12.0)).truncate())).inner
+}
+
+/// A button that cancels the running replay, and what that last reported.
+fn progress(ui: &mut Ui, status: Option<String>, width: f32, commands: &mut Vec<SourceCommand>) {
+    if button(ui, "Cancel", "Stop the replay") {
+        commands.push(SourceCommand::CancelReplay);
+    }
+    remark(ui, RichText::new(status.unwrap_or_else(|| "starting the replay…".to_owned())), width);
 }
 
 fn weak(text: &str) -> RichText {
@@ -87,6 +126,9 @@ fn warning(file: &SourceFile, line: usize) -> Option<String> {
 
 /// The peer and task that ran the line.
 fn author(state: &State, loaded: &Loaded) -> Option<String> {
+    if state.is_visiting() {
+        return None;
+    }
     let trace = loaded.run.trace();
     let event = trace.event(state.source_event(loaded)?);
     let task = event.task().map(|task| names::short_task(trace, task));
@@ -114,10 +156,9 @@ fn buttons(
                 source_commands.push(command);
             }
         }
-    } else if let Some(folder) = loaded.run.replay_folder() {
-        let button = ui.button(RichText::new("Show values").size(12.0));
-        if button.on_hover_text("Open the detailed replay of the failed test").clicked() {
-            commands.push(Command::Open(vec![folder.to_owned()]));
-        }
+    } else if let Some(folder) = loaded.run.replay_folder()
+        && button(ui, "Show values", "Open the detailed replay of the failed test")
+    {
+        commands.push(Command::Open(vec![folder.to_owned()]));
     }
 }

@@ -8,7 +8,7 @@ use eframe::egui::{CursorIcon, FontId, Id, Painter, Rangef, Rect, Role, Sense, U
 use peerscope_report::report::FindingNote;
 use peerscope_trace::model::EventId;
 
-use super::{Timeline, clipped, flags, found};
+use super::{Timeline, clipped, executions, flags, found};
 use crate::control::command::Command;
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
@@ -151,6 +151,7 @@ fn paint(timeline: &Timeline<'_>, ui: &Ui, overview: &Overview) {
         flags::flag(&mut canvas, pos2(x, rect.bottom()), rect.height() * 0.6, palette);
     }
     found::in_overview(timeline, &mut canvas, scale(timeline));
+    executions::in_overview(timeline, &mut canvas, scale(timeline));
     canvas.frame(Rect::from_min_max(pos2(left, rect.top()), pos2(right, rect.bottom())), 2.0, palette.accent());
     canvas.paint(&painter);
     for (left, right, length) in idle_periods {

@@ -1,23 +1,25 @@
 //! Draws the visible lines of a file in the source pane. The margin numbers the lines that the selected finding cites,
-//! and any recorded values appear to the right of their lines.
+//! and has their counts. Any recorded values appear to the right of their lines.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
 use eframe::egui::{
-    Align, Align2, Button, FontId, Id, Label, Layout, Rect, RichText, ScrollArea, Sense, TextWrapMode, Ui, Vec2,
-    WidgetInfo, accesskit::Role, vec2,
+    Align, Align2, Button, FontId, Id, Label, Layout, Rect, Response, RichText, ScrollArea, Sense, TextWrapMode, Ui,
+    Vec2, WidgetInfo, accesskit::Role, vec2,
 };
 use peerscope_report::report::FindingNote;
 use peerscope_report::report::values::{Step, StepId, Value};
 use peerscope_trace::model::EventId;
 
+use super::counts;
 use crate::analysis::statements::leading_to;
 use crate::control::command::Command;
 use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
+use crate::input::ask::counts::Counts;
 use crate::input::source::{SourceFile, split};
 use crate::render::colors::Palette;
 
@@ -38,8 +40,8 @@ type Statements = Arc<BTreeMap<usize, (StepId, Step)>>;
 /// What was shown in the last frame.
 #[derive(Clone, Default)]
 struct Shown {
-    /// The scene's version, the file, the line and the statement.
-    selection: (u64, String, usize, Option<StepId>),
+    /// The scene's version, the file, the line, the statement and the execution.
+    selection: (u64, String, usize, Option<StepId>, Option<usize>),
     size: Vec2,
     /// The rows that were visible, counted from 0.
     visible: Range<usize>,
@@ -67,6 +69,10 @@ pub(super) struct Lines<'a> {
     file: &'a SourceFile,
     line: usize,
     finding: Option<&'a FindingNote>,
+    /// Whether the line is that of the selected event, in a file that has changed since.
+    is_line_stale: bool,
+    has_count_column: bool,
+    counts: Option<&'a Counts>,
     shown: Shown,
     needs_scrolling: bool,
 }
@@ -81,7 +87,8 @@ impl<'a> Lines<'a> {
         file: &'a SourceFile,
     ) -> Lines<'a> {
         let statement = state.statement(loaded);
-        let selection = (loaded.scene.version(), name.to_owned(), line, statement);
+        let execution = state.execution(loaded);
+        let selection = (loaded.scene.version(), name.to_owned(), line, statement, execution);
         let mut shown: Shown = ui.data(|data| data.get_temp(id())).unwrap_or_default();
         let size = ui.available_size();
         let is_new = shown.selection != selection;
@@ -91,8 +98,11 @@ impl<'a> Lines<'a> {
             let replayed = replayed.filter(|_| !file.is_changed);
             shown.statements = Arc::new(replayed.map(|(replay, id)| leading_to(replay, id, file)).unwrap_or_default());
         }
+        let has_count_column = loaded.answers.has_had_counts();
         if is_new || shown.size != size {
-            let overflows = |line: usize, step: &Step| line <= file.len() && width(&file.line(line), step) > size.x;
+            // The counts may arrive later.
+            let room = size.x - if loaded.has_simulated_clock() { counts::WIDTH } else { 0.0 };
+            let overflows = |line: usize, step: &Step| line <= file.len() && width(&file.line(line), step) > room;
             let wrapped = shown.statements.iter().filter(|(line, (_, step))| overflows(**line, step));
             shown.wrapped = wrapped.map(|(line, _)| *line).collect();
         }
@@ -100,10 +110,25 @@ impl<'a> Lines<'a> {
         let context = [line.saturating_sub(2).max(1), line.saturating_add(3).min(file.len().max(1))];
         let is_in_view =
             shown.selection.1 == name && context.iter().all(|it| shown.visible.contains(&shown.row_of(*it)));
-        let needs_scrolling = shown.size != size || is_new && !is_in_view;
+        // A line that was just clicked must stay under the pointer.
+        let is_clicked = state.is_visiting() && execution.is_none();
+        let is_under_pointer = is_clicked && shown.selection.1 == name && shown.visible.contains(&shown.row_of(line));
+        let needs_scrolling = shown.size.y != size.y || is_new && !is_in_view && !is_under_pointer;
         let finding = loaded.report.as_ref().and_then(|report| report.findings.get(state.finding?));
         let finding = finding.filter(|_| !file.is_changed);
-        Lines { name, file, line, finding, shown: Shown { selection, size, ..shown }, needs_scrolling }
+        let is_line_stale = file.is_changed && !state.is_visiting();
+        let counts = state.counts(loaded, name).and_then(|request| request.ready());
+        Lines {
+            name,
+            file,
+            line,
+            finding,
+            is_line_stale,
+            has_count_column,
+            counts,
+            shown: Shown { selection, size, ..shown },
+            needs_scrolling,
+        }
     }
 
     pub(super) fn show(mut self, ui: &mut Ui, commands: &mut Vec<Command>, source_commands: &mut Vec<SourceCommand>) {
@@ -140,18 +165,30 @@ impl<'a> Lines<'a> {
         source_commands: &mut Vec<SourceCommand>,
     ) {
         let palette = Palette::of(ui.visuals());
+        let band = Rect::from_x_y_ranges(ui.clip_rect().x_range(), ui.max_rect().y_range());
+        // It is added first, so that the row's buttons are on top.
+        let ground = ui.interact(band, ui.scope_id().with("ground"), Sense::CLICK);
         if self.is_selected(number) {
-            let band = Rect::from_x_y_ranges(ui.clip_rect().x_range(), ui.max_rect().y_range());
             ui.painter().rect_filled(band, 0.0, palette.selection_background());
+        } else if ground.contains_pointer() {
+            ui.painter().rect_filled(band, 0.0, palette.hovered());
         }
+        let mut is_clicked = ground.clicked();
         let text = self.file.line(number);
         let numbers = (self.file.len().ilog10() + 1) as f32 * DIGIT + 8.0;
         if is_below {
             let indentation = (text.len() - text.trim_start().len()) as f32 * DIGIT;
-            ui.allocate_space(vec2(MARGIN + numbers + indentation, ROW));
+            let counts = if self.has_count_column { counts::WIDTH } else { 0.0 };
+            ui.allocate_space(vec2(MARGIN + counts + numbers + indentation, ROW));
         } else {
             self.witness(ui, number, commands);
-            self.code(ui, number, numbers, text);
+            if self.has_count_column {
+                is_clicked |= counts::cell(ui, number, self.counts.and_then(|it| it.of(number)), ROW).clicked();
+            }
+            is_clicked |= self.code(ui, number, numbers, text).clicked();
+        }
+        if is_clicked {
+            source_commands.extend([SourceCommand::SelectLine(number), SourceCommand::ListExecutions]);
         }
         let statement =
             self.shown.statements.get(&number).filter(|_| is_below || !self.shown.wrapped.contains(&number));
@@ -163,11 +200,11 @@ impl<'a> Lines<'a> {
 
     /// After an edit, the line with this number may be another than the one that ran.
     fn is_selected(&self, number: usize) -> bool {
-        number == self.line && !self.file.is_changed
+        number == self.line && !self.is_line_stale
     }
 
     /// A line's number, in a column of this width, and its text.
-    fn code(&self, ui: &mut Ui, number: usize, width: f32, text: String) {
+    fn code(&self, ui: &mut Ui, number: usize, width: f32, text: String) -> Response {
         let (palette, is_selected) = (Palette::of(ui.visuals()), self.is_selected(number));
         let color = match is_selected {
             true => palette.text_strong(),
@@ -179,7 +216,7 @@ impl<'a> Lines<'a> {
         let number_color = if is_selected { color } else { palette.text_weak() };
         let right = area.right_center() - vec2(8.0, 0.0);
         ui.painter().text(right, Align2::RIGHT_CENTER, number, FontId::monospace(12.0), number_color);
-        ui.add(Label::new(RichText::new(text).font(FontId::monospace(12.0)).color(color)));
+        ui.add(Label::new(RichText::new(text).font(FontId::monospace(12.0)).color(color)))
     }
 
     /// The number of the selected finding's last witness on this line, as on the timeline.

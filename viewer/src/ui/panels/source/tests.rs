@@ -17,7 +17,7 @@ use crate::ui::panels::details::tests::{Bench, loaded};
 /// The pane alone, over a temporary project.
 struct Pane {
     harness: Harness<'static, Bench>,
-    _project: tempfile::TempDir,
+    project: tempfile::TempDir,
 }
 
 impl Pane {
@@ -31,6 +31,7 @@ impl Pane {
             if ui.ctx().cumulative_pass_nr() == 0 {
                 // The buttons' arrows need the viewer's fonts, which apply from the next frame on.
                 crate::ui::app::install_fonts(ui.ctx());
+                crate::render::colors::install(ui.ctx());
                 return ui.ctx().request_repaint();
             }
             let mut source_commands = Vec::new();
@@ -40,7 +41,7 @@ impl Pane {
                 ui.ctx().request_repaint();
             }
             for command in source_commands {
-                state.apply_source(command, Some(loaded));
+                state.apply_source(&command, Some(loaded));
                 ui.ctx().request_repaint();
             }
         };
@@ -48,7 +49,7 @@ impl Pane {
             .with_size(vec2(1200.0, 300.0))
             .with_max_steps(64)
             .build_ui_state(frame, Bench::new(loaded));
-        Pane { harness, _project: project }
+        Pane { harness, project }
     }
 
     fn apply(&mut self, command: &Command) {
@@ -102,6 +103,16 @@ fn the_selected_line_is_scrolled_into_view_unless_it_is_visible() {
     assert_eq!(pane.top_of(500), top);
     pane.apply(&Command::NextEvent);
     pane.top_of(1000);
+}
+
+#[test]
+fn a_line_is_scrolled_into_view_after_a_shorter_file() {
+    let mut pane = relock();
+    fs::write(pane.project.path().join("gone.rs"), "short\n".repeat(30)).expect("a file");
+    pane.apply(&Command::Select(EventId(4)));
+    pane.top_of(1);
+    pane.apply(&Command::Select(EventId(0)));
+    pane.top_of(500);
 }
 
 #[test]

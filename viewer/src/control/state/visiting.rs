@@ -1,0 +1,114 @@
+//! Selects a line of the source pane, or one of a line's executions. Neither needs to have an event of its own.
+
+use peerscope_trace::model::EventId;
+
+use super::navigation::Step;
+use super::{Effect, Loaded, State};
+use crate::control::source::View;
+use crate::input::ask::counts::Counts;
+use crate::input::ask::{Request, Scope};
+use crate::input::source::split;
+
+/// A line that the user went to. It stays selected while the event that was selected with it does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Visited {
+    /// The `file:line`, not escaped.
+    pub(super) src: String,
+    /// The index of one execution in the list of that line, and its time.
+    pub(super) execution: Option<(usize, i64)>,
+    pub(super) event: Option<EventId>,
+}
+
+impl State {
+    /// Whether the source pane shows a line that the user chose, rather than that of an event or a statement.
+    pub(crate) fn is_visiting(&self) -> bool {
+        self.visited.is_some()
+    }
+
+    /// The test whose lines the source pane counts: that of the selection.
+    pub(crate) fn scope(&self, loaded: &Loaded) -> Option<Scope> {
+        match self.source_event(loaded) {
+            Some(event) => Some(Scope::of(loaded.run.trace().event(event))),
+            None => loaded.answers.list().map(|list| list.listed.scope),
+        }
+    }
+
+    /// The counts of the source file that the trace calls `name`.
+    pub(crate) fn counts<'l>(&self, loaded: &'l Loaded, name: &str) -> Option<&'l Request<Counts>> {
+        loaded.answers.counts(self.scope(loaded)?, name)
+    }
+
+    /// The index of the selected execution in the open list.
+    pub(crate) fn execution(&self, loaded: &Loaded) -> Option<usize> {
+        let visited = self.visited.as_ref()?;
+        let (index, ts) = visited.execution?;
+        let list = loaded.answers.list()?;
+        // The list may have been replaced. With a new expression, it has the same executions.
+        let is_same = list.listed.src == visited.src && list.request.ready()?.all.get(index)?.ts == ts;
+        is_same.then_some(index)
+    }
+
+    /// Selects another line of the file in the source pane.
+    pub(super) fn select_line(&mut self, line: usize, loaded: &Loaded) {
+        let Some(src) = self.source_location(loaded) else { return };
+        let Some((file, _)) = split(&src) else { return };
+        self.visited = Some(Visited { src: format!("{file}:{line}"), execution: None, event: self.event });
+    }
+
+    /// Shows the source pane, which has the list, and the timeline, which has its marks.
+    pub(super) fn show_executions(&mut self, loaded: &Loaded) -> Option<Effect> {
+        if self.source_location(loaded).is_none() {
+            return Some(Effect::Say("select an event that has a source location"));
+        }
+        self.shows_source = true;
+        self.show(View::Timeline, loaded)
+    }
+
+    /// Selects the execution after or before the selected one, or else after or before the selected event.
+    pub(super) fn step_to_execution(&mut self, loaded: &Loaded, forward: bool) -> Option<Effect> {
+        let Some(executions) = loaded.answers.executions() else {
+            return Some(Effect::Say("click a line in the source pane to list its executions"));
+        };
+        let (before, after) = match self.execution(loaded) {
+            Some(index) => (index.checked_sub(1), index + 1),
+            None => {
+                let next = self.source_event(loaded).map_or(0, |event| executions.first_after(event));
+                (next.checked_sub(1), next)
+            }
+        };
+        let after = (after < executions.all.len()).then_some(after);
+        let target = match forward {
+            true => after.ok_or("no later execution is listed"),
+            false => before.ok_or("no earlier execution is listed"),
+        };
+        match target {
+            Ok(index) => self.select_execution(index, loaded),
+            Err(why) => return Some(Effect::Say(why)),
+        }
+        None
+    }
+
+    /// Selects an execution, and its task's event before it, so that the timeline and the other panels follow.
+    pub(super) fn select_execution(&mut self, index: usize, loaded: &Loaded) {
+        let Some(list) = loaded.answers.list() else { return };
+        let Some(execution) = list.request.ready().and_then(|executions| executions.all.get(index)) else { return };
+        let before = self.place();
+        self.show(View::Timeline, loaded);
+        match execution.event {
+            Some(event) => self.select(loaded, event, None),
+            None => (self.event, self.lane) = (None, None),
+        }
+        // The task may have slept since that event.
+        let place = execution.place(&loaded.scene, loaded.run.trace());
+        if !self.view.contains(place) {
+            self.center(loaded, place);
+        }
+        let src = list.listed.src.clone();
+        self.visited = Some(Visited { src, execution: Some((index, execution.ts)), event: self.event });
+        self.stepped = None;
+        self.moment = None;
+        self.shows_source = true;
+        self.went(loaded);
+        self.remember(before, Step::Large);
+    }
+}
