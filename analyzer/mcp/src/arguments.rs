@@ -2,7 +2,7 @@
 //!
 //! No shell is involved. What remains is to keep an argument from becoming an option, or a path outside the project.
 
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 /// The test `command`, restricted to the test with this name.
 pub(crate) fn select_test(command: &[String], test: Option<&str>) -> Result<Vec<String>, String> {
@@ -47,6 +47,29 @@ pub(crate) fn word<'t>(name: &str, text: &'t str) -> Result<&'t str, String> {
     }
 }
 
+/// A source file, with a `:line` or `:function` after it if `text` has one.
+///
+/// Go names the files of a sibling package as in `../raft/raft.go`. The command finds a file of the run by the end of its
+/// path, so that prefix can be dropped, and no path leads outside.
+pub(crate) fn place<'t>(name: &str, text: &'t str) -> Result<&'t str, String> {
+    let place = word(name, text.trim_start_matches("../"))?;
+    let file = Path::new(place.split_once(':').map_or(place, |(file, _)| file));
+    let is_source = file.extension().is_some_and(|extension| extension == "go" || extension == "rs");
+    let is_inside = file.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
+    if is_source && is_inside {
+        Ok(place)
+    } else {
+        Err(format!("invalid `{name}`: expected the relative path of a .go or .rs file, as a report shows it"))
+    }
+}
+
+/// A `file:line`. `print` would take any other text for an expression, and compile it.
+pub(crate) fn line(text: &str) -> Result<&str, String> {
+    let place = place("lines", text)?;
+    let has_number = place.split_once(':').is_some_and(|(_, number)| number.parse::<u32>().is_ok_and(|it| it > 0));
+    if has_number { Ok(place) } else { Err("invalid `lines`: expected `file:line`, such as `raft.go:40`".into()) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -64,6 +87,16 @@ mod tests {
         }
         assert!(selected("make raft", "TestA").is_err());
         assert!(word("against", "HEAD~1").is_ok() && word("against", "--output=x").is_err());
+    }
+
+    #[test]
+    fn a_place_is_in_a_source_file_of_the_project() {
+        assert_eq!(place("file", "src/lib.rs:Store::put"), Ok("src/lib.rs:Store::put"));
+        assert_eq!(line("../raft/raft.go:12"), Ok("raft/raft.go:12"));
+        for text in ["/tmp/a.go:1", "a/../../b.go:1", "notes.txt:1", "-o.go:1", "a.go:f()", "x", ""] {
+            assert!(place("file", text).is_err(), "{text}");
+        }
+        assert!(["a.go", "a.go:f", "a.go:0", "a.go:f:1"].iter().all(|text| line(text).is_err()));
     }
 
     #[cfg(unix)]

@@ -1,10 +1,12 @@
 //! The MCP server of Peerscope. It lets an assistant make a test fail, ask why, and confirm a fix.
 //!
 //! Each tool starts the `peerscope` command, so the assistant gets the same answers as a person at a terminal. The test
-//! command is fixed when the server starts, and no argument of a tool can change it beyond selecting a test.
+//! command is fixed when the server starts, and no argument of a tool can change it beyond selecting a test. An
+//! expression to print is compiled into the test, so it may only read values.
 
 mod arguments;
 mod child;
+mod expression;
 mod pages;
 mod server;
 mod tools;

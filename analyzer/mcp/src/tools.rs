@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::process::Command;
 
-use crate::{arguments, child};
+use crate::{arguments, child, expression};
 
 const MAX_SECONDS: u32 = 1800;
 
@@ -67,6 +67,60 @@ pub(crate) struct Why {
     value: Option<String>,
     /// How many statements to show. The default is 12.
     places: Option<u8>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Print {
+    /// The number of a failed run. The default is the latest.
+    run: Option<usize>,
+    /// The lines whose executions to list, each as `file:line`.
+    lines: Vec<String>,
+    /// What to print there, in the program's language, such as `args` or `len(kv.shards[key])`. An expression can use
+    /// variables, fields, indexes, arithmetic and comparisons, and call only `len` and the like. By default, a Go line
+    /// shows its operands, its outcome and what it assigns.
+    #[serde(default)]
+    expressions: Vec<String>,
+    /// List only the executions that match this filter, such as `peer:0 shard==2`.
+    r#where: Option<String>,
+    /// List only those in this range of time, such as `1.5s..2s`. Either end may be missing.
+    time: Option<String>,
+    /// List only this many, from the first on.
+    first: Option<u32>,
+    /// List only this many, up to the last.
+    last: Option<u32>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Lines {
+    /// The number of a failed run. The default is the latest.
+    run: Option<usize>,
+    /// A `file` or `file:function`. By default, list the functions with their counts.
+    file: Option<String>,
+    /// Count only on this peer, such as "0" or, with several clusters, "100/0". Two peers are compared side by side.
+    #[serde(default)]
+    peers: Vec<String>,
+    /// Count only in this range of time, such as `1.5s..2s`. Two ranges are compared side by side.
+    #[serde(default)]
+    times: Vec<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Follow {
+    /// The number of a failed run. The default is the latest.
+    run: Option<usize>,
+    /// A string or an integer, such as `v26`. Digits in double quotes are only a string.
+    value: String,
+    /// Show only this peer, such as "0" or, with several clusters, "100/0".
+    peer: Option<String>,
+    /// Show only this range of time, such as `1.5s..2s`. Either end may be missing.
+    time: Option<String>,
+    /// List this many steps one by one, from the first on. By default, steps that repeat a line are folded.
+    first: Option<u32>,
+    /// List this many steps one by one, up to the last.
+    last: Option<u32>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -168,6 +222,39 @@ impl Tools {
         child::output(command, call).await
     }
 
+    pub(crate) async fn print(&self, asked: Print, call: &Call) -> Result<String, String> {
+        if asked.lines.is_empty() {
+            return Err("invalid `lines`: expected at least one `file:line`".into());
+        }
+        let mut command = self.examining("print", asked.run)?;
+        command.args(asked.r#where.map(|filter| format!("--where={filter}")));
+        select_rows(&mut command, asked.time, asked.first, asked.last);
+        command.arg("--");
+        for line in &asked.lines {
+            command.arg(arguments::line(line)?);
+        }
+        for text in &asked.expressions {
+            command.arg(expression::read_only(text)?);
+        }
+        child::output(command, call).await
+    }
+
+    pub(crate) async fn lines(&self, asked: Lines, call: &Call) -> Result<String, String> {
+        let mut command = self.examining("lines", asked.run)?;
+        command.args(asked.file.as_deref().map(|file| arguments::place("file", file)).transpose()?);
+        command.args(asked.peers.iter().map(|peer| format!("--peer={peer}")));
+        command.args(asked.times.iter().map(|range| format!("--time={range}")));
+        child::output(command, call).await
+    }
+
+    pub(crate) async fn follow(&self, asked: Follow, call: &Call) -> Result<String, String> {
+        let mut command = self.examining("follow", asked.run)?;
+        command.args(asked.peer.map(|peer| format!("--peer={peer}")));
+        select_rows(&mut command, asked.time, asked.first, asked.last);
+        command.args(["--", &asked.value]);
+        child::output(command, call).await
+    }
+
     pub(crate) async fn show_log(&self, asked: Around, call: &Call) -> Result<String, String> {
         let mut command = self.examining("log", asked.run)?;
         command.arg(format!("--around={}", asked.event));
@@ -210,6 +297,13 @@ impl Tools {
         self.runs.push(Run { folder: folder.as_str()?.into(), source_root });
         Some(self.runs.len())
     }
+}
+
+/// Adds the options with which `print` and `follow` shorten their lists.
+fn select_rows(command: &mut Command, time: Option<String>, first: Option<u32>, last: Option<u32>) {
+    command.args(time.map(|range| format!("--time={range}")));
+    command.args(first.map(|count| format!("--first={count}")));
+    command.args(last.map(|count| format!("--last={count}")));
 }
 
 fn parse(output: &str) -> Result<Value, String> {

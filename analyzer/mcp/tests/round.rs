@@ -63,7 +63,7 @@ async fn an_assistant_finds_the_bug_and_confirms_only_the_right_fix() {
     let mut server = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
     let (sender, mut progress) = unbounded_channel();
     let client = Client(sender).serve((server.stdout.take().unwrap(), server.stdin.take().unwrap())).await.unwrap();
-    assert_eq!(client.list_all_tools().await.unwrap().len(), 7);
+    assert_eq!(client.list_all_tools().await.unwrap().len(), 10);
     assert!(!expect(&client, "why", json!({}), &["no such failed run"]).await);
     assert!(!expect(&client, "search", json!({ "test": "-exec=true" }), &["invalid `test`"]).await);
     assert!(!expect(&client, "confirm_fix", json!({ "patch": "../go.mod" }), &["invalid `patch`"]).await);
@@ -83,6 +83,15 @@ async fn an_assistant_finds_the_bug_and_confirms_only_the_right_fix() {
         expect(&client, "read_finding", json!({ "detector": "confirmed-entry-lost" }), &["replication.go:42"]).await
     );
     assert!(expect(&client, "why", json!({ "line": "replication.go:42" }), &["args.PrevLogIndex"]).await);
+    assert!(
+        expect(&client, "lines", json!({ "file": "replication.go" }), &["rf.log = rf.log[:args.PrevLogIndex"]).await
+    );
+    let print = |expression| json!({ "lines": ["replication.go:42"], "expressions": [expression], "last": 1 });
+    assert!(expect(&client, "print", print("len(rf.log)"), &["len(rf.log)", "peer"]).await);
+    assert!(!expect(&client, "print", print("missing"), &["undefined: missing"]).await);
+    assert!(!expect(&client, "print", print("rf.persist()"), &["invalid expression"]).await);
+    let follow = json!({ "value": "a", "first": 100 });
+    assert!(expect(&client, "follow", follow, &["overwrites rf.log"]).await);
     assert!(expect(&client, "show_log", json!({ "event": 100 }), &["#100"]).await);
     assert!(expect(&client, "show_state", json!({ "event": 100 }), &["term"]).await);
 
