@@ -148,11 +148,13 @@ impl Walk<'_> {
         paths.into_iter().map(Expression::of_operand).collect()
     }
 
-    /// Inserts the code of a site as one statement. Returns its number if the user has asked about it.
+    /// Inserts the code of a site as one block. Returns its number if the user has asked about it.
+    ///
+    /// No semicolon follows, because `#[tokio::test]` gives its runtime the line that follows the last `;` but one.
     fn write(&mut self, offset: usize, site: Chosen) -> Option<u32> {
         let Chosen { line, number, values } = site;
         let Some(values) = values else {
-            self.edits.insert(offset, format!("{RUNTIME}::step({number}); "));
+            self.edits.insert(offset, format!("{{ {RUNTIME}::step({number}); }} "));
             return None;
         };
         self.edits.insert(offset, format!("{{ if {RUNTIME}::question({number}) {{ "));
@@ -163,7 +165,7 @@ impl Walk<'_> {
             let text = format!("if {RUNTIME}::begin({is_plain}) {{ let _peerscope = {RUNTIME}::Evaluation; {show} }} ");
             self.edits.insert_value(offset, text, id);
         }
-        self.edits.insert(offset, "} }; ");
+        self.edits.insert(offset, "} } ");
         Some(number)
     }
 

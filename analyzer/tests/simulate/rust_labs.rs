@@ -63,7 +63,7 @@ fn unedited_labs_get_the_right_blame() {
 
 /// The tester's own thread calls `start`, on one peer after another.
 fn check_questions(lab: &Lab) {
-    let run = "peerscope test -o \"$OUT\" --simulate --seed 1 -- cargo test test_fail_agree_2b";
+    let run = "peerscope test -o \"$OUT\" --simulate --seed 1 -- cargo test test_rejoin_2b";
     let line = "raft/src/raft/mod.rs:$(grep -n -m1 -B1 'Err(Error::NotLeader)' raft/src/raft/mod.rs | sed 's/-.*//;q')";
     check_peers(lab.run(&format!("{run} && peerscope print \"$OUT\" {line} rf.me --format json")));
 }

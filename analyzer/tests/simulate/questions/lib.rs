@@ -120,5 +120,5 @@ pub fn work() -> String {
         std::hint::black_box(&careless); // careless
     }
     // Its order shows whether anything has drawn hash keys.
-    format!("{:?}", HashMap::<_, _>::from_iter((0..20).map(|key| (key, ()))).keys())
+    format!("{:?}", (0..20).map(|key| (key, ())).collect::<HashMap<_, _>>().keys())
 }
