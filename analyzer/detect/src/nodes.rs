@@ -23,6 +23,21 @@ pub fn run_in(trace: &Trace, test: Option<TestId>) -> bool {
     starts(trace).any(|start| start.test() == test)
 }
 
+/// Returns the phases of the scenario that begins with `start`.
+pub(crate) fn phases(start: Event<'_>) -> impl Iterator<Item = Event<'_>> {
+    start.trace().events_of(&[Kind::TestPhase]).filter(move |phase| phase.test() == start.test())
+}
+
+/// Returns the end of the time in which the system has shown that it works.
+pub fn first_fault(start: Event<'_>) -> Option<Event<'_>> {
+    phases(start).find(|phase| !matches!(phase.field("action"), None | Some("power-loss" | "keep-writes")))
+}
+
+/// Returns the start of the time in which the system must recover.
+pub fn end_of_faults(start: Event<'_>) -> Option<Event<'_>> {
+    phases(start).find(|phase| phase.field("name") == Some("all faults end"))
+}
+
 /// Returns the changes of files that a crash has undone or interrupted. Each event has the line of its change.
 pub fn damaged_changes(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
     trace.events_of(&[Kind::Fault]).filter(|fault| fault.field("what") == Some("disk"))
@@ -31,4 +46,9 @@ pub fn damaged_changes(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
 /// Whether this is the title of a check that has failed after the first fault.
 pub fn is_check(title: &str) -> bool {
     title.contains("the nodes disagree: node ") || title.contains(" after the last fault")
+}
+
+/// Whether this is the title of a check that has waited in vain for the system to recover.
+pub fn is_stall(title: &str) -> bool {
+    title.contains(" after the last fault") && !title.contains("an acknowledged write is lost")
 }

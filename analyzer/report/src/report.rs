@@ -332,16 +332,22 @@ impl Report {
     /// # Errors
     /// If writing fails.
     pub fn write_story(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
-        text::without_coverage(self, "", out, style)
+        text::without_coverage(self, "", text::More::All, out, style)
     }
 
     /// As [`Report::write_story`], with the lines of `aside` next to the first finding.
     #[doc(hidden)]
     pub fn write_story_with(&self, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
-        text::without_coverage(self, aside, out, style)
+        text::without_coverage(self, aside, text::More::All, out, style)
     }
 
-    /// The same, with nothing but the finding at `place`.
+    /// The same, for a caller that offers the commands for the next questions itself.
+    #[doc(hidden, alias = "internal")]
+    pub fn write_story_before_questions(&self, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
+        text::without_coverage(self, aside, text::More::Explanations, out, style)
+    }
+
+    /// As [`Report::write_story_with`], with nothing but the finding at `place`.
     #[doc(hidden, alias = "internal")]
     pub fn write_brief(&self, place: usize, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
         let only = Report { findings: Vec::from_iter(self.findings.get(place).cloned()), ..self.clone() };

@@ -1,6 +1,7 @@
 //! The results of a test command: one line per test, the findings, the coverage gaps and the exit status.
 
 mod formats;
+pub(crate) mod next;
 pub(crate) mod repeat;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +17,7 @@ use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{GapNote, Options, Report, duration};
 use peerscope_detect::detect::gaps::inferred;
 
+use self::next::Next;
 use self::repeat::Repeat;
 use super::args::launch::When;
 use crate::cli::{Exit, Failure, output};
@@ -57,6 +59,7 @@ pub(crate) struct Results {
     tail: Tail,
     lines: Vec<Line>,
     has_failure: bool,
+    is_simulated: bool,
     /// Whether a simulation was asked for, and has left a whole part of a test unchecked.
     has_unchecked_part: bool,
     rules: RuleGaps,
@@ -107,7 +110,19 @@ impl Results {
             rules.add(index, report, options);
         }
         let source_root = options.source_root.clone();
-        Ok(Results { outcome, tail, lines, has_failure, has_unchecked_part, rules, replays, detailed, source_root })
+        let is_simulated = session.options.simulate && outcome.real_time.is_empty();
+        Ok(Results {
+            outcome,
+            tail,
+            lines,
+            has_failure,
+            is_simulated,
+            has_unchecked_part,
+            rules,
+            replays,
+            detailed,
+            source_root,
+        })
     }
 
     /// The results of a run of a search, which is first repeated with its `values` recorded.
@@ -204,6 +219,17 @@ impl Results {
 
     /// Writes the results; `kept` is the run's directory, unless it was removed.
     pub(crate) fn write(&self, out: &mut dyn Write, kept: Option<&Path>, verbose: bool) -> io::Result<()> {
+        self.write_with(out, kept, verbose, &Next::default())
+    }
+
+    /// As [`Results::write`], with the commands for the `next` questions at the end.
+    pub(crate) fn write_with(
+        &self,
+        out: &mut dyn Write,
+        kept: Option<&Path>,
+        verbose: bool,
+        next: &Next,
+    ) -> io::Result<()> {
         if let Some(messages) = self.outcome.build_failure.as_ref().filter(|_| !verbose) {
             messages.write(out)?;
         } else if !verbose && (self.outcome.is_untraced() || self.outcome.end != End::Status(0) && !self.is_explained())
@@ -225,27 +251,28 @@ impl Results {
             writeln!(out, "{:<4}  {}{notes}", line.words().0, Escaped(clip(name, 200)))?;
         }
         let stories = self.stories();
-        self.write_findings(out, &stories)?;
+        self.write_findings(out, &stories, next)?;
         writeln!(out)?;
         self.write_gaps(out, verbose)?;
         writeln!(out, "{}", self.summary())?;
         self.replays.iter().try_for_each(|replay| replay.write(out, ""))?;
-        kept.map_or(Ok(()), |directory| self.write_paths(out, directory, &stories))
+        kept.map_or(Ok(()), |directory| self.write_paths(out, directory, &stories))?;
+        next.write(out, "next:   ")
     }
 
     /// Writes only what went wrong in the run in `folder`: the findings, or else the end of its output.
-    pub(crate) fn write_story(&self, out: &mut dyn Write, folder: &Path) -> io::Result<()> {
+    pub(crate) fn write_story(&self, out: &mut dyn Write, folder: &Path, next: &Next) -> io::Result<()> {
         if !self.is_explained() {
             Tail::of_crash(folder).as_ref().unwrap_or(&self.tail).write(out)?;
         }
-        self.write_findings(out, &self.stories())?;
+        self.write_findings(out, &self.stories(), next)?;
         writeln!(out)
     }
 
     /// As [`Results::write_story`], with only the finding that `verdict` names.
     pub(crate) fn write_cause(&self, out: &mut dyn Write, folder: &Path, verdict: &engine::Verdict) -> io::Result<()> {
         let Some((report, index)) = verdict.failure.as_ref().and_then(|(cause, _)| self.finding(cause)) else {
-            return self.write_story(out, folder);
+            return self.write_story(out, folder, &Next::default());
         };
         let aside = self.detailed.as_ref().filter(|it| it.is_about(report)).map(|it| it.text(output::style()));
         report.write_brief(index, &aside.unwrap_or_default(), out, output::style())
@@ -267,14 +294,18 @@ impl Results {
         self.outcome.reports.iter().any(|report| report.worst() == Some(Severity::Error))
     }
 
-    fn write_findings(&self, out: &mut dyn Write, stories: &[Report]) -> io::Result<()> {
+    fn write_findings(&self, out: &mut dyn Write, stories: &[Report], next: &Next) -> io::Result<()> {
         let mut detailed = self.detailed.as_ref();
         for report in stories {
             writeln!(out)?;
             let aside =
                 detailed.take_if(|it| it.is_about(report)).map(|it| it.text(output::style())).unwrap_or_default();
-            report.write_story_with(&aside, out, output::style())?;
-            self.write_next_steps(out, report)?;
+            if next.is_empty() {
+                report.write_story_with(&aside, out, output::style())?;
+                self.write_next_steps(out, report)?;
+            } else {
+                report.write_story_before_questions(&aside, out, output::style())?;
+            }
         }
         detailed.iter().try_for_each(|detailed| detailed.write(out, output::style()))
     }

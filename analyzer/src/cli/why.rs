@@ -14,6 +14,7 @@ use peerscope_analyzer::values::{PLACES, Question, Replay, Story};
 
 use super::args::{self, Format};
 use super::{Exit, Failure, input, output};
+use crate::runner::go::map_reduce;
 use crate::runner::launcher::detailed::DIRECTORY;
 use crate::runner::place;
 
@@ -89,7 +90,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let story = story(&args.directory, &question, places.clone(), Some(&args.source_root))?;
     output::print(Exit::Clean, |out| match args.format {
         Format::Json => report::write_json(out, &story),
-        Format::Text if story.places.is_empty() => writeln!(out, "the recorded statements explain nothing further"),
+        Format::Text if story.is_empty() => writeln!(out, "the recorded statements explain nothing further"),
         Format::Text => {
             story.write_text(out, output::style())?;
             if story.continues { writeln!(out, "more: use --places {}", places.end + PLACES) } else { Ok(()) }
@@ -100,7 +101,11 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 fn find(directory: &Path) -> Result<PathBuf, Failure> {
     let candidates = [directory.to_owned(), directory.join(DIRECTORY)];
     candidates.into_iter().find(|directory| Replay::is_in(directory)).ok_or_else(|| {
-        let advice = "record them with `peerscope test --simulate --values always -o DIR -- go test -run NAME`";
+        let advice = if place::traces(directory).iter().any(|trace| map_reduce::is_trace(trace)) {
+            format!("{}, so it cannot be replayed; add prints, and read them with `peerscope log`", map_reduce::REASON)
+        } else {
+            "record them with `peerscope test --simulate --values always -o DIR -- go test -run NAME`".into()
+        };
         Failure::Input(format!("{} has no recorded values; {advice}", directory.display()))
     })
 }

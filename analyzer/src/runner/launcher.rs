@@ -9,6 +9,7 @@ mod parts;
 pub(crate) mod probe;
 mod refused;
 mod rust;
+mod stall;
 mod variants;
 
 use std::ffi::OsString;
@@ -180,8 +181,8 @@ impl Launcher {
         }
     }
 
-    /// Replays the first failed test of `run`, which was recorded in `place`. A Rust test, or one in real time, gets a story
-    /// from its events alone.
+    /// Replays the first failed test of `run`, which was recorded in `place`. A Rust test is replayed only if it has
+    /// stalled. Otherwise it gets a story from its events alone, as does a test in real time.
     pub(crate) fn replay_in_detail(
         &self,
         place: &Place,
@@ -193,6 +194,12 @@ impl Launcher {
             _ if when == When::Never || self.session().is_interrupted() || outcome.build_failure.is_some() => None,
             Launcher::Command(target) if self.session().is_go() && run.seed.is_some() => {
                 target.detailed(place, run, outcome, when)
+            }
+            Launcher::Rust(_)
+                if run.seed.is_some()
+                    && let Some(stall) = self.stall(place, run, outcome) =>
+            {
+                Some(stall)
             }
             // The loops of a lab's tester explain nothing.
             _ if self.session().is_go() || outcome.is_lab => Detailed::of_end(outcome, self.session().checks()),

@@ -21,6 +21,25 @@ fn each_node_is_a_machine() {
 
 #[test]
 #[ignore = "needs Go"]
+fn a_stall_shows_the_lines_that_have_changed_and_commands_that_work() {
+    let project = Project::new(folder("stalled_chain"));
+    let lines = r"^stall: the lines that peers only repeat
+// repeated\n.* peer \d: runs again and again
+if number > expected.3 .\n.*was true; number = \d+, expected = \d+
+// unreached\n.* peer \d: is not reached again after this, although line 34 still runs";
+    // With a seed, the numbers of a report are not those of the list of bugs.
+    let next = r"^ +peerscope print '.*a run/\d+' chain.go:34$";
+    let report = project.expect(&format!("{SEARCH} -n 4 -o 'a run' -- $TESTS"), 1, &format!("{lines}\n{next}"));
+    let details = project.expect("peerscope bugs 1", 0, "^ +peerscope lines 1 chain.go:Serve --time");
+    for text in [report, details] {
+        let command = |name| text.lines().find(|line| line.trim_start().starts_with(name)).unwrap();
+        project.expect(command("peerscope print"), 0, "number ?= ?");
+        project.expect(command("peerscope lines"), 0, "// unreached");
+    }
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn each_check_has_its_report() {
     let project = Project::new(folder("nodes"));
     for (test, status, patterns) in [

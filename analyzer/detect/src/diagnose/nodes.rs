@@ -26,7 +26,7 @@ pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
         let needs_members = |it: &Raised| is_own(it) && NEED_MEMBERS.contains(&it.detector);
         // A cluster that starts with one member, or whose members the test can change, has other majorities.
         let is_early = |it: &Raised| needs_members(it) && it.finding.key_event() < first_fault(start);
-        let admin = phases(start).find(|it| it.field("action") == Some("admin"));
+        let admin = nodes::phases(start).find(|it| it.field("action") == Some("admin"));
         let known_until = raised.iter().any(is_early).then_some(start).or(admin).map(|it| it.id());
         raised.retain(|it| !needs_members(it) || known_until.is_none_or(|end| it.finding.key_event() < end));
         // One bug usually spoils the history of several keys.
@@ -72,7 +72,7 @@ pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: 
         show_damage(failure, finding, |change| change.id() > reply.id());
     } else {
         finding.fix = format!("{CAUSE_UNKNOWN}; read the events before the failure");
-        if let Some(quiet) = phases(start).find(|it| it.field("name") == Some("all faults end"))
+        if let Some(quiet) = nodes::end_of_faults(start)
             && message.contains("after the last fault")
         {
             stall::show(facts, (first_fault(start), quiet), failure, finding);
@@ -82,14 +82,9 @@ pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: 
     finding.order_witnesses();
 }
 
-fn phases(start: Event<'_>) -> impl Iterator<Item = Event<'_>> {
-    start.trace().events_of(&[Kind::TestPhase]).filter(move |phase| phase.test() == start.test())
-}
-
-/// Returns the end of the time in which the system has shown that it works.
+/// A scenario without a fault is healthy until its end.
 fn first_fault(start: Event<'_>) -> EventId {
-    let is_step = |phase: &Event<'_>| !matches!(phase.field("action"), None | Some("power-loss" | "keep-writes"));
-    phases(start).find(is_step).map_or(EventId(u32::MAX), |step| step.id())
+    nodes::first_fault(start).map_or(EventId(u32::MAX), |step| step.id())
 }
 
 fn server(reply: Event<'_>) -> Option<PeerId> {

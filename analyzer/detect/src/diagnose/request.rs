@@ -4,6 +4,7 @@
 //! - `attempt` follows one RPC to its handler, its log entry and its reply, and `answers` groups the retries.
 //! - `conflict` finds the earlier write that a result lacks, and `delay` the wait that made a call slow.
 //! - `raft` does the same for a command on which a cluster did not agree.
+//! - `value` finds the value that a wrong result is about.
 //! - `text` describes the result. It states what happened, and claims no cause.
 
 mod answers;
@@ -16,10 +17,12 @@ mod raft;
 #[cfg(test)]
 mod tests;
 mod text;
+mod value;
 
 pub use self::attempt::{Attempt, Entry};
 pub use self::conflict::Conflict;
 use self::operations::Operation;
+pub use self::value::disputed_value;
 use super::failure::Failure;
 use super::finding::Witness;
 pub use super::stall::Step as RaftStep;
@@ -59,6 +62,8 @@ pub struct FailedRequest {
     pub followed: Option<Attempt>,
     /// Of an unfinished request, the first attempt with the same answer.
     pub first_alike: Option<Attempt>,
+    /// Of a request that a Raft keeps refusing, the first refusal.
+    pub first_refusal: Option<Attempt>,
     /// A request between the servers of the service that is repeated meanwhile.
     pub between_servers: Option<Attempt>,
     /// An earlier attempt that succeeded, with its description.
@@ -113,6 +118,7 @@ pub(super) fn of_client(failure: &Failure<'_, '_>) -> Option<FailedRequest> {
         end: operation.end.map(|end| end.id()),
         control: followed.as_ref().and_then(|attempt| control(facts, &all, &operation, attempt)),
         first_alike: None,
+        first_refusal: None,
         between_servers: None,
         conflict: None,
         delay: Vec::new(),

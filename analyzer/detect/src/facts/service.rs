@@ -74,6 +74,11 @@ fn failed_tests(facts: &Facts<'_>) -> Vec<Option<TestId>> {
     failures.map(|failure| trace.event(failure.event).test()).collect()
 }
 
+/// The operations of key/value clients, also those that cannot be followed to a server.
+pub(crate) fn operations(trace: &Trace) -> Vec<Request<'_>> {
+    requests::calls(trace, &[])
+}
+
 /// Whether the service's own steps are recorded.
 pub(crate) fn has_steps(trace: &Trace) -> bool {
     trace.may_have_field(Kind::Log, steps::FIELD)

@@ -6,7 +6,7 @@ use crate::report::duration;
 use crate::report::values::{Place, Story};
 
 pub(super) fn write(out: &mut Markup, story: &Story) {
-    if story.places.is_empty() {
+    if story.is_empty() {
         return;
     }
     out.element("section.card", &[("id", &"values")], |out| {
@@ -18,6 +18,10 @@ pub(super) fn write(out: &mut Markup, story: &Story) {
         story.request.iter().chain(&story.raft).for_each(|sentence| out.leaf("p", sentence));
         places(out, &story.places);
         story.log.iter().for_each(|message| out.leaf("p.faint", format_args!("Last logged: {message}")));
+        if let Some(stall) = &story.stall {
+            out.leaf("p", format_args!("Stall: {}", stall.summary));
+            places(out, &stall.places);
+        }
     });
 }
 

@@ -29,6 +29,14 @@ const MAX_CONSEQUENCES: usize = 4;
 /// What every format says of a [`Group`] that is unrelated. Diagnosis can miss a link, so this does not rule one out.
 pub(crate) const UNRELATED: &str = "also found, with no proven link to the failure";
 
+/// Which commands follow the findings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum More {
+    All,
+    /// Not those that only show the events around a finding. The caller has better ones.
+    Explanations,
+}
+
 /// The entry in [`super::FORMATS`].
 pub(super) const FORMAT: Format = Format { name: "text", write: Report::write_text };
 
@@ -42,17 +50,23 @@ pub(super) fn write(report: &Report, out: &mut dyn Write, style: Style, detail: 
         pen.end()?;
     }
     coverage::write(&mut pen, report, detail.verbose)?;
-    next_steps(&mut pen, report, &groups)
+    next_steps(&mut pen, report, &groups, More::All)
 }
 
 /// The report without its coverage. `aside` follows the first bug, or precedes one that does not show the faulty line.
-pub(super) fn without_coverage(report: &Report, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
+pub(super) fn without_coverage(
+    report: &Report,
+    aside: &str,
+    more: More,
+    out: &mut dyn Write,
+    style: Style,
+) -> io::Result<()> {
     let (mut pen, groups) = (Pen::new(out, style), report.groups());
     verdict(&mut pen, report, &groups)?;
     files(&mut pen, report, &groups, false)?;
     findings(&mut pen, report, &groups, false, aside)?;
     pen.end()?;
-    next_steps(&mut pen, report, &groups)
+    next_steps(&mut pen, report, &groups, more)
 }
 
 /// The same, without the counts before the findings and the commands after them.
@@ -266,7 +280,7 @@ fn consequences(pen: &mut Pen<'_>, report: &Report, bug: &[Group], in_full: bool
 }
 
 /// Commands that show more of the first finding.
-fn next_steps(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<()> {
+fn next_steps(pen: &mut Pen<'_>, report: &Report, groups: &[Group], more: More) -> io::Result<()> {
     let Some(root) = groups.first().map(|group| &report.findings[group.shown]) else { return Ok(()) };
     if registry::find(root.detector).is_none() {
         // `explain` does not know a custom invariant, and the viewer needs its findings file.
@@ -276,11 +290,16 @@ fn next_steps(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Resul
     }
     pen.line(Ink::Faint, format_args!("more: peerscope explain {}", root.detector))?;
     let ([trace], Some(first)) = (&report.traces[..], root.witnesses.first()) else { return Ok(()) };
-    pen.line(Ink::Faint, format_args!("      peerscope log {} --around {}", quoted(&trace.path), first.event))?;
+    if more == More::All {
+        pen.line(Ink::Faint, format_args!("      peerscope log {} --around {}", quoted(&trace.path), first.event))?;
+    }
     if let Some(wait) = root.witnesses.iter().rev().find(|witness| witness.kind.ends_with(".wait")) {
         pen.line(Ink::Faint, format_args!("      peerscope stuck {} --at event:{}", quoted(&trace.path), wait.event))?;
     }
-    pen.line(Ink::Faint, format_args!("      peerscope view {} --at finding:{}", quoted(&trace.path), root.id))
+    if more == More::All {
+        pen.line(Ink::Faint, format_args!("      peerscope view {} --at finding:{}", quoted(&trace.path), root.id))?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

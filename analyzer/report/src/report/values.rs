@@ -18,6 +18,8 @@ mod lines;
 mod links;
 mod log;
 mod loops;
+#[doc(hidden)]
+pub mod obvious;
 mod omissions;
 mod origins;
 mod program;
@@ -33,7 +35,7 @@ mod story;
 mod tests;
 
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
@@ -56,6 +58,8 @@ const MAX_NAME: usize = 48;
 /// The last statements of a run.
 pub struct Replay {
     log: Log,
+    /// It also has the steps of the whole run.
+    directory: PathBuf,
 }
 
 /// One execution of a statement. Later steps have greater IDs.
@@ -99,7 +103,7 @@ impl fmt::Display for Value {
 impl Replay {
     /// Reads the replay in `directory`. The error names the file that is missing or damaged.
     pub fn open(directory: &Path) -> Result<Replay, String> {
-        files::load(directory).map(|log| Replay { log })
+        files::load(directory).map(|log| Replay { log, directory: directory.to_owned() })
     }
 
     /// The replay that recorded this trace, if there is one and it is readable.

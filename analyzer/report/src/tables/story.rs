@@ -40,5 +40,7 @@ fn places(input: &Input<'_, '_>) -> Vec<Place> {
     let story = Replay::beside(Path::new(&source.name)).and_then(|replay| {
         replay.story((facts, &report::check_facts(facts, options)), &Question::Failure, 0..PLACES, root).ok()
     });
-    story.unwrap_or_default().places
+    let Story { mut places, stall, .. } = story.unwrap_or_default();
+    places.extend(stall.into_iter().flat_map(|stall| stall.places));
+    places
 }

@@ -7,7 +7,9 @@ use crate::cli::args::launch::When;
 use crate::cli::progress;
 use crate::cli::results::repeat::Repeat;
 use crate::engine::judge::test::TestResult;
+use crate::nodes;
 use crate::runner::launcher::Launcher;
+use peerscope_report::report::values::obvious;
 
 /// Adds a story to each bug that the report describes in full and that needs one, and to a test that never ends. With
 /// `asked`, the value of `--values`, that applies to every failure.
@@ -42,6 +44,14 @@ pub(super) fn add(summary: &mut Summary, launcher: &Launcher, asked: Option<When
 fn needs_story(test: &Test, found: &Found) -> bool {
     let verdict = &found.run.verdict;
     let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
+    if let Some((report, index)) = finding {
+        let finding = &report.findings[index];
+        // These findings raise a question that only a replay answers: which guard, or which lines.
+        let lacks_guard = test.is_lab && obvious::is_absence(finding);
+        if lacks_guard || test.is_scenario && nodes::is_stall(&finding.title) {
+            return true;
+        }
+    }
     let lacks_line = !verdict.is_proved()
         || finding.is_some_and(|(report, index)| {
             // An error that has no proven link to the failure comes after it.

@@ -12,6 +12,7 @@ use super::headline::{self, counts, headline, is_named_by_finding, is_named_by_r
 use super::summary::{Found, Kept, NO_TURN, Standing, Stopped, Summary, Test};
 use super::{account, impact};
 use crate::cli::output;
+use crate::cli::results::next::Next;
 use crate::engine::Verdict;
 use crate::engine::bugs::Group;
 use crate::engine::campaign::Done;
@@ -62,7 +63,7 @@ pub(super) fn write_short(summary: &Summary, whole: &Path, out: &mut dyn Write) 
 
 /// Writes all that the report can say about one bug.
 pub(super) fn write_details(summary: &Summary, bug: &Bug<'_>, out: &mut dyn Write) -> io::Result<()> {
-    Report::new(summary).write_bug(out, bug, Detail::All)
+    Report { has_listed_numbers: true, ..Report::new(summary) }.write_bug(out, bug, Detail::All)
 }
 
 fn write_rest(report: &Report<'_>, out: &mut dyn Write) -> io::Result<()> {
@@ -148,6 +149,8 @@ struct Report<'s> {
     summary: &'s Summary,
     /// The start of the path that all packages share.
     common: &'s str,
+    /// Whether its bugs are known to have the numbers of the project's list.
+    has_listed_numbers: bool,
 }
 
 /// Which findings of its run a bug is shown with.
@@ -163,7 +166,7 @@ impl<'s> Report<'s> {
         let first = summary.tests.first().map_or("", |test| &test.id.package);
         let is_common = |start: &&str| summary.tests.iter().all(|test| Path::new(&test.id.package).starts_with(start));
         let common = Path::new(first).ancestors().filter_map(Path::to_str).find(is_common).unwrap_or_default();
-        Report { summary, common }
+        Report { summary, common, has_listed_numbers: false }
     }
 
     fn name(&self, test: &Test) -> String {
@@ -238,11 +241,12 @@ impl<'s> Report<'s> {
         let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty() && !is_proved);
         remedy.iter().try_for_each(|remedy| writeln!(out, "  fix: {remedy}"))?;
         writeln!(out, "  This is bug {}.{impact}", bug.number)?;
+        let next = if detail == Detail::None { Next::default() } else { self.next_questions(bug) };
         // The other bugs of its run have their own entries.
         if has_story && (detail == Detail::Cause || !run.verdict.beside.is_empty()) {
             results.write_cause(out, &run.folder, &run.verdict)?;
         } else if has_story {
-            results.write_story(out, &run.folder)?;
+            results.write_story(out, &run.folder, &next)?;
         }
         // A framework such as Ginkgo, or a panic hook, prints its message itself, so the trace lacks that.
         let has_line = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.finding().1.is_some());
@@ -250,7 +254,20 @@ impl<'s> Report<'s> {
         let output = Some(run.folder.join(OUTPUT)).filter(|path| needs_output && path.is_file());
         output.iter().try_for_each(|path| writeln!(out, "  output: {}", quoted(path)))?;
         replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
-        writeln!(out, "  next: peerscope view {}\n", quoted(&run.folder))
+        writeln!(out, "  next: peerscope view {}", quoted(&run.folder))?;
+        next.write(out, "        ")?;
+        writeln!(out)
+    }
+
+    fn next_questions(&self, bug: &Bug<'_>) -> Next {
+        let (_, Found { run, results, number, .. }) = bug.first();
+        if !run.is_simulated {
+            return Next::default();
+        }
+        // A search with a seed numbers its bugs from 1, and the same number can mean another bug to `peerscope print`.
+        let is_listed = self.has_listed_numbers || number.is_some();
+        let name = if is_listed { bug.number.to_string() } else { quoted(&run.folder) };
+        results.next_for(&run.verdict, &name)
     }
 
     fn write_endless(&self, out: &mut dyn Write) -> io::Result<()> {

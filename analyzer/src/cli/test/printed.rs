@@ -38,7 +38,8 @@ impl Printed {
     ) -> Result<Exit, Failure> {
         let text = |out: &mut dyn Write| -> io::Result<()> {
             out.write_all(&self.before)?;
-            results.write(out, kept, wanted.verbose)?;
+            let next = kept.map(|folder| results.next_in(folder)).unwrap_or_default();
+            results.write_with(out, kept, wanted.verbose, &next)?;
             out.write_all(&self.after)
         };
         output::print(exit, |out| match wanted.format {

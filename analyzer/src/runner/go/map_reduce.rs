@@ -19,6 +19,12 @@ pub(crate) fn is_command(command: &[OsString]) -> bool {
     (is_script || goals(command) == ["mr"]) && has_plugins()
 }
 
+/// Whether one of the lab's programs has written this trace file, whose name begins with that of the program.
+pub(crate) fn is_trace(file: &Path) -> bool {
+    let name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    ["mrcoordinator.", "mrmaster.", "mrworker.", "mr.test."].iter().any(|program| name.starts_with(program))
+}
+
 /// Returns the tests of such a command, if it runs all of them and can select each.
 pub(crate) fn tests(command: &[OsString], packages: &Packages) -> Option<Vec<String>> {
     let has_selection = command.iter().any(|word| word.to_string_lossy().starts_with("RUN="));

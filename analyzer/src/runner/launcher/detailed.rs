@@ -1,7 +1,7 @@
 //! The story that `peerscope test` and `search` print for a failed test.
 //!
 //! A simulated Go test is built again with every statement recorded, and run with the same seed. The replay counts only
-//! if its events equal those of the first run. A Rust test is not run again: its story is the loops in its events.
+//! if its events equal those of the first run. The story of a Rust test is the loops in its events, or the lines of its stall.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -14,7 +14,6 @@ use crate::detect::finding::Severity;
 use crate::diagnose::request;
 use crate::facts::Facts;
 use crate::model::EventId;
-use crate::read;
 use crate::report::escape::{Escaped, clip, quoted};
 use crate::report::verdicts::Verdict;
 use crate::report::{self, FindingNote, Report, Style};
@@ -27,6 +26,7 @@ use crate::runner::simulation::left_out::Selection;
 use crate::runner::supervisor::End;
 use crate::runner::target::Run;
 use crate::vocabulary::Kind;
+use crate::{nodes, read};
 use peerscope_report::executions::files;
 use peerscope_report::report::values::{self, PLACES, Question, Replay, Story, diagram};
 
@@ -78,7 +78,12 @@ fn first_finding(report: &Report) -> Option<&FindingNote> {
 }
 
 impl Detailed {
-    fn new(test: &Test, report: &Report, directory: Option<PathBuf>, mut story: Result<Story, String>) -> Detailed {
+    pub(super) fn new(
+        test: &Test,
+        report: &Report,
+        directory: Option<PathBuf>,
+        mut story: Result<Story, String>,
+    ) -> Detailed {
         let is_shortened = story.as_mut().is_ok_and(|story| story.shorten(&report.lines_before_aside()));
         let finding = first_finding(report).map(|it| it.title.to_string());
         Detailed { test: test.name.clone(), directory, story, finding, is_shortened }
@@ -114,8 +119,14 @@ impl Detailed {
 
     /// Whether it has places that belong beside the first finding of `report`.
     pub(crate) fn is_about(&self, report: &Report) -> bool {
-        let has_places = self.story.as_ref().is_ok_and(|story| !story.places.is_empty());
+        let has_places = self.story.as_ref().is_ok_and(|story| !story.is_empty());
         has_places && self.directory.is_some() && first_finding(report).map(|it| &*it.title) == self.finding.as_deref()
+    }
+
+    /// Its story, unless that is about another failure than the first one of `report`.
+    pub(crate) fn story_beside(&self, report: &Report) -> Option<&Story> {
+        let is_same = self.finding.is_none() || first_finding(report).map(|it| &*it.title) == self.finding.as_deref();
+        if is_same { self.story() } else { None }
     }
 
     pub(crate) fn story(&self) -> Option<&Story> {
@@ -140,8 +151,13 @@ impl Detailed {
                 writeln!(out, "\nloops: what {test} was still repeating when it failed, with the last round")?;
                 story.write_text(out, style)
             }
-            (Ok(story), Some(directory)) if story.places.is_empty() => {
+            (Ok(story), Some(directory)) if story.is_empty() => {
                 writeln!(out, "\nvalues of {test}: peerscope why {directory} FILE:LINE")
+            }
+            // It has only the lines of a stall, which have their own heading.
+            (Ok(story), Some(_)) if story.places.is_empty() => {
+                writeln!(out)?;
+                story.write_text(out, style)
             }
             (Ok(story), Some(directory)) => {
                 let finding = Escaped(clip(self.finding.as_deref().unwrap_or(&self.test), 100));
@@ -150,8 +166,12 @@ impl Detailed {
                     None => writeln!(out, "\nvalues: tracing back from: {finding}")?,
                 }
                 story.write_text(out, style)?;
-                let question = if story.continues { " --continue" } else { " FILE:LINE" };
-                writeln!(out, "  more: peerscope why {directory}{}", if self.is_shortened { "" } else { question })
+                if self.is_shortened {
+                    writeln!(out, "  more: peerscope why {directory}")?;
+                } else if story.continues {
+                    writeln!(out, "  more: peerscope why {directory} --continue")?;
+                }
+                Ok(())
             }
         }
     }
@@ -179,10 +199,15 @@ impl CommandTarget {
     /// Replays the first failed test of `run`, which was recorded in `place`.
     pub(super) fn detailed(&self, place: &Place, run: &Run<'_>, outcome: &Outcome, when: When) -> Option<Detailed> {
         let options = &self.session.checker.settings.options;
-        // No statement of the program leads to a check of its nodes.
         let needs_values = |test: &Test| {
-            let has_nodes = outcome.traces.iter().flat_map(crate::nodes::tests).any(|name| name == test.name);
-            !has_nodes && !is_explained(&outcome.report_of(test))
+            let report = outcome.report_of(test);
+            let has_nodes = outcome.traces.iter().flat_map(nodes::tests).any(|name| name == test.name);
+            // No statement of the program leads to a check of its nodes, but a stall shows in the lines that they run.
+            if has_nodes {
+                first_finding(&report).is_some_and(|it| nodes::is_stall(&it.title))
+            } else {
+                !is_explained(&report)
+            }
         };
         let is_wanted = |test: &&Test| when == When::Always || needs_values(test);
         if let Some(failed) = outcome.failed_tests(options).find(is_wanted) {

@@ -75,9 +75,16 @@ impl Attempt {
         if self.is_answered { self.reply.or(self.returned) } else { self.reply }
     }
 
-    pub(super) fn has_answer_of(&self, other: &Attempt, facts: &Facts<'_>) -> bool {
+    /// Whether both replies have the same fields.
+    pub fn has_answer_of(&self, other: &Attempt, facts: &Facts<'_>) -> bool {
         let text = |attempt: &Attempt| attempt.answer().map(|event| contents(facts.trace().event(event)));
         text(self) == text(other)
+    }
+
+    /// Whether a Raft has replied that it does not accept the entries, or does not grant its vote.
+    pub fn is_refused(&self, facts: &Facts<'_>) -> bool {
+        let reply = self.reply.map(|reply| facts.trace().event(reply));
+        reply.is_some_and(|reply| reply.field("success") == Some(false) || reply.field("granted") == Some(false))
     }
 
     /// The events of the handler's task until its reply.

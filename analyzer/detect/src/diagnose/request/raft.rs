@@ -6,8 +6,8 @@ use crate::describe::Words;
 use crate::diagnose::failure::Failure;
 use crate::diagnose::hang::elapsed;
 use crate::diagnose::stall::Stall;
-use crate::facts::Rpc;
-use crate::model::PeerId;
+use crate::facts::{Facts, Rpc};
+use crate::model::{EventId, PeerId};
 use crate::text::duration;
 
 pub(super) fn follow(failure: &Failure<'_, '_>, stall: &Stall) -> Option<FailedRequest> {
@@ -47,6 +47,9 @@ pub(super) fn follow(failure: &Failure<'_, '_>, stall: &Stall) -> Option<FailedR
         (RaftStep::Replication, None) => stall.leader?,
         _ => *stall.peers.first()?,
     };
+    let first_refusal = followed.as_ref().and_then(|last| first_refusal(facts, last, stall.since));
+    let explained = first_refusal.as_ref().or(followed.as_ref());
+    let steps = explained.iter().flat_map(|attempt| text::round_trip(facts, attempt, "")).collect();
     Some(FailedRequest {
         trouble: Trouble::Stalled(stall.step, peer, stall.since),
         summary,
@@ -55,10 +58,29 @@ pub(super) fn follow(failure: &Failure<'_, '_>, stall: &Stall) -> Option<FailedR
         end: None,
         control: control.map(|it| (it.clone(), format!("an earlier {} that succeeded", it.method(facts)))),
         first_alike: None,
+        first_refusal,
         between_servers: None,
         conflict: None,
         delay: Vec::new(),
-        steps: followed.iter().flat_map(|attempt| text::round_trip(facts, attempt, "")).collect(),
+        steps,
         followed,
     })
+}
+
+/// If `last` is one of several refusals in a row between the same peers, returns the first of them. That can precede the
+/// event `since` which the stall begins with, because a heartbeat is refused for the same reason as an entry.
+fn first_refusal(facts: &Facts<'_>, last: &Attempt, since: EventId) -> Option<Attempt> {
+    if !last.is_refused(facts) {
+        return None;
+    }
+    let sent = facts.trace().event(last.send);
+    let is_on_link = |rpc: &Rpc<'_>| rpc.caller == sent.peer() && rpc.callee == last.callee && !rpc.ambiguous;
+    let mut earlier =
+        Vec::from_iter(facts.rpcs().all().filter(is_on_link).filter_map(|rpc| Attempt::of(&rpc, last.send)));
+    earlier.retain(|attempt| attempt.is_answered && attempt.method(facts) == last.method(facts));
+    earlier.sort_by_key(|attempt| attempt.send);
+    // What another leader or candidate was refused before the stall is another matter.
+    let belongs_to_stall =
+        |attempt: &Attempt| attempt.send > since || facts.trace().event(attempt.send).term() == sent.term();
+    earlier.into_iter().rev().take_while(|attempt| attempt.is_refused(facts) && belongs_to_stall(attempt)).last()
 }

@@ -164,3 +164,44 @@ fn calls_in_real_time_are_grouped_by_their_replies() {
     }
     assert!(run.stop().unwrap().summary.ends_with("the server answers Kind=Wait (15 times in 15 s)"));
 }
+
+#[test]
+fn of_repeated_refusals_the_first_is_explained() {
+    let mut run = Run::new();
+    let append_entries = |run: &mut Run, reply: &str| {
+        run.calls += 1;
+        let rpc = format!(r#""rpc":{},"method":"AppendEntries","term":1,"msg_term":1"#, run.calls);
+        run.event(2, "rpc.send", &format!(r#"{rpc},"peer":0,"to":1"#));
+        run.event(3, "rpc.recv", &format!(r#"{rpc},"peer":1"#));
+        run.event(3, "rpc.reply", &format!(r#"{rpc},"peer":1,{reply}"#));
+        run.event(2, "rpc.return", &format!(r#"{rpc},"peer":0,"outcome":"ok""#));
+        run.ms += 100;
+    };
+    append_entries(&mut run, r#""success":false,"Hint":0"#);
+    append_entries(&mut run, r#""success":true,"Hint":0"#);
+    // A heartbeat is refused before there is an entry to wait for.
+    let first_send = EventId(run.lines.len() as u32 - 1);
+    append_entries(&mut run, r#""success":false,"Hint":7"#);
+    run.event(2, "log.append", r#""peer":0,"term":1,"first":1,"entries":[{"term":1}]"#);
+    (0..50).for_each(|_| append_entries(&mut run, r#""success":false,"Hint":0"#));
+    let request = run.fail("one(1) failed to reach agreement").unwrap();
+    assert_eq!(request.first_refusal.unwrap().send, first_send);
+    assert_eq!(request.steps[0].event, first_send);
+}
+
+#[test]
+fn the_disputed_value_is_the_write_that_a_read_lacks() {
+    let value_after = |result: &str| {
+        let mut run = Run::new();
+        run.append("a", "OK");
+        run.append("b", "OK");
+        run.append("refused", "ErrVersion");
+        run.get(result);
+        let trace = trace_from_jsonl(&run.lines.join("\n"));
+        let cited = Vec::from_iter(trace.events().map(|event| event.id()));
+        assert_eq!(disputed_value(&trace, &[]), None);
+        disputed_value(&trace, &cited).map(String::from)
+    };
+    assert_eq!(value_after("b").as_deref(), Some("a"));
+    assert_eq!(value_after("abb").as_deref(), Some("b"));
+}

@@ -141,7 +141,7 @@ pub(super) fn follow<'t>(facts: &Facts<'t>, replicas: &Replicas<'t>) -> Vec<Requ
     requests
 }
 
-fn calls<'t>(trace: &'t Trace, steps: &[Step<'t>]) -> Vec<Request<'t>> {
+pub(super) fn calls<'t>(trace: &'t Trace, steps: &[Step<'t>]) -> Vec<Request<'t>> {
     let mut events: Vec<_> = trace.events_of(&[Kind::OpCall, Kind::OpReturn]).map(|event| (event, None)).collect();
     let controller = steps.iter().filter(|step| matches!(step.name, "call" | "return"));
     events.extend(controller.map(|step| (step.event, step.get::<&str>("op"))));

@@ -225,11 +225,12 @@ impl Search<'_> {
         if !executions(self, id).is_empty() {
             return;
         }
-        let enables = |other: &Statement| match awaited {
-            [] => other.call(&[&statement.function]).is_some(),
+        let creator = program.creator_of_literal(id);
+        let enables = |other_id: u32, other: &Statement| match awaited {
+            [] => creator == Some(other_id) || other.call(&[&statement.function]).is_some(),
             _ => other.targets.iter().any(|target| awaited.contains(target)),
         };
-        for (other, _) in program.statements().filter(|(_, it)| depth < MAX_DEPTH && enables(it)) {
+        for (other, _) in program.statements().filter(|(id, it)| depth < MAX_DEPTH && enables(*id, it)) {
             // Another object can send to this one.
             let object = object.filter(|_| awaited.is_empty());
             if self.note_missed(other, object.map(|it| it.0), trail) {

@@ -59,6 +59,10 @@ pub(super) const RECENT_BRANCH: u32 = 100 * DETOUR;
 pub(super) const CLIENT: u32 = 3 * DETOUR;
 /// To a request between servers that is also repeated, such as one for a shard.
 pub(super) const BETWEEN_SERVERS: u32 = DETOUR;
+/// To the branch in which a handler returns with a refusal. It is mostly reached sooner, from the reply.
+pub(super) const EXIT_OF_REFUSAL: u32 = SHOWN + GUARD + PASSED;
+/// To the last refusal of a request, if that differs from the first.
+pub(super) const LAST_REFUSAL: u32 = 2 * DETOUR;
 /// To the loop in which the client retries.
 pub(super) const CLIENT_LOOP: u32 = 4 * DETOUR;
 /// To all of a call's result, of which an assertion may have tested only a part.

@@ -62,7 +62,7 @@ pub(super) enum StatementKind {
 }
 
 /// The outcome of a condition is 0 or 1. That of a switch, select or loop is the statement that runs next.
-#[derive(Clone, Copy, Deserialize)]
+#[derive(Clone, Copy, Deserialize, PartialEq, Eq)]
 pub(super) struct Guard {
     pub(super) statement: u32,
     pub(super) outcome: u32,
@@ -201,6 +201,12 @@ impl Program {
 
     pub(super) fn types(&self) -> impl Iterator<Item = (u16, &Type)> {
         self.types.iter().map(|(id, it)| (*id, it))
+    }
+
+    /// If statement `id` is in a function literal, returns the statement that has the literal.
+    pub(super) fn creator_of_literal(&self, id: u32) -> Option<u32> {
+        let outer = self.statement(id)?.function.strip_suffix(".func")?;
+        (1..id).rev().find(|earlier| self.statement(*earlier).is_some_and(|it| it.function == outer))
     }
 
     pub(super) fn operand(&self, id: u32) -> Option<&Operand> {

@@ -24,6 +24,8 @@ use crate::report::{FindingNote, Report};
 const MAX_OTHER_ERRORS: usize = 2;
 /// How many events of a test can lie between its failed assertion and its end.
 const MAX_CLEANUP: usize = 2_000;
+/// The rules that cite the first and the last of many refusals.
+const REPEATED_REFUSALS: [&str; 2] = ["follower-never-catches-up", "vote-refused-without-cause"];
 
 /// Whether `finding` only says that something failed, and no rule proves why.
 #[doc(hidden)]
@@ -65,11 +67,13 @@ fn is_wait(facts: &Facts<'_>) -> bool {
     matches!(symptom, None | Some(Symptom::Hang | Symptom::RemovedGroup | Symptom::NoAgreement | Symptom::NoLeader))
 }
 
-/// The last witness on the responsible line. Of two executions that conflict, the second breaks the rule.
+/// The last witness on the responsible line. Of two executions that conflict, the second breaks the rule. Of repeated
+/// refusals it is the first, because each leads to the next.
 fn breach(finding: &FindingNote) -> Option<EventId> {
     let responsible = finding.responsible()?;
     let same = finding.witnesses.iter().filter(|it| it.src == responsible.src && it.kind == responsible.kind);
-    same.map(|it| EventId(it.event)).max()
+    let events = same.map(|it| EventId(it.event));
+    if REPEATED_REFUSALS.contains(&finding.detector) { events.min() } else { events.max() }
 }
 
 /// The event from which the story of a failure starts, and whether it is a symptom and not a broken rule.
@@ -236,6 +240,7 @@ impl Replay {
             let steps = cited.filter_map(|it| links::cause_of(log, facts.trace().event(EventId(it.event))));
             search.packages.extend(steps.filter_map(|step| log.statement(step)).map(Statement::package));
         }
+        let has_guard = search.follow_absence(facts, subject);
         // The call of a clerk is recorded at its first line, but the question is why it returned.
         let step = match event.kind() {
             Some(Kind::OpCall | Kind::OpReturn) if subject.is_of_service() => search.last_return(event).or(step),
@@ -250,6 +255,8 @@ impl Replay {
                 search.follow_reply(handler, log.leave(handler).unwrap_or(moment), &[], trail);
                 moment
             }
+            // The event of such a rule is only where the service takes a message.
+            (Some(_), _) if subject.is_of_service() && has_guard => moment,
             (Some(step), _) if subject.is_of_service() => {
                 search.follow_breach(step, subject.detector == "request-executed-twice");
                 moment

@@ -4,7 +4,7 @@ use super::contrast::{Likeness, Span};
 use super::log::{Number, Record};
 use super::program::{Statement, StatementKind};
 use super::search::{Ask, Search, Trail};
-use super::{costs, links};
+use super::{costs, links, obvious};
 use crate::diagnose::request::{Attempt, Conflict, FailedRequest, Trouble};
 use crate::facts::Facts;
 use crate::text::duration;
@@ -20,7 +20,8 @@ impl Search<'_> {
         let (log, trace, trail) = (self.log, facts.trace(), Trail::default());
         self.trouble = Some(request.trouble);
         let step_of = |event| links::cause_of(log, trace.event(event));
-        let attempts = request.followed.iter().chain(&request.first_alike);
+        let first_refusal = obvious::first_refusal(request, log, trace);
+        let attempts = request.followed.iter().chain(&request.first_alike).chain(first_refusal);
         for (followed, (control, name)) in attempts.zip(request.control.iter().cycle()) {
             let pairs = self.spans(facts, followed).into_iter().zip(self.spans(facts, control));
             for (failed, control) in pairs.filter_map(|(failed, control)| failed.zip(control)) {
@@ -45,7 +46,17 @@ impl Search<'_> {
             Trouble::Stalled(step, peer, since) => {
                 self.follow_blocked(facts, peer, moment, trail);
                 let within = log.after_events(since.0)..moment;
-                self.follow_stall(facts, (step, peer, within), request.followed.as_ref(), trail.of_wait());
+                let attempt = first_refusal.or(request.followed.as_ref());
+                self.follow_stall(facts, (step, peer, within), attempt, trail.of_wait());
+                if let Some(first) = first_refusal {
+                    self.follow_backing_up(facts, first, trail.of_wait().plus(costs::SHOWN));
+                }
+                // The first refusal can be right, and the reason for the lasting one may be another.
+                if let Some((first, last)) = first_refusal.zip(request.followed.as_ref())
+                    && !first.has_answer_of(last, facts)
+                {
+                    self.follow_refusal(facts, last, trail.of_wait().plus(costs::LAST_REFUSAL));
+                }
             }
             Trouble::Result => match request.conflict.as_ref().filter(|conflict| conflict.is_missing) {
                 // As in a wait, the question is what did not happen.

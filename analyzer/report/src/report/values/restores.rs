@@ -11,7 +11,7 @@ use super::program::{Statement, StatementKind};
 use super::search::{Ask, Part, Search, Trail};
 
 const ENCODERS: [&str; 2] = ["Encode", "Marshal"];
-const DECODERS: [&str; 2] = ["Decode", "Unmarshal"];
+pub(super) const DECODERS: [&str; 2] = ["Decode", "Unmarshal"];
 /// How far the calls and steps around an encoder or decoder are searched.
 const MAX_STEPS: usize = 200;
 

@@ -50,22 +50,17 @@ impl<'r> Search<'r> {
         trail: Trail,
     ) {
         let (log, trace) = (self.log, facts.trace());
-        let is_refusal = |reply| ["success", "granted"].iter().any(|it| trace.event(reply).field(it) == Some(false));
-        let is_refused = attempt.and_then(|attempt| attempt.reply).is_some_and(is_refusal);
+        let is_refused = attempt.is_some_and(|attempt| attempt.is_refused(facts));
         let mut is_explained = is_refused;
         if let Some(attempt) = attempt {
-            let [handler, _, caller] = self.spans(facts, attempt);
-            let call =
-                handler.and_then(|span| span.steps(log).next()).and_then(|first| log.get(first)).map(Record::frame);
+            let [_, _, caller] = self.spans(facts, attempt);
             let lacks_entries =
                 step == RaftStep::Replication && trace.event(attempt.send).field("count") == Some(0_u64);
             is_explained |= lacks_entries;
-            match call.and_then(|call| Some((call, log.leave(call)?))) {
-                Some((call, end)) if is_refused => self.follow_reply(call, end, &self.field(call, 2, "bool"), trail),
-                Some((call, _)) if lacks_entries => {
-                    self.follow_parameter(call, 1, &self.field(call, 1, "slice"), trail)
-                }
-                _ => {}
+            if is_refused {
+                self.follow_refusal(facts, attempt, trail);
+            } else if lacks_entries && let Some((call, _)) = self.handler_of(facts, attempt) {
+                self.follow_parameter(call, 1, &self.field(call, 1, "slice"), trail);
             }
             let branches = self.own_branches(caller.as_ref());
             let parting = branches.iter().find(|branch| !is_refused && self.parts(**branch));
@@ -74,10 +69,7 @@ impl<'r> Search<'r> {
                 self.lead(*branch, Ask::Inputs, trail.plus(if is_callers && !is_refused { 0 } else { costs::CLIENT }));
             }
         }
-        let own =
-            trace.events_of(&[Kind::Role, Kind::LogAppend, Kind::TermChange]).filter(|it| it.peer() == Some(peer));
-        let own = Vec::from_iter(own.map(|event| event.id()));
-        let object = own.into_iter().rev().find_map(|event| self.object_at(facts, event));
+        let object = self.raft_of(facts, peer, u32::MAX);
         let trail = trail.plus(if is_explained { costs::CLIENT_LOOP } else { 0 });
         for (id, statement) in log.program.statements() {
             if takes(statement, step, attempt.is_some()) && !self.is_tester_line(&statement.src) {
@@ -86,8 +78,47 @@ impl<'r> Search<'r> {
         }
     }
 
+    /// Leads to the statement that has refused `attempt`.
+    pub(super) fn follow_refusal(&mut self, facts: &Facts<'_>, attempt: &Attempt, trail: Trail) {
+        if let Some((call, end)) = self.handler_of(facts, attempt) {
+            self.follow_reply(call, end, &self.field(call, 2, "bool"), trail);
+            // Many handlers refuse by default, and then return early.
+            if let Some(exit) = self.log.last_step(call) {
+                self.lead(exit, Ask::Guards, trail.plus(costs::EXIT_OF_REFUSAL));
+            }
+        }
+    }
+
+    /// Leads to the statement with which the leader changes nextIndex after the reply to `attempt`. The first refusal is
+    /// often right, and this makes it the first of many.
+    pub(super) fn follow_backing_up(&mut self, facts: &Facts<'_>, attempt: &Attempt, trail: Trail) {
+        let trace = facts.trace();
+        let later = std::iter::successors(attempt.returned, |event| trace.next_in_line(*event));
+        let mut reaction = later.map(|event| trace.event(event)).take_while(|it| it.kind() != Some(Kind::RpcSend));
+        if let Some(change) = reaction.find(|event| event.kind() == Some(Kind::Progress))
+            && let Some(step) = links::cause_of(self.log, change)
+        {
+            self.show(step, Ask::Inputs, trail, "the leader does this after the first refusal".into());
+        }
+    }
+
+    /// The call of the handler of `attempt`, and the record that ends it.
+    fn handler_of(&self, facts: &Facts<'_>, attempt: &Attempt) -> Option<(Number, Number)> {
+        let [handler, ..] = self.spans(facts, attempt);
+        let call = self.log.get(handler?.steps(self.log).next()?).map(Record::frame)?;
+        Some((call, self.log.leave(call)?))
+    }
+
+    /// The address and the type of the Raft that `peer` had when the trace had this many `events`.
+    pub(super) fn raft_of(&self, facts: &Facts<'_>, peer: PeerId, events: u32) -> Option<(u64, &'r str)> {
+        let changes = facts.trace().events_of(&[Kind::Role, Kind::LogAppend, Kind::TermChange]);
+        let own = changes.filter(|it| it.peer() == Some(peer) && it.id().0 < events);
+        let own = Vec::from_iter(own.map(|event| event.id()));
+        own.into_iter().rev().find_map(|event| self.object_at(facts, event))
+    }
+
     /// The address and the type of the receiver of the method that recorded `event`.
-    fn object_at(&self, facts: &Facts<'_>, event: EventId) -> Option<(u64, &'r str)> {
+    pub(super) fn object_at(&self, facts: &Facts<'_>, event: EventId) -> Option<(u64, &'r str)> {
         let step = links::cause_of(self.log, facts.trace().event(event))?;
         Some((self.receiver(step)?.0, &self.log.statement(step)?.receiver))
     }
@@ -104,7 +135,7 @@ impl<'r> Search<'r> {
 }
 
 /// Whether `statement` can take `step`. If no request was sent for the step, that comes first.
-fn takes(statement: &Statement, step: RaftStep, has_requests: bool) -> bool {
+pub(super) fn takes(statement: &Statement, step: RaftStep, has_requests: bool) -> bool {
     let changes = |name: &str| {
         let mut fields = statement.targets.iter().filter(|target| statement.owns(target));
         fields.any(|target| field_name(target).to_lowercase().starts_with(name))

@@ -12,6 +12,8 @@ use serde::Serialize;
 use super::contrast::Span;
 use super::links::Links;
 use super::log::Number;
+use super::obvious::stall::{Input, Period, Stall};
+use super::obvious::{Tester, first_refusal};
 use super::search::{Found, Search};
 use super::{Replay, StepId, Value, questions};
 use crate::course;
@@ -29,7 +31,7 @@ use crate::report::{Report, Style, duration};
 pub const PLACES: usize = 12;
 /// How many places of a request's story a report shows.
 const REQUEST_PLACES: usize = 6;
-const MAX_VALUES: usize = 6;
+pub(super) const MAX_VALUES: usize = 6;
 const MAX_LOG_LINES: usize = 3;
 const MAX_INDENT: usize = 6;
 /// A report keeps this many new places of its story, however many its finding shows.
@@ -96,6 +98,9 @@ pub struct Story {
     pub continues: bool,
     /// Whether a value was last written before the recorded part of the run.
     pub incomplete: bool,
+    /// Of a stall, the lines that have begun to repeat or are no longer reached.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stall: Option<Stall>,
     /// The packages that its request passed through.
     #[serde(skip)]
     pub(crate) packages: Vec<String>,
@@ -112,14 +117,22 @@ impl Replay {
         places: std::ops::Range<usize>,
         root: Option<&Path>,
     ) -> Result<Story, String> {
-        let (log, trace, is_lab) = (&self.log, facts.trace(), course::is_lab(facts.trace()));
-        // In some folders, `server.go` is the tester's.
-        let program = trace.sources().first().and_then(|source| Path::new(&source.name).file_name()?.to_str());
-        let folder = program.and_then(|name| name.split('.').next()).unwrap_or_default();
-        let is_tester =
-            |src: &str| src.contains("_test.go:") || is_lab && course::is_tester_file(&format!("{folder}/{src}"));
+        let (log, trace) = (&self.log, facts.trace());
+        let tester = Tester::of(trace);
+        let is_tester = |src: &str| tester.has(src);
         let mut search = Search::new(log, Links::new(log, trace), &is_tester);
-        let request = if matches!(question, Question::Failure) { super::failed_request(facts, report) } else { None };
+        let is_about_failure = matches!(question, Question::Failure);
+        let request = if is_about_failure { super::failed_request(facts, report) } else { None };
+        // A question for further places has already had the lines of the stall.
+        let wants_stall = is_about_failure && places.start == 0;
+        let period = if wants_stall { Period::of(facts, report, request.as_ref()) } else { None };
+        let compare = |period, packages: &[String]| {
+            Stall::of_recording(&self.directory, period, &Input { trace, values: Some(self), packages, root })
+        };
+        // No value leads from a check of the nodes into their code.
+        if let Some(period) = period.clone().filter(Period::is_of_nodes) {
+            return Ok(Story::of_stall(compare(period, &[])));
+        }
         let moment = self.ask(&mut search, (facts, report), question, request.as_ref())?;
         let mut excerpts = Excerpts::new(root);
         let mut sizes = match (question, facts.failures().first()) {
@@ -159,16 +172,24 @@ impl Replay {
             }
         };
         let places = in_tree_order(&found, first).into_iter().filter(|(index, _)| places.contains(index)).map(place);
-        let places = sizes.into_iter().chain(places).collect();
+        let mut places = Vec::from_iter(sizes.into_iter().chain(places));
+        if let Some(refusal) = request.as_ref().and_then(|request| first_refusal(request, log, trace))
+            && let [Some(handler), ..] = search.spans(facts, refusal)
+            && let Some(place) = places.iter_mut().find(|place| handler.contains(log, place.step))
+        {
+            place.notes.insert(0, "the first refusal".into());
+        }
         let spans =
             request.as_ref().map(|it| it.followed.iter().flat_map(|it| search.spans(facts, it)).flatten().collect());
         let log = last_messages(&search, trace, moment, spans);
-        let subject = questions::subject(facts, report).filter(|_| matches!(question, Question::Failure));
+        let subject = questions::subject(facts, report).filter(|_| is_about_failure);
         let title = subject.filter(|it| it.is_of_service()).map(|it| it.title.to_string());
         let (request, raft) = request.map_or((title, None), |it| (Some(it.summary), it.health));
-        let packages = search.packages.iter().map(|package| (*package).to_owned()).collect();
+        let packages = Vec::from_iter(search.packages.iter().map(|package| (*package).to_owned()));
+        let stall = period.map(|period| compare(period, &packages));
         // The sizes need all packages, so a further replay without some of them would show less.
-        Ok(Story { request, raft, places, log, continues, packages, incomplete: search.is_cut_off && sized == 0 })
+        let incomplete = search.is_cut_off && sized == 0;
+        Ok(Story { request, raft, places, log, continues, incomplete, stall, packages })
     }
 
     /// The ranges of statements that another replay can leave out, so that its log reaches further back. They are in
@@ -242,6 +263,18 @@ impl Story {
         Story { request: Some(request.summary), raft: request.health, places, ..Story::default() }
     }
 
+    /// A story that has only the lines of a stall.
+    #[doc(hidden, alias = "internal")]
+    pub fn of_stall(stall: Stall) -> Story {
+        Story { stall: Some(stall), ..Story::default() }
+    }
+
+    /// Whether it has neither a place nor anything about a stall.
+    #[doc(hidden, alias = "internal")]
+    pub fn is_empty(&self) -> bool {
+        self.places.is_empty() && self.stall.is_none()
+    }
+
     /// Drops the farthest places, so that the rest and the lines `shown` before it make [`PLACES`] distinct lines.
     /// Returns whether it dropped any.
     #[doc(hidden)]
@@ -260,18 +293,7 @@ impl Story {
     pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
         let mut pen = Pen::new(out, style);
         self.request.iter().try_for_each(|summary| pen.line(Ink::Strong, Escaped(summary)))?;
-        for place in &self.places {
-            let indent = " ".repeat(2 + 2 * place.depth.min(MAX_INDENT));
-            pen.put(Ink::Strong, format_args!("{indent}{}", Escaped(&place.src)))?;
-            pen.plain(format_args!("  {}", Escaped(clip(place.excerpt.as_deref().unwrap_or_default(), 100))))?;
-            pen.end()?;
-            let peer = place.peer.as_ref().map(|peer| format!(", peer {}", Escaped(peer))).unwrap_or_default();
-            let facts = Some(place.facts()).filter(|it| !it.is_empty()).map(|it| format!(": {}", Escaped(it)));
-            pen.line(
-                Ink::Faint,
-                format_args!("{indent}  at {}{peer}{}", duration::format(place.ts), facts.unwrap_or_default()),
-            )?;
-        }
+        write_places(&mut pen, &self.places)?;
         self.raft.iter().try_for_each(|health| pen.line(Ink::Faint, format_args!("  {}", Escaped(health))))?;
         self.log
             .iter()
@@ -279,6 +301,26 @@ impl Story {
         if self.incomplete {
             pen.line(Ink::Faint, "  some values were written before the recorded part of the run")?;
         }
+        if let Some(stall) = &self.stall {
+            pen.line(Ink::Strong, format_args!("stall: {}", Escaped(&stall.summary)))?;
+            write_places(&mut pen, &stall.places)?;
+        }
         Ok(())
     }
+}
+
+fn write_places(pen: &mut Pen<'_>, places: &[Place]) -> io::Result<()> {
+    for place in places {
+        let indent = " ".repeat(2 + 2 * place.depth.min(MAX_INDENT));
+        pen.put(Ink::Strong, format_args!("{indent}{}", Escaped(&place.src)))?;
+        pen.plain(format_args!("  {}", Escaped(clip(place.excerpt.as_deref().unwrap_or_default(), 100))))?;
+        pen.end()?;
+        let peer = place.peer.as_ref().map(|peer| format!(", peer {}", Escaped(peer))).unwrap_or_default();
+        let facts = Some(place.facts()).filter(|it| !it.is_empty()).map(|it| format!(": {}", Escaped(it)));
+        pen.line(
+            Ink::Faint,
+            format_args!("{indent}  at {}{peer}{}", duration::format(place.ts), facts.unwrap_or_default()),
+        )?;
+    }
+    Ok(())
 }

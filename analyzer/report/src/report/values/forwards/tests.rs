@@ -25,7 +25,10 @@ fn depot() -> Trace {
 fn recording(records: &[u8], texts: &[u8]) -> Option<Recording> {
     let statements = include_bytes!("../../../../tests/follow/values/values.statements");
     let program = Program::parse(statements, include_str!("../../../../tests/follow/values/values.types")).unwrap();
-    Some(Recording { replay: Replay { log: Log::parse(program, records).ok()? }, texts: Texts::parse(texts) })
+    Some(Recording {
+        replay: Replay { log: Log::parse(program, records).ok()?, directory: Default::default() },
+        texts: Texts::parse(texts),
+    })
 }
 
 fn events(lines: &str) -> Trace {

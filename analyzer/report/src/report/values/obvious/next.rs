@@ -1,0 +1,213 @@
+//! Chooses the questions that a report offers to ask next: about a line, about its function, and about a value.
+//!
+//! The line is one that the report already shows, if that has any of the program under test.
+
+use std::cell::LazyCell;
+use std::path::Path;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::super::{Place, Story, is_symptom};
+use super::{Tester, is_absence};
+use crate::diagnose::request;
+use crate::model::{EventId, Trace};
+use crate::report::excerpt::{self, Excerpts};
+use crate::report::{FindingNote, Report, WitnessNote};
+
+/// How many events before a failure are searched for a line of the program.
+const MAX_EVENTS_BACK: usize = 10_000;
+
+/// What is known about a failure.
+pub struct Failure<'a> {
+    /// The report of its run.
+    pub report: &'a Report,
+    /// The index of its finding there.
+    pub finding: usize,
+    /// The story of the report's first finding.
+    pub story: Option<&'a Story>,
+    /// The line of its deciding choice.
+    pub choice: Option<&'a str>,
+    /// Whether a course's tester has run it.
+    pub is_lab: bool,
+    /// The folder to which source lines are relative.
+    pub root: &'a Path,
+}
+
+/// A command of `peerscope`.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Question {
+    /// Its name.
+    pub command: &'static str,
+    /// What follows the name of the run.
+    pub arguments: Vec<String>,
+}
+
+/// Returns the next questions about `failure`. It calls `read_trace` only if the report is not enough.
+pub fn questions(failure: &Failure<'_>, read_trace: &dyn Fn() -> Option<Trace>) -> Vec<Question> {
+    let bug = failure.bug();
+    let Some(finding) = bug.first() else { return Vec::new() };
+    let trace = LazyCell::new(read_trace);
+    let trace_file = failure.report.traces.first().map_or("", |trace| &trace.path);
+    let mut sources =
+        Sources { tester: Tester::new(trace_file, failure.is_lab), excerpts: Excerpts::new(Some(failure.root)) };
+    let line = failure.shown_lines(&bug).into_iter().find_map(|src| sources.own_line(src));
+    let line = line.or_else(|| sources.last_own_line(trace.as_ref()?, finding));
+
+    let mut questions = Vec::new();
+    let mut scope = Vec::new();
+    if let Some(OwnLine { file, line, function }) = line {
+        questions.push(Question { command: "print", arguments: vec![format!("{file}:{line}")] });
+        scope.push(function.map_or(file.clone(), |function| format!("{file}:{function}")));
+    }
+    if let Some(stall) = failure.own_story().and_then(|story| story.stall.as_ref()) {
+        let seconds = |ns: u64| format!("{:.3}s", ns as f64 / 1e9);
+        scope.extend(["--time".into(), format!("..{}", seconds(stall.period.onset))]);
+        scope.extend(["--time".into(), format!("{}..", seconds(stall.period.settled))]);
+    }
+    questions.push(Question { command: "lines", arguments: scope });
+
+    let witnesses = Vec::from_iter(bug.iter().flat_map(|finding| &finding.witnesses));
+    let cites_client = witnesses.iter().any(|it| it.kind == Kind::OpReturn.name() || it.kind == Kind::OpCall.name());
+    if cites_client && let Some(trace) = trace.as_ref() {
+        let cited = Vec::from_iter(witnesses.iter().map(|witness| EventId(witness.event)));
+        if let Some(value) = request::disputed_value(trace, &cited) {
+            let end_of_options = value.starts_with('-').then_some("--");
+            let arguments = end_of_options.into_iter().chain([value]).map(String::from).collect();
+            questions.push(Question { command: "follow", arguments });
+        }
+    }
+    questions
+}
+
+impl<'a> Failure<'a> {
+    /// Its finding, and then the consequences of that.
+    fn bug(&self) -> Vec<&'a FindingNote> {
+        let groups = self.report.groups();
+        let mut from_own = groups.iter().skip_while(|group| group.shown != self.finding);
+        let depth = from_own.next().map_or(usize::MAX, |own| own.depth);
+        let consequences = from_own.take_while(|group| group.depth > depth).map(|group| group.shown);
+        let indexes = std::iter::once(self.finding).chain(consequences);
+        indexes.filter_map(|index| self.report.findings.get(index)).collect()
+    }
+
+    /// A run can have several bugs, and only the first has a story.
+    fn own_story(&self) -> Option<&'a Story> {
+        let first = self.report.groups().first()?.shown;
+        let is_own = first == self.finding || self.report.findings[first].blames_no_line();
+        if is_own { self.story } else { None }
+    }
+
+    /// The lines that the report shows for `bug`, beginning with the one that it leads with.
+    fn shown_lines(&self, bug: &[&'a FindingNote]) -> Vec<&'a str> {
+        let finding = bug[0];
+        let mut places = Vec::<&Place>::new();
+        if let Some(story) = self.own_story() {
+            places.extend(&story.places);
+            places.extend(story.stall.iter().flat_map(|stall| &stall.places));
+        }
+        // A line that reads nothing, such as `reply.Success = false`, would print the same each time.
+        places.sort_by_key(|place| place.values.iter().all(|value| value.is_write));
+        let of_story = places.into_iter().map(|place| place.src.as_str());
+
+        let mut lines = Vec::new();
+        let names_cause = !is_symptom(finding) && !finding.blames_no_line();
+        let leads_with_finding = names_cause && !finding.is_of_service() && !is_absence(finding);
+        if leads_with_finding {
+            lines.extend(finding.src());
+        }
+        lines.extend(of_story);
+        if !names_cause {
+            lines.extend(self.choice);
+        }
+        lines.extend(finding.src());
+        // The witnesses are in the order of time, so the last is the nearest to the failure.
+        let witnesses = bug.iter().flat_map(|finding| finding.witnesses.iter().rev());
+        lines.extend(witnesses.filter_map(|witness: &WitnessNote| witness.src.as_deref()));
+        lines
+    }
+}
+
+/// A line of the program under test.
+struct OwnLine {
+    file: String,
+    line: usize,
+    function: Option<String>,
+}
+
+struct Sources<'a> {
+    tester: Tester<'a>,
+    excerpts: Excerpts,
+}
+
+impl Sources<'_> {
+    /// Returns `None` for a line of a test, and for one outside the project.
+    fn own_line(&mut self, src: &str) -> Option<OwnLine> {
+        let (file, line) = excerpt::split(src)?;
+        if self.tester.has(src) || self.excerpts.line(src).is_none() {
+            return None;
+        }
+        let mut above = self.excerpts.around(file, line, line);
+        above.truncate(line);
+        let above = Vec::from_iter(above.iter().map(|(_, text)| text.as_str()));
+        if is_in_rust_test(&above) {
+            return None;
+        }
+        // A name that begins with a dash would be taken for an option.
+        let file = if file.starts_with('-') { format!("./{file}") } else { file.to_owned() };
+        Some(OwnLine { file, line, function: function_at_end(&above).map(String::from) })
+    }
+
+    /// The line of the last event of the program before the last witness of `finding`.
+    fn last_own_line(&mut self, trace: &Trace, finding: &FindingNote) -> Option<OwnLine> {
+        let end = finding.witnesses.last()?.event as usize;
+        let earlier = (0..end.min(trace.len())).rev().take(MAX_EVENTS_BACK).map(|id| trace.event(EventId(id as u32)));
+        let mut seen = rustc_hash::FxHashSet::default();
+        earlier.filter_map(|event| event.src()).filter(|src| seen.insert(*src)).find_map(|src| self.own_line(src))
+    }
+}
+
+/// The indexes of the last of `lines` and of the lines that open the blocks around it, from the innermost. It relies on
+/// indentation, so it needs no parser.
+fn enclosing(lines: &[&str]) -> Vec<usize> {
+    let mut found = Vec::new();
+    let mut limit = usize::MAX;
+    for (index, line) in lines.iter().enumerate().rev() {
+        let text = line.trim_start();
+        let indent = line.len() - text.len();
+        // The end of a long signature, a label and a comment can be as far left as the line that opens their block.
+        let is_label = text.ends_with(':') && !text.contains(' ');
+        let is_continuation = text.starts_with([')', '{']) || text.starts_with("where") || text.starts_with("//");
+        if indent < limit && !text.is_empty() && !is_label && !is_continuation {
+            found.push(index);
+            limit = indent;
+        }
+    }
+    found
+}
+
+/// The name of the Go or Rust function that the last of `lines` is in.
+pub(super) fn function_at_end<'a>(lines: &[&'a str]) -> Option<&'a str> {
+    enclosing(lines).into_iter().find_map(|index| {
+        let line = lines[index];
+        let rest = match line.strip_prefix("func ") {
+            Some(method) if method.starts_with('(') => method.split_once(") ")?.1,
+            Some(function) => function,
+            None => {
+                let (modifiers, rest) = line.split_once("fn ")?;
+                let is_keyword = modifiers.is_empty() || modifiers.ends_with(char::is_whitespace);
+                is_keyword.then_some(rest)?
+            }
+        };
+        let (name, parameters) = rest.split_at(rest.find(|c: char| !c.is_alphanumeric() && c != '_')?);
+        (!name.is_empty() && parameters.starts_with(['(', '<', '['])).then_some(name)
+    })
+}
+
+/// Whether the last of `lines` is in a Rust function or module that is only built for tests.
+pub(super) fn is_in_rust_test(lines: &[&str]) -> bool {
+    let is_mark = |attribute: &str| attribute == "#[cfg(test)]" || attribute.ends_with("test]");
+    enclosing(lines).into_iter().any(|index| {
+        let mut attributes = lines[..index].iter().rev().map(|line| line.trim()).take_while(|it| it.starts_with("#["));
+        attributes.any(is_mark)
+    })
+}
