@@ -166,6 +166,8 @@ pub enum Gap {
     LeftOut(String),
     /// Only the ends of this many long strings were recorded.
     ShortenedStrings(usize),
+    /// This many values were decoded from bytes that could not be followed, such as those of a socket or a file.
+    UnknownBytes(usize),
     /// The analysis reached its limit of work at this time.
     TooMuchWork(u64),
     /// A data structure was nested too deeply to be searched in full.
@@ -212,10 +214,17 @@ impl Question<'_> {
 
 /// Follows a value from the start of the run.
 pub fn follow(facts: &Facts<'_>, recording: Option<&Recording>, question: Question<'_>) -> History {
-    let of_events = events::follow(facts, question);
     let mut history = match recording {
-        Some(recording) => merged(statements::follow(facts, recording, question), of_events),
-        None => History { gaps: [vec![Gap::OnlyEvents], of_events.gaps].concat(), ..of_events },
+        Some(recording) => {
+            let of_statements = statements::follow(facts, recording, question);
+            let of_events = events::follow(facts, question, &of_statements.steps);
+            merged(of_statements, of_events)
+        }
+        None => {
+            let mut of_events = events::follow(facts, question, &[]);
+            of_events.gaps.insert(0, Gap::OnlyEvents);
+            of_events
+        }
     };
     events::add_crashes(facts, &mut history, question.until);
     history.steps.sort_by_key(|step| (step.ts, step.events, step.event));
@@ -224,24 +233,30 @@ pub fn follow(facts: &Facts<'_>, recording: Option<&Recording>, question: Questi
 
 /// Adds the steps of the events to those of the statements, except where both would show the same.
 fn merged(mut history: History, of_events: History) -> History {
-    let shown = FxHashSet::from_iter(history.steps.iter().filter_map(|step| step.event));
+    let shown_events = FxHashSet::from_iter(history.steps.iter().filter_map(|step| step.event));
+    let shown_lines = FxHashSet::from_iter(history.steps.iter().map(|step| (step.who.peer, step.src.as_deref())));
+    let is_line_shown = |step: &Step| shown_lines.contains(&(step.who.peer, step.src.as_deref()));
+    // The statements lose sight of an entry in a socket, in a file, and in a package that was left out.
+    let is_arrival = |step: &&Step| matches!(step.action, Action::Appended | Action::Restored);
+    let needs_entries = of_events.steps.iter().filter(is_arrival).any(|step| !is_line_shown(step));
     let is_unrecorded = |step: &Step| {
         history.gaps.iter().any(|gap| match gap {
             Gap::StartLost(first) => step.ts < *first,
             Gap::EndLost(last) | Gap::TooMuchWork(last) => step.ts > *last,
-            Gap::LeftOut(_) => step.place.as_deref().is_some_and(entries::is_entry),
             _ => false,
         })
     };
     let is_new = |step: &Step| match step.action {
         Action::Requested | Action::Completed | Action::Returned | Action::Superseded | Action::Missed => true,
-        Action::Sent | Action::Received | Action::Unanswered => step.event.is_none_or(|it| !shown.contains(&it)),
-        _ => is_unrecorded(step),
+        Action::Sent | Action::Received | Action::Unanswered => step.event.is_none_or(|it| !shown_events.contains(&it)),
+        _ if is_unrecorded(step) => true,
+        _ => needs_entries && step.place.as_deref().is_some_and(entries::is_entry) && !is_line_shown(step),
     };
     let added = Vec::from_iter(of_events.steps.into_iter().filter(is_new));
     history.steps.extend(added);
-    if history.gaps.iter().any(|gap| matches!(gap, Gap::LeftOut(_) | Gap::StartLost(_))) {
+    if needs_entries {
         history.copies.extend(of_events.copies.into_iter().filter(|copy| entries::is_entry(&copy.place)));
+        history.gaps.extend(of_events.gaps);
     }
     history
 }

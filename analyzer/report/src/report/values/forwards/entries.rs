@@ -1,17 +1,19 @@
 //! Follows the log entries that have a value through the Raft events of a trace.
 //!
 //! Most events have only the digest of an entry. An entry is known to have the value if the event that submits, appends or
-//! applies it shows that, or if the value is its digest.
+//! applies it shows that, if the value is its digest, or if the recorded statement that appends it stores the value.
 
 use std::collections::BTreeMap;
 
 use peerscope_format::value::{FromValue, Id, MapRef, ValueRef};
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
 
 use super::events::{find, find_in_event};
 use super::{Action, Gap, Holding, Sought, Step};
 use crate::facts::{Facts, Slot};
 use crate::model::{Event, PeerId, PeerScope};
+use crate::words::event_text;
 
 const MAX_ENTRIES: usize = 100;
 const PREFIX: &str = "entry ";
@@ -100,7 +102,7 @@ impl Target {
 }
 
 impl<'a, 't> Entries<'a, 't> {
-    pub(super) fn find(facts: &'a Facts<'t>, sought: &'a Sought) -> Self {
+    pub(super) fn find(facts: &'a Facts<'t>, sought: &'a Sought, known: &[Step]) -> Self {
         let mut entries = Entries { facts, sought, targets: Vec::new(), surplus: 0, states: BTreeMap::new() };
         let trace = facts.trace();
         let is_sought = |digest: &Option<String>| digest.as_deref() == Some(sought.text());
@@ -109,11 +111,24 @@ impl<'a, 't> Entries<'a, 't> {
                 entries.add(event, index, digest, None);
             }
         }
+        // By task and line, how many events preceded each store. The event of an append follows it when the lock is released.
+        let mut stores = FxHashMap::<_, Vec<u32>>::default();
+        for step in known.iter().rev().filter(|step| step.action == Action::Stored) {
+            stores.entry((step.who.task, step.src.as_deref())).or_default().push(step.events);
+        }
         for event in trace.events_of(&[Kind::LogAppend]) {
+            let mut follows_store = false;
+            if let Some(earlier) = stores.get_mut(&(event.task(), event.src())) {
+                while earlier.pop_if(|events| *events <= event.id().0).is_some() {
+                    follows_store = true;
+                }
+            }
+            // Of several entries, it is not known which one has the value.
+            let is_stored = follows_store && appended(event).count() == 1;
             for (index, entry) in appended(event) {
                 let digest = text(entry.get("digest"));
                 let mut data = entry.iter().filter(|(name, _)| !matches!(*name, "term" | "index"));
-                if is_sought(&digest) || data.any(|(name, value)| find(sought, name, value).is_some()) {
+                if is_stored || is_sought(&digest) || data.any(|(name, value)| find(sought, name, value).is_some()) {
                     entries.add(event, index, digest, entry.get("term").and_then(u64::from_value));
                 }
             }
@@ -242,7 +257,7 @@ impl State {
             Kind::Snapshot if reaches("last_index") && matches!(self.held, Held::InLog | Held::BeforeRestart) => {
                 // A leader's snapshot can have another entry at the index of one that was never committed.
                 self.held = if target.is_applied { Held::InSnapshot } else { Held::Nothing };
-                Some((Action::Compacted, Some(crate::words::event_text(facts, event.id()))))
+                Some((Action::Compacted, Some(event_text(facts, event.id()))))
             }
             Kind::LogAppend | Kind::LogTruncate | Kind::Snapshot => self.change_log(facts, target, event, peer),
             _ => None,
@@ -278,6 +293,6 @@ impl State {
             _ => return None,
         };
         *self = State::default();
-        Some((action, Some(crate::words::event_text(facts, event.id()))))
+        Some((action, Some(event_text(facts, event.id()))))
     }
 }

@@ -118,14 +118,15 @@ struct Scan<'a, 't> {
     steps: Vec<Step>,
 }
 
-pub(super) fn follow(facts: &Facts<'_>, question: Question<'_>) -> History {
+/// `known` has the steps of the run's statements, if those were recorded.
+pub(super) fn follow(facts: &Facts<'_>, question: Question<'_>, known: &[Step]) -> History {
     let Question { sought, until, .. } = question;
     let trace = facts.trace();
     let mut scan = Scan {
         facts,
         sought,
         plumbing: Plumbing::of(trace),
-        entries: Entries::find(facts, sought),
+        entries: Entries::find(facts, sought, known),
         operations: FxHashMap::default(),
         written: FxHashMap::default(),
         requests: FxHashSet::default(),
@@ -303,6 +304,13 @@ pub(super) fn add_crashes(facts: &Facts<'_>, history: &mut History, until: u64) 
             first.entry(peer).and_modify(|ts| *ts = step.ts.min(*ts)).or_insert(step.ts);
         }
     }
+    // If the events show the value only at a client, any peer may have had it.
+    if first.is_empty()
+        && let Some(start) = history.steps.iter().map(|step| step.ts).min()
+    {
+        first.extend(trace.peers().ids().map(|peer| (peer, start)));
+    }
+    let tests = FxHashSet::from_iter(history.steps.iter().map(|step| step.who.test));
     let ends = FxHashMap::from_iter(trace.events_of(&[Kind::TestEnd]).map(|event| (event.test(), event.ts())));
     let last = trace.events().next_back().map_or(0, Event::ts);
     let mut stopped = BTreeMap::new();
@@ -323,7 +331,7 @@ pub(super) fn add_crashes(facts: &Facts<'_>, history: &mut History, until: u64) 
             }
             _ => continue,
         };
-        if first.get(&peer).is_some_and(|first| *first < event.ts()) {
+        if tests.contains(&event.test()) && first.get(&peer).is_some_and(|first| *first < event.ts()) {
             history.steps.push(Step { detail, ..Step::of(event, action) });
         }
     }

@@ -57,10 +57,12 @@ struct Row<'a> {
 }
 
 /// What the default output gives up first if it is too long: 0 for mentions, and at most 3.
-fn importance(action: Action) -> u8 {
+fn importance(step: &Step) -> u8 {
     use Action::*;
-    match action {
+    match step.action {
         Mentioned => 0,
+        // The bookkeeping of a test matters less than the state of a peer.
+        Stored | Overwritten | Deleted if step.who.peer.is_none() => 2,
         Received | Unanswered | Encoded | Persisted | Stopped => 1,
         Sent | Decoded | Changed | Returned | Appeared | Submitted => 2,
         _ => 3,
@@ -77,7 +79,7 @@ fn sentence(step: &Step) -> String {
     };
     let with_content = if content.is_empty() { String::new() } else { format!(": {content}") };
     match step.action {
-        Action::Appeared => format!("first has it in {content}"),
+        Action::Appeared => format!("has it in {content}"),
         Action::Stored => format!("stores it in {content}"),
         Action::Changed => format!("keeps it in {content}"),
         Action::Found => format!("reads it from {content}; the write is not recorded"),
@@ -135,6 +137,10 @@ fn note(gap: &Gap) -> String {
         Gap::ShortenedStrings(count) => {
             format!("only the ends of {} were recorded; the value may be inside", names::count(*count, "long string"))
         }
+        Gap::UnknownBytes(count) => format!(
+            "bytes from a socket, a file or a library are not followed ({} decoded); a copy in them is known only once it is read",
+            names::count(*count, "value")
+        ),
         Gap::TooMuchWork(ts) => {
             format!("the statements after {} were not followed, because that takes too long", time(ts))
         }
@@ -277,6 +283,9 @@ impl<'a> Answer<'a> {
     /// Writes the steps, the copies at the end, and what was left out.
     pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
         let pen = &mut Pen::new(out, style);
+        for note in self.all_notes() {
+            pen.line(Ink::Plain, format_args!("note: {note}"))?;
+        }
         let selected = self.selected();
         let mut rows = match self.limit {
             Some(_) => self.limited(&selected).iter().map(|first| Row { first, repeats: Vec::new() }).collect(),
@@ -310,7 +319,7 @@ impl<'a> Answer<'a> {
             let advice = format!("narrow it with --peer or --time, or list all with --first {}", selected.len());
             pen.line(Ink::Faint, format_args!("not shown: {}; {advice}", names::count(hidden, "step")))?;
         }
-        self.all_notes().try_for_each(|note| pen.line(Ink::Plain, format_args!("note: {note}")))
+        Ok(())
     }
 
     fn fold(&self, steps: &[&'a Step]) -> Vec<Row<'a>> {
@@ -412,7 +421,7 @@ impl<'a> Answer<'a> {
         match (count, &without[..]) {
             (0, []) => pen.line(Ink::Plain, "  none"),
             (_, []) => Ok(()),
-            _ => pen.line(Ink::Plain, format_args!("  none on {}", without.join("; "))),
+            _ => pen.line(Ink::Plain, format_args!("  none known on {}", without.join("; "))),
         }
     }
 }
@@ -429,8 +438,8 @@ fn without_positions(place: &str) -> String {
 /// Removes the least important rows, and then those in the middle.
 fn shorten(rows: &mut Vec<Row<'_>>) {
     while rows.len() > MAX_ROWS {
-        let least = rows.iter().map(|row| importance(row.first.action)).min();
-        let is_least = |row: &Row<'_>| Some(importance(row.first.action)) == least;
+        let least = rows.iter().map(|row| importance(row.first)).min();
+        let is_least = |row: &Row<'_>| Some(importance(row.first)) == least;
         let candidates = rows.iter().filter(|row| is_least(row)).count();
         let surplus = candidates.min(rows.len() - MAX_ROWS);
         let removed = (candidates - surplus) / 2..(candidates - surplus) / 2 + surplus;

@@ -49,6 +49,8 @@ struct Pass<'r, 't> {
     replies: FxHashMap<RpcId, Id>,
     /// By task, the second parameter of its outermost call. That is the reply, if the task handles an RPC.
     reply_pointers: FxHashMap<u64, Id>,
+    /// How often the source of a decoded value was unknown.
+    unknown_bytes: usize,
     history: History,
 }
 
@@ -172,6 +174,7 @@ impl<'r, 't> Pass<'r, 't> {
             requests: FxHashMap::default(),
             replies: FxHashMap::default(),
             reply_pointers: FxHashMap::default(),
+            unknown_bytes: 0,
             history: History::default(),
         };
         for number in log.first()..log.end() {
@@ -195,6 +198,9 @@ impl<'r, 't> Pass<'r, 't> {
         let mut memory = pass.machine.memory;
         if memory.shortened_strings > 0 {
             pass.history.gaps.push(Gap::ShortenedStrings(memory.shortened_strings));
+        }
+        if pass.unknown_bytes > 0 {
+            pass.history.gaps.push(Gap::UnknownBytes(pass.unknown_bytes));
         }
         if memory.was_too_deep.get() {
             pass.history.gaps.push(Gap::TooDeep);
@@ -356,6 +362,7 @@ impl<'r, 't> Pass<'r, 't> {
         let old = self.machine.memory.load(address, of);
         let before = if is_reported { self.machine.memory.hits(old) } else { Vec::new() };
         let node = if is_decoded {
+            self.unknown_bytes += usize::from(decoded.is_none() && self.machine.memory.has_appeared);
             let known = decoded.unwrap_or_else(|| self.machine.memory.add(Node::Unknown));
             self.machine.memory.observe(known, number, record, Origin::Transfer)
         } else if flow.kind == FlowKind::Output {

@@ -132,8 +132,32 @@ fn a_ring_that_has_lost_its_start_is_reported() {
     records.resize((window + 1) * RECORD_BYTES, 0);
     records[..8].copy_from_slice(&((window + count) as u64).to_le_bytes());
     let history = history(&depot(), recording(&records, TEXTS).as_ref(), "v26", u64::MAX);
-    assert!(matches!(history.gaps[..], [Gap::StartLost(_), ..]), "{:?}", history.gaps);
+    assert!(history.gaps.iter().any(|gap| matches!(gap, Gap::StartLost(_))), "{:?}", history.gaps);
     assert!(text(&depot(), &history, "v26", None).contains("note: the ring has lost the statements before"));
+}
+
+#[test]
+fn events_follow_a_stored_entry_to_peers_whose_statements_do_not_show_it() {
+    // The line that stores 701 appends an entry, which reaches another peer through a socket.
+    let appends = r#"
+{"ts":2000,"test":"TestDepot","peer":0,"task":"2","kind":"log.append","first":1,"entries":[{"digest":"a"}],"src":"depot.go:32"}
+{"ts":2001,"test":"TestDepot","peer":0,"task":"2","kind":"log.append","first":2,"entries":[{"digest":"b"}],"src":"depot.go:32"}
+{"ts":2002,"test":"TestDepot","peer":1,"task":"3","kind":"log.append","first":1,"entries":[{"digest":"a"}],"src":"depot.go:9"}
+"#;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("depot.jsonl");
+    std::fs::write(&file, include_str!("../../../../tests/follow/values/depot.jsonl").trim().to_owned() + appends)
+        .unwrap();
+    let trace = crate::read::read(&[file]).unwrap().0;
+    let history = history(&trace, recording(RECORDS, TEXTS).as_ref(), "701", u64::MAX);
+    assert_eq!(copies(&history), ["entry 1 of its log", "entry 1 of its log"]);
+}
+
+#[test]
+fn crashes_are_listed_even_if_only_a_client_shows_the_value() {
+    let unlinked = Vec::from_iter(LOST_WRITE.lines().filter(|line| !line.contains("service")));
+    let history = history(&events(&unlinked.join("\n")), None, "v26", u64::MAX);
+    assert_eq!(steps(&history), ["Requested", "Completed", "Stopped", "DiskFault", "Restarted", "Missed"]);
 }
 
 #[test]
@@ -196,7 +220,7 @@ fn events_show_how_an_acknowledged_write_is_lost() {
 
     let text = text(&trace, &history(&trace, None, "v26", 15_000_000_000), "v26", None);
     assert!(text.contains("appends entry 1, which has it  (2 times on peers 0 and 1, last at 9 s)"), "{text}");
-    let holders = "  peer 0 (stopped at 15 s): entry 1 of its log, applied; data[\"a\"]\n  none on peer 1\n";
+    let holders = "  peer 0 (stopped at 15 s): entry 1 of its log, applied; data[\"a\"]\n  none known on peer 1\n";
     assert!(text.contains(holders), "{text}");
 }
 

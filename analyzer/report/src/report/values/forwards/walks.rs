@@ -247,7 +247,7 @@ impl<'r> Memory<'r> {
             Node::Slice { .. } | Node::List { .. } => {
                 let (length, mut items) = self.elements(id);
                 // A Raft encodes its whole log at each change, and nearly all of that is of no interest.
-                items.retain(|(_, item)| !self.hits(*item).is_empty());
+                items.retain(|(_, item)| matches!(self.nodes[*item], Node::Encoded(_)) || !self.hits(*item).is_empty());
                 for (_, item) in &mut items {
                     *item = self.copy(*item, depth + 1);
                 }
