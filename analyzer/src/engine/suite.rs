@@ -1,12 +1,15 @@
 //! The search of a suite: each test gets a search of its own, and a share of the time.
 
+mod agenda;
 mod batch;
 mod beside;
+mod failures;
 pub(crate) mod focus;
 mod gaps;
 mod jobs;
 pub(crate) mod lost;
 pub(crate) mod memory;
+mod observations;
 mod options;
 mod plain;
 mod race;
@@ -14,6 +17,7 @@ mod results;
 pub(crate) mod rules;
 mod scenarios;
 pub(crate) mod sightings;
+mod step;
 mod stopped;
 mod survey;
 mod suspects;
@@ -29,8 +33,9 @@ use std::{fs, mem};
 use self::focus::Relation;
 use self::lost::Loss;
 use self::memory::Remembered;
+use self::step::Step;
 use self::survey::Surveys;
-use self::test::{Role, Searched, Step};
+use self::test::{Role, Searched};
 use super::account::{Account, Weight};
 use super::campaign::{Campaign, Done, Job, Next, Strategy};
 use super::cause::effort::Effort;
@@ -208,7 +213,7 @@ impl<'t> Suite<'t> {
         }
         gaps.add_lesser(self.options.separates_race.then(|| race::merge(tests)).flatten());
         gaps.add_lesser(beside::gaps(tests));
-        test::leave_failures_to_subtests(tests);
+        failures::leave_failures_to_subtests(tests);
         gaps.add_lesser(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
         gaps.add_lesser(ours.filter_map(|test| scenarios::gap(tests, &test.id)));

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use rustc_hash::FxBuildHasher;
 
-use super::test::{Role, Searched, Step};
+use super::step::Step;
+use super::test::{Role, Searched};
 use super::{State, Suite};
 use crate::engine::account::Weight;
 use crate::engine::campaign::{Done, Job, Plan};

@@ -2,7 +2,8 @@
 //!
 //! A run is shrunk, explained and saved for one root cause. If it has another one that is new, it is repeated for that.
 
-use super::test::{Beside, Searched, Step};
+use super::step::Step;
+use super::test::{Beside, Searched};
 use crate::engine::campaign::Done;
 use crate::engine::causes::Cause;
 

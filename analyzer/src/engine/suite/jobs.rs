@@ -7,7 +7,8 @@ use rustc_hash::FxBuildHasher;
 
 use super::Suite;
 use super::focus::Relation;
-use super::test::{Role, Searched, Step};
+use super::step::Step;
+use super::test::{Role, Searched};
 use crate::engine::campaign::{Job, Plan, Sought};
 use crate::engine::history::Opinion;
 use crate::explore::choices;

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use rustc_hash::FxBuildHasher;
 
-use super::test::{Role, Searched, Step};
+use super::step::Step;
+use super::test::{Role, Searched};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job};
 use crate::engine::history::{Purpose, Shown};

@@ -5,7 +5,8 @@
 
 use std::{fs, mem};
 
-use super::test::{Role, Searched, Step};
+use super::step::Step;
+use super::test::{Role, Searched};
 use super::{State, Suite};
 use crate::explore::tuning::suite as tuning;
 

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::focus::Relation;
-use super::test::{self, Role, Searched, Step};
-use super::{State, Suite, gaps, stopped};
+use super::step::Step;
+use super::test::{Role, Searched};
+use super::{State, Suite, gaps, observations, stopped};
 use crate::engine::account::Weight;
 use crate::engine::campaign::Done;
 use crate::engine::history::{Opinion, Purpose, Shown};
@@ -107,7 +108,7 @@ impl Suite<'_> {
         }
         let (ending, parts) = (test.observe(step, done), test.parts(step, &done.outcome));
         // The runs of its group vary what `init` chooses.
-        if has_group && test::is_sequential(&done.outcome, &test.id.to_string()) {
+        if has_group && observations::is_sequential(&done.outcome, &test.id.to_string()) {
             test.has_choices = false;
         }
         if step == Step::First && test.situation.profile.has_short_tests {

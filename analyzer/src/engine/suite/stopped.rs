@@ -3,7 +3,8 @@
 use std::fs;
 
 use super::lost::Loss;
-use super::test::{Role, Searched, Step};
+use super::step::Step;
+use super::test::{Role, Searched};
 use super::{State, Suite};
 use crate::engine::campaign::Done;
 use crate::engine::history::Shown;

@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use super::test::{Role, Searched, Step, is_sequential};
+use super::observations::is_sequential;
+use super::step::Step;
+use super::test::{Role, Searched};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
 use crate::engine::causes;

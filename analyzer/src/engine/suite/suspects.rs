@@ -4,7 +4,8 @@
 
 use std::{fs, mem};
 
-use super::test::{Searched, Step, shown_in};
+use super::step::Step;
+use super::test::{Searched, shown_in};
 use super::{State, Suite};
 use crate::engine::campaign::Done;
 use crate::engine::history::{Control, Shown, Suspect};

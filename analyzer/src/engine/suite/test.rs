@@ -1,92 +1,30 @@
-//! What the search of a suite knows about one test, and what it tries next with it.
+//! What the search of a suite knows about one test.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fs, mem};
 
 use super::focus::Relation;
-use super::lost::{Loss, LostRuns};
+use super::lost::LostRuns;
 use super::sightings::Sightings;
-use crate::detect::finding::{Class, Severity};
+use super::step::Step;
 use crate::detect::registry;
 use crate::engine::campaign::Done;
 use crate::engine::causes::Cause;
-use crate::engine::history::{History, Opinion, Purpose, Shown, Suspect};
+use crate::engine::history::{History, Purpose, Shown, Suspect};
 use crate::engine::judge::excuse;
-use crate::engine::judge::inquiry::{self, Situation};
+use crate::engine::judge::inquiry::Situation;
 use crate::engine::judge::run::shown_by;
 use crate::engine::judge::test::{Blame, TestResult, TestVerdict, verdict};
 use crate::engine::profile::Profile;
 use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
 use crate::explore::plan::Injection;
-use crate::explore::scenario::kinds;
 use crate::explore::schedule::Date;
-use crate::explore::shares::Ending;
 use crate::explore::tuning::suite as tuning;
 use crate::report::FindingNote;
 use crate::report::verdicts::Verdict;
-use crate::runner::outcome::Outcome;
-use crate::runner::supervisor::End;
 use crate::runner::target::TestId;
-
-/// What a run of a test is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
-    /// Shows what the test does without injections.
-    First,
-    /// Tries the saved failure with this index.
-    Saved(usize),
-    /// A directed run at that failure, with its number.
-    Near(usize, u32),
-    Search,
-    /// Repeats the failure with this index, which can be examined now that the test has passed.
-    Again(usize),
-    /// Repeats a run for another of its bugs, which has this index.
-    Beside(usize),
-    /// Runs several tests in one process.
-    Together,
-    /// The same with injections, to screen short tests.
-    Batch,
-    /// Gives several tests their first run in one process.
-    Survey,
-    /// Repeats alone what has failed in a batch.
-    Suspected,
-    /// Repeats a run that was set aside although nothing had delayed it, for long enough to show a hang.
-    Overlong,
-    /// Lists the subtests of a test that has not got through them.
-    List,
-    /// A second opinion on a test that has only failed.
-    Opinion(Opinion),
-    /// Repeats a test that cannot be simulated.
-    Repeat,
-    /// Runs quick tests as the user's command does, without the simulator.
-    Plain,
-}
-
-impl Step {
-    pub(super) fn is_in_real_time(self) -> bool {
-        self == Step::Repeat || matches!(self, Step::Opinion(opinion) if opinion.is_in_real_time())
-    }
-
-    /// Whether its run is meant to add to what the search knows about one test.
-    pub(super) fn tests_alone(self) -> bool {
-        matches!(self.purpose(), Purpose::Sample | Purpose::RealTime | Purpose::Saved)
-    }
-
-    pub(super) fn purpose(self) -> Purpose {
-        match self {
-            Step::First | Step::Search | Step::Suspected | Step::Overlong => Purpose::Sample,
-            Step::Batch | Step::Survey => Purpose::Batch,
-            Step::Repeat => Purpose::RealTime,
-            Step::Plain => Purpose::Plain,
-            Step::Saved(_) | Step::Near(..) => Purpose::Saved,
-            Step::Again(_) | Step::Beside(_) | Step::Together | Step::List => Purpose::Experiment,
-            Step::Opinion(opinion) => Purpose::Opinion(opinion),
-        }
-    }
-}
 
 /// What an entry of a search stands for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -160,7 +98,7 @@ pub(crate) struct Searched {
     /// The index of its entry with [`Role::Race`].
     pub(super) race_entry: Option<usize>,
     /// How many of its failures came before its first passing run.
-    early_failures: usize,
+    pub(super) early_failures: usize,
     pub(super) has_listed: bool,
     /// Of a group: whether some of its tests call `t.Parallel`.
     pub(super) has_parallel_tests: bool,
@@ -172,7 +110,7 @@ pub(crate) struct Searched {
     /// The number of usual runs that have begun.
     pub(super) position: u64,
     pub(super) provoker: Arc<Provoker>,
-    novelty: Novelty,
+    pub(super) novelty: Novelty,
 }
 
 impl Searched {
@@ -274,7 +212,7 @@ impl Searched {
         (self.has_only_failed() && self.batched() == 0).then_some(line)
     }
 
-    fn has_only_failed(&self) -> bool {
+    pub(super) fn has_only_failed(&self) -> bool {
         matches!(self.result(), TestResult::Fails | TestResult::Undecided)
     }
 
@@ -324,199 +262,8 @@ impl Searched {
             }
     }
 
-    pub(super) fn next_step(&mut self) -> Step {
-        if !matches!(self.role, Role::Test | Role::Race) {
-            self.position += 1;
-            return match self.role {
-                Role::Group => Step::Together,
-                Role::Plain | Role::Whole => Step::Plain,
-                _ => Step::Batch,
-            };
-        }
-        let usual = match inquiry::repeated(&self.history, self.situation) {
-            _ if self.real_time.is_some() => Step::Repeat,
-            Some(opinion) => Step::Opinion(opinion),
-            None => Step::Search,
-        };
-        self.steps.pop_front().unwrap_or(usual)
-    }
-
-    /// Learns what a run that has finished shows, apart from its result.
-    pub(super) fn observe(&mut self, step: Step, done: &Done) -> Ending {
-        let outcome = &done.outcome;
-        self.has_passed_assertions |= outcome.end == End::Status(0);
-        self.needs_own_process |= step == Step::Suspected && done.verdict.replay.is_none();
-        if step == Step::First {
-            // Nodes exist only in a simulation, so no second opinion is possible.
-            let usual = if outcome.has_nodes { Situation::default() } else { self.situation };
-            self.situation = Situation { profile: Profile::of(outcome), ..usual };
-            self.simulated_time = Duration::from_nanos(outcome.simulated_ns);
-            self.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
-            // The names of subtests can differ from run to run.
-            self.is_replaced = outcome.matches_nothing()
-                || self.is_subtest() && outcome.subtests.is_empty() && !done.verdict.has_failed();
-        }
-        self.is_replaced |= self.id.is_doc_tests() && outcome.matches_nothing();
-        if self.runs() == 0 && !done.verdict.has_failed() {
-            let findings = outcome.reports.iter().flat_map(|report| &report.findings);
-            let warnings = findings.filter(|it| it.severity == Severity::Warning && it.class != Class::Predicted);
-            self.warnings = warnings.cloned().collect();
-            self.obstacle = self.obstacle_in(done);
-        }
-        let new = outcome.traces.iter().filter(|trace| self.novelty.add(trace)).count();
-        if new > 0 { Ending::New } else { Ending::Familiar }
-    }
-
-    /// Returns why its first finished run, which has not failed, is no check of it.
-    fn obstacle_in(&self, done: &Done) -> Option<String> {
-        let outcome = &done.outcome;
-        // Outside a simulation, Go does not build a test with nodes, and Rust skips its scenario.
-        let is_skipped_by_us = shown_in(done) == Shown::Skip && outcome.unchecked_in_tests().next().is_some();
-        let is_absent = self.id.binary.is_some() && (outcome.matches_nothing() || outcome.files.is_empty());
-        if self.real_time.is_some() && (is_skipped_by_us || is_absent) {
-            return self.lacks_simulation();
-        }
-        let unrecorded = outcome.unrecorded.first().map(|tests| format!("it was not recorded: {}", tests.cause));
-        outcome.unreadable.as_ref().map(ToString::to_string).or(unrecorded)
-    }
-
-    /// Returns the obstacle of a test that was refused, and does not run in real time either.
-    pub(super) fn lacks_simulation(&self) -> Option<String> {
-        let cause = self.real_time.as_ref()?;
-        Some(format!("it runs only in a simulation, but {cause}; avoid that in the test"))
-    }
-
-    /// The smaller tests of a run that deserve a search of their own. The cases of a sequential table do not.
-    pub(super) fn parts(&self, step: Step, outcome: &Outcome) -> Vec<String> {
-        let left_out = outcome.left_out.iter().flat_map(|tests| &tests.tests);
-        match &self.id.name {
-            _ if step != Step::First || self.has_listed || self.is_subtest() || self.role == Role::Race => Vec::new(),
-
-            None => outcome.tests.iter().map(|test| &test.name).chain(left_out).cloned().collect(),
-            Some(name) if is_sequential(outcome, name) => Vec::new(),
-            Some(_) if outcome.choices().is_some_and(|choices| !choices.contains("order")) => Vec::new(),
-            Some(_) => outcome.subtests.clone(),
-        }
-    }
-
-    /// Counts a run that has finished. Returns it, unless it is the first with its failure.
-    pub(super) fn count(&mut self, step: Step, done: Done) -> Option<Done> {
-        let is_late = done.run.seed.is_some() && self.real_time.is_some();
-        if (self.obstacle.is_some() || is_late) && !done.verdict.has_failed() {
-            self.history.add(step.purpose(), Shown::Nothing);
-            return Some(done);
-        }
-        let provocation = &done.verdict.provocation;
-        let has_failed = done.verdict.has_failed();
-        let faults = kinds::in_plan(&done.origin);
-        match done.outcome.flaw_of_recording() {
-            Some(flaw) if !has_failed && step.tests_alone() => {
-                self.history.add(step.purpose(), Shown::Nothing);
-                self.lost.add(Loss::Unrecorded(flaw), &faults);
-                return Some(done);
-            }
-            _ => self.lost.add_checked(faults),
-        }
-        let is_real = step == Step::Together && self.real_time.is_some();
-        self.history.add(if is_real { Purpose::RealTime } else { step.purpose() }, shown_in(&done));
-        if has_failed && done.verdict.deciding.is_some() {
-            // Its twin.
-            self.history.add(Purpose::Experiment, Shown::Pass);
-        }
-        if self.has_only_failed() {
-            self.early_failures = self.failures.len() + usize::from(has_failed);
-        }
-        if has_failed {
-            self.steps.retain(|next| (step, *next) != (Step::Repeat, Step::Repeat));
-            self.follow_other_bugs(&done);
-            return self.keep_failure(done);
-        } else if !provocation.is_first_excused() {
-            return Some(done);
-        }
-        self.excused.push(done);
-        None
-    }
-
-    /// Keeps a failed run that is in the history. Returns it if another one shows its failure as well.
-    pub(super) fn keep_failure(&mut self, done: Done) -> Option<Done> {
-        // A plain run has no cause to compare, so any failure with a replay takes its place.
-        if done.run.is_plain && !self.failures.is_empty() {
-            return Some(done);
-        }
-        let plain = self.failures.extract_if(.., |other| other.run.is_plain && done.run.seed.is_some());
-        plain.for_each(|other| _ = fs::remove_dir_all(other.folder));
-        // Of two runs that end at once, the one that was not shrunk ends first.
-        match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
-            Some(other) if is_clearer(&done, other) => {
-                let _ = fs::remove_dir_all(mem::replace(other, done).folder);
-            }
-            Some(_) => return Some(done),
-            None => self.failures.push(done),
-        }
-        None
-    }
-
-    /// Plans to repeat the failures from before its first passing run, which had nothing to be compared with.
-    pub(super) fn repeat_early_failures(&mut self) {
-        if self.result() == TestResult::Flaky && self.real_time.is_none() && !self.is_scenario() {
-            self.provoker.assume_passing();
-            let early = 0..mem::take(&mut self.early_failures).min(self.failures.len());
-            let is_proved = |done: &Done| self.situation.profile.relies_on_detectors && shown_in(done) == Shown::Proof;
-            let is_open = |done: &Done| done.verdict.deciding.is_none() && !is_proved(done);
-            self.steps.extend(early.filter(|index| is_open(&self.failures[*index])).map(Step::Again));
-        }
-    }
-
     pub(in crate::engine) fn is_subtest(&self) -> bool {
         self.id.name.as_ref().is_some_and(|name| name.contains('/'))
-    }
-
-    /// Plans to list its subtests. Returns false if it cannot have any, or has had its list.
-    pub(super) fn list_subtests(&mut self) -> bool {
-        let is_due = self.id.name.is_some() && !self.is_subtest() && !mem::replace(&mut self.has_listed, true);
-        if is_due {
-            self.steps.push_front(Step::List);
-        }
-        is_due
-    }
-
-    /// Notes that a run could not be simulated. Returns whether the test now runs in real time because of that.
-    pub(super) fn refused(&mut self, step: Step, cause: String, may_have_subtests: bool) -> bool {
-        // Only a later scenario may reach the part of a lab that its driver cannot use.
-        if step != Step::First && !(self.id.is_scenario() && cause.contains("--scenarios")) {
-            self.history.add(step.purpose(), Shown::Nothing);
-            // Only real time can show how such a run ends. It may hang in the call that we do not simulate.
-            let is_quick = self.simulated_time < tuning::QUICK && self.situation.profile.has_short_tests;
-            if step == Step::Search && self.situation.repeats_in_real_time && is_quick {
-                self.steps.extend([Step::Repeat; tuning::REPEATS_AFTER_REFUSAL]);
-            }
-            return false;
-        }
-        if self.id.is_scenario() {
-            self.obstacle = Some(format!("scenarios cannot run: {cause}"));
-            return false;
-        }
-        (self.real_time, self.steps) = (Some(cause), VecDeque::new());
-        if may_have_subtests {
-            self.list_subtests();
-        }
-        true
-    }
-
-    /// Returns the next run that can show whether a test which has only failed owes that to the way in which we run it.
-    pub(super) fn next_opinion(&self) -> Option<Opinion> {
-        if self.real_time.is_some() || self.awaits_control() {
-            return None;
-        }
-        inquiry::pending(&self.history, self.situation).first().copied()
-    }
-}
-
-/// Whether `done` shows a failure better than `other` does. A replay matters most.
-fn is_clearer(done: &Done, other: &Done) -> bool {
-    match [done, other].map(|it| it.run.seed.is_some()) {
-        [is_simulated, was_simulated] if is_simulated != was_simulated => is_simulated,
-        _ => done.verdict.improves_on(&other.verdict),
     }
 }
 
@@ -528,32 +275,4 @@ pub(super) fn shown_in(done: &Done) -> Shown {
         None if !tests.is_empty() && tests.iter().all(|test| test.verdict == Verdict::Skipped) => Shown::Skip,
         None => Shown::Pass,
     }
-}
-
-/// Removes the failures of each test that one of its subtests has by itself, so that a report has each failure once.
-pub(super) fn leave_failures_to_subtests(tests: &mut [Searched]) {
-    let failures = tests.iter().flat_map(|test| test.failures.iter().map(move |done| (test, done)));
-    let of_subtests = Vec::from_iter(
-        failures
-            .filter(|(test, _)| test.result() <= TestResult::Undecided)
-            .map(|(test, done)| (test.id.parent(), done.verdict.cause(), test.result().is_failure())),
-    );
-    for test in tests.iter_mut().filter(|test| !test.failures.is_empty()) {
-        let id = Some(test.id.clone());
-        let counts = test.result().is_failure();
-        // A plain run has no trace, and so no cause to compare.
-        let is_repeated = |done: &mut Done| {
-            let mut own = of_subtests.iter().filter(|(parent, _, also_counts)| *parent == id && *also_counts == counts);
-            own.any(|(_, cause, _)| done.run.is_plain || *cause == done.verdict.cause())
-        };
-        let repeated = test.failures.extract_if(.., is_repeated);
-        repeated.for_each(|done| _ = fs::remove_dir_all(done.folder));
-        test.is_replaced |= test.failures.is_empty();
-    }
-}
-
-/// Whether the test with this name has made no choice of its own, unlike the code that ran before it.
-pub(super) fn is_sequential(outcome: &Outcome, name: &str) -> bool {
-    let key = format!("sequential.{name}");
-    outcome.traces.iter().flat_map(|trace| trace.sources()).any(|source| source.header.meta(&key).is_some())
 }

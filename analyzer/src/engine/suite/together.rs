@@ -6,7 +6,8 @@ use std::time::Duration;
 use rustc_hash::FxBuildHasher;
 
 use super::plain::is_searching;
-use super::test::{Role, Searched, Step, shown_in};
+use super::step::Step;
+use super::test::{Role, Searched, shown_in};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
 use crate::engine::judge::test::TestResult;
