@@ -1,6 +1,8 @@
 package main
 
 import (
+	"go/build"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -33,6 +35,8 @@ func TestSlogLinesPassAnyHandlerOnce(t *testing.T) {
 		`"by value"`:      {"topic": "value"},
 		`"through"`:       {"topic": "attrs"},
 		`"rebuilt"`:       {"topic": "log"},
+		`"in the back`:    {"topic": "log"},
+		`"both"`:          {"topic": "log"},
 		`"queued"`:        {"topic": "log"},
 		`"forwarded"`:     {"topic": "log"},
 		`"extended"`:      {"topic": "log"},
@@ -65,5 +69,32 @@ func TestUnseenSlogLinesAreNoted(t *testing.T) {
 	}
 	if text := meta["unseen_field.topic"]; text != "" {
 		t.Errorf("each topic is recorded, but the trace notes %s", text)
+	}
+}
+
+func TestSlogIsEditedWhollyOrNotAtAll(t *testing.T) {
+	files := map[string][]byte{}
+	hookSlog(build.Default.GOROOT, files)
+	if len(files) != len(slogEdits) {
+		t.Fatalf("%d files of this Go are edited", len(files))
+	}
+	logger, _ := os.ReadFile(filepath.Join(build.Default.GOROOT, "src/log/slog/logger.go"))
+	changed := map[string]string{"src/log/slog/logger.go": string(logger), "src/log/slog/record.go": "package slog"}
+	files = map[string][]byte{}
+	if hookSlog(writeSources(t, t.TempDir(), changed), files); len(files) > 0 {
+		t.Error("a file is edited although another lacks its anchors")
+	}
+}
+
+func TestMissingSlogHooksAreNoted(t *testing.T) {
+	edits := slogEdits["record.go"]
+	defer func() { slogEdits["record.go"] = edits }()
+	slogEdits["record.go"] = [][2]string{{"no such anchor", ""}}
+
+	f := newFixture(t, "testdata/handlers")
+	path := filepath.Join(t.TempDir(), "trace.pscope")
+	t.Log(f.output(append(f.env, "PEERSCOPE_TRACE="+path), "run", "."))
+	if _, meta := readTrace(t, path); !strings.HasPrefix(meta["unseen_lines"], "all lines of log/slog") {
+		t.Errorf("the trace notes %q", meta["unseen_lines"])
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"strconv"
 	"strings"
 	"unsafe"
 )
@@ -56,7 +57,37 @@ type slogLine struct {
 }
 
 // recordOrigin is shared by the copies of a slog.Record.
-type recordOrigin struct{ line *slogLine }
+type recordOrigin struct {
+	line *slogLine
+	// isAtCall means that the record was made during the call that its program counter names.
+	isAtCall bool
+}
+
+// linesByCall has the latest line of each such call, by its program counter. A record that is made for that call
+// elsewhere is a copy, which a handler has rebuilt on a goroutine of its own.
+var linesByCall table[*slogLine]
+
+func rememberCall(pc uintptr, line *slogLine) {
+	rec.Lock()
+	defer rec.Unlock()
+	linesByCall.put(uint64(pc), line)
+}
+
+func lineOfCall(pc uintptr) *slogLine {
+	rec.Lock()
+	defer rec.Unlock()
+	return linesByCall.get(uint64(pc))
+}
+
+func isOnStack(pc uintptr) bool {
+	var callers [32]uintptr
+	for _, caller := range callers[:runtime.Callers(2, callers[:])] {
+		if caller == pc {
+			return true
+		}
+	}
+	return false
+}
 
 func currentLine() *slogLine {
 	rec.Lock()
@@ -146,9 +177,17 @@ func (slogHooks) End(line interface{}) {
 
 // Mark is called by NewRecord. The result is a *recordOrigin, in a type that reflect.DeepEqual does not look into.
 func (slogHooks) Mark(pc uintptr) *struct{} {
-	line := currentLine()
-	line.expectEcho()
-	if line == nil && pc != 0 && slogSite(pc) != nil {
+	origin := &recordOrigin{line: currentLine()}
+	origin.line.expectEcho()
+	if pc != 0 && origin.line != nil {
+		rememberCall(pc, origin.line)
+	} else if pc != 0 {
+		origin.isAtCall = isOnStack(pc)
+		if !origin.isAtCall {
+			origin.line = lineOfCall(pc)
+		}
+	}
+	if origin.line == nil && pc != 0 && slogSite(pc) != nil {
 		const framesToCaller = 4 // Callers, Mark, the overlay's function and NewRecord.
 		var caller [1]uintptr
 		runtime.Callers(framesToCaller, caller[:])
@@ -156,7 +195,7 @@ func (slogHooks) Mark(pc uintptr) *struct{} {
 			noteUnseen("unseen_lines", "the lines that a dependency passes to a handler of log/slog, because its code is not recorded; log through the methods of slog.Logger")
 		}
 	}
-	return (*struct{})(unsafe.Pointer(&recordOrigin{line}))
+	return (*struct{})(unsafe.Pointer(origin))
 }
 
 var slogSites table[*Site] // By return address.
@@ -187,6 +226,7 @@ func slogSite(pc uintptr) *Site {
 func beginLine(site *Site, inherited *slogAttrs, level int, message string, pairs []interface{}) *slogLine {
 	if site == nil {
 		if !hasTopic(inherited, pairs) {
+			noteLineOfDependency(message, inherited, pairs)
 			return nil
 		}
 		site = innermostUserSite()
@@ -197,6 +237,44 @@ func beginLine(site *Site, inherited *slogAttrs, level int, message string, pair
 	// The level may be disabled, so what the goroutine prints next need not be this line.
 	latestLog = -1
 	return enterLine(g, message, attrs, false)
+}
+
+// dependencyLines has the hashes of the messages that are noted.
+var dependencyLines table[bool]
+
+// noteLineOfDependency describes a line that is not recorded, so that only a rule which could select it has a gap.
+func noteLineOfDependency(message string, inherited *slogAttrs, pairs []interface{}) {
+	const mostMessages = 1000
+	const why = ", because it has no `topic`; give that dependency a logger with one, or narrow the rule with `topic:` or `src:`"
+	hash := hashString(message)
+	rec.Lock()
+	isKnown := dependencyLines.get(hash)
+	isFull := dependencyLines.size >= mostMessages
+	if !isKnown && !isFull {
+		dependencyLines.put(hash, true)
+	}
+	rec.Unlock()
+	if isKnown {
+		return
+	}
+	if isFull {
+		noteUnseen("unseen_line.", "any further line of log/slog from a dependency"+why)
+		return
+	}
+	message = startOf(privateCopy(message), maxTail)
+	description := message + " "
+	if inherited != nil {
+		description += keysOf(inherited.pairs)
+	}
+	noteUnseen("unseen_line."+description+keysOf(pairs), "a dependency's line "+strconv.Quote(message)+why)
+}
+
+// keysOf returns "a= b= ".
+func keysOf(pairs []interface{}) (text string) {
+	for i := 0; i < len(pairs); i += 2 {
+		text += privateCopy(pairs[i].(string)) + "= "
+	}
+	return text
 }
 
 func hasTopic(inherited *slogAttrs, pairs []interface{}) bool {

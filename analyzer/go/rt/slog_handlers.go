@@ -198,7 +198,7 @@ func beginHandling(call *Site, handler, record interface{}) *slogLine {
 			noteUnseenFields(attrs.pairs, line.attrs, addedByHandler)
 		}
 		// A handler may have passed the record to another goroutine.
-		return enterLine(Current(), line.message, line.attrs, true)
+		return enterLine(Current(), message, line.attrs, true)
 	}
 	site := call
 	if pc != 0 {
@@ -207,6 +207,9 @@ func beginHandling(call *Site, handler, record interface{}) *slogLine {
 	line = beginLine(site, attrs, level, message, pairs)
 	if line != nil && origin != nil {
 		origin.line = line
+		if origin.isAtCall {
+			rememberCall(pc, line)
+		}
 	}
 	line.expectEcho()
 	return line

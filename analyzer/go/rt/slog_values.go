@@ -94,7 +94,7 @@ func compositeAsText(value interface{}) (text string) {
 		}
 	}()
 	var r valueReader
-	r.typed(t, at)
+	r.named(t, at)
 	if r.isIncomplete {
 		return incomplete(string(r.text), maxContentBytes)
 	}
@@ -169,16 +169,46 @@ func (r *valueReader) shouldStop() bool {
 	return r.isIncomplete && len(r.text) >= maxContentBytes
 }
 
-// typed writes the contents of an interface. A struct gets its name, because Commit{} and Abort{} differ.
-func (r *valueReader) typed(t reflect.Type, at unsafe.Pointer) {
-	named := t
+// targetType looks through a pointer, unless that is nil.
+func targetType(t reflect.Type, at unsafe.Pointer) reflect.Type {
 	if t.Kind() == reflect.Pointer && *(*unsafe.Pointer)(at) != nil {
-		named = t.Elem()
+		return t.Elem()
 	}
-	if named.Kind() == reflect.Struct && !named.ConvertibleTo(timeType) {
-		r.put(named.Name())
+	return t
+}
+
+// named writes a struct with its name, because Commit{} and Abort{} differ.
+func (r *valueReader) named(t reflect.Type, at unsafe.Pointer) {
+	target := targetType(t, at)
+	if target.Kind() == reflect.Struct && !target.ConvertibleTo(timeType) {
+		r.put(target.Name())
 	}
 	r.value(t, at)
+}
+
+// typed writes the contents of an interface within a value. Kind(1), Other(1), 1 and "1" all differ there.
+func (r *valueReader) typed(t reflect.Type, at unsafe.Pointer) {
+	target := targetType(t, at)
+	isDeclared := target.PkgPath() != ""
+	switch {
+	case isDeclared && target.Kind() != reflect.Struct:
+		r.put(target.Name() + "(")
+		r.value(t, at)
+		r.put(")")
+	case t.Kind() == reflect.String && looksLikeScalar(*(*string)(at)):
+		r.text = strconv.AppendQuote(r.text, *(*string)(at))
+	default:
+		r.named(t, at)
+	}
+}
+
+func looksLikeScalar(text string) bool {
+	const longestNumber = 32
+	if len(text) > longestNumber {
+		return false
+	}
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil || text == "true" || text == "false"
 }
 
 func (r *valueReader) value(t reflect.Type, at unsafe.Pointer) {
@@ -263,7 +293,7 @@ func (r *valueReader) string(text string) {
 }
 
 func needsQuotes(letter rune) bool {
-	return letter <= ' ' || letter > '~' || strings.ContainsRune(`"\:<>[]{}`, letter)
+	return letter <= ' ' || letter > '~' || strings.ContainsRune(`"\:<>[]{}()`, letter)
 }
 
 // opaque writes a pointer, a channel or a function without reading what it refers to.

@@ -10,10 +10,12 @@ import (
 )
 
 type (
-	commit  struct{}
-	abort   struct{}
-	logged  struct{ Value interface{} }
-	chained struct{ Next *chained }
+	commit    struct{}
+	abort     struct{}
+	logged    struct{ Value interface{} }
+	chained   struct{ Next *chained }
+	oneKind   int
+	otherKind int
 )
 
 func pointerTo[T any](value T) *T { return &value }
@@ -26,6 +28,7 @@ func differentValues() []interface{} {
 		logged{[]byte("put x")}, logged{[]byte("put y")}, logged{pointerTo(1)}, logged{pointerTo(2)},
 		logged{long + "1"}, logged{long + "2"}, logged{time.Unix(1, 0)}, logged{time.Unix(1, 1)},
 		logged{int8(-1)}, logged{float32(0.5)}, logged{2i}, logged{fmt.Errorf("a")}, logged{fmt.Errorf("b")},
+		logged{oneKind(1)}, logged{otherKind(1)}, logged{"1"}, logged{"oneKind(1)"}, logged{true}, logged{"true"},
 		[]string{"a b"}, []string{"a", "b"}, []string{""}, []string{},
 		[16]byte{15: 1}, [16]byte{15: 2}, sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b")),
 		[]int{5000: 1}, []int{5000: 2}, long + "1", long + "2", []byte(long + "3"), "\xff", "\xfe",
@@ -55,6 +58,8 @@ func TestOnlyEqualAttributesAreRecordedAlike(t *testing.T) {
 		{hash, hash[:]},
 		{words, &words},
 		{logged{1}, &logged{1}},
+		{logged{1}, logged{1.0}}, // As after JSON.
+		{logged{oneKind(1)}, logged{pointerTo(oneKind(1))}},
 		{logged{[]int{}}, logged{[]int(nil)}},
 		{logged{time.Unix(1, 0).UTC()}, logged{time.Unix(1, 0).In(time.FixedZone("", 3600))}},
 		{message{0, "a"}, message{3, "a"}},

@@ -8,7 +8,7 @@ use peerscope_format::value::Value;
 use rustc_hash::FxHashMap;
 
 use super::selector::{Choice, Selection, Selector};
-use super::shortfall::{LOG_A_SCALAR, MATCHES_NOTHING, NO_FIELD, NO_LINE_IS_SEEN, NO_VALUE_IS_WHOLE};
+use super::shortfall::{ALSO_LACKS, LOG_A_SCALAR, MATCHES_NOTHING, NO_FIELD, NO_LINE_IS_SEEN, NO_VALUE_IS_WHOLE};
 use super::whole::Wholeness;
 use super::{Form, Rule, unseen};
 use crate::describe::Words;
@@ -94,6 +94,7 @@ impl<'a, 't> Check<'a, 't> {
         let is_simulated = trace.sources().iter().any(|source| source.header.meta("simulated").is_some());
         let is_of_logger = unseen::shapes_of_loggers(trace);
         let mut states = Vec::new();
+        let mut has_words = BTreeMap::new();
         for event in trace.events_of_shapes(may_match) {
             let by_each = each.choose(event);
             let by_other = other.as_mut().map_or(Choice::No, |other| other.choose(event));
@@ -109,7 +110,13 @@ impl<'a, 't> Check<'a, 't> {
             self.has_matched_logger |= is_of_logger[event.shape_row() as usize];
             match by_each {
                 Choice::Unknown(name) => self.skip_incomplete(event, name),
-                Choice::Incomparable(name) => self.skip_for(event, OTHER_TYPE, name),
+                Choice::Unordered(name) => self.skip_for(event, OTHER_TYPE, name),
+                Choice::NoWord(name) => {
+                    // `leader==none` is plainly false for a number, if other events have a word there.
+                    if !*has_words.entry(name).or_insert_with(|| self.rule.each.has_word_in(self.facts, name)) {
+                        self.skip_for(event, OTHER_TYPE, name);
+                    }
+                }
                 Choice::Yes | Choice::No => {}
             }
             if let Choice::Unknown(name) = by_other {
@@ -285,14 +292,21 @@ impl<'a, 't> Check<'a, 't> {
     }
 
     fn gap_of_no_events(&self) -> Option<Gap> {
-        // `at_most = 0` forbids an event, so it holds when nothing matches.
+        if self.has_matched {
+            return None;
+        }
+        let each = &self.rule.each;
+        let unseen = self.unseen_lines(each);
+        // `at_most = 0` forbids an event, so it holds when nothing matches. But if it forbids some values of a field, it
+        // expects lines with other values.
         let is_prohibition = matches!(self.rule.form, Form::AtMost(0));
-        if self.has_matched || is_prohibition && !self.rule.each.may_subtract(self.facts) {
+        let misses_its_lines = || unseen.is_some() && each.lacks_field(self.facts);
+        if is_prohibition && !each.may_subtract(self.facts) && !misses_its_lines() {
             return None;
         }
         let mut why = format!("rule `{}{MATCHES_NOTHING}", self.rule.name);
-        why.extend(self.rule.each.hints(self.facts).map(|hint| format!(": {hint}")));
-        why.extend(self.unseen_lines(&self.rule.each).map(|lines| format!("; the trace also lacks {lines}")));
+        why.extend(each.hints(self.facts).map(|hint| format!(": {hint}")));
+        why.extend(unseen.map(|lines| format!("{ALSO_LACKS}{lines}")));
         Some(Gap::everywhere(why))
     }
 

@@ -49,8 +49,10 @@ pub(super) enum Choice<'a> {
     No,
     /// That depends on this field, which is not recorded whole.
     Unknown(&'a str),
-    /// This field has a number and is compared with a word, or the reverse.
-    Incomparable(&'a str),
+    /// This field has a word, and is ordered.
+    Unordered(&'a str),
+    /// This field has a number, and is to equal a word.
+    NoWord(&'a str),
 }
 
 impl Selector {
@@ -63,11 +65,28 @@ impl Selector {
     pub(super) fn may_subtract(&self, facts: &Facts<'_>) -> bool {
         let ordered = self.comparisons.iter().filter(|comparison| comparison.operator == Operator::Order);
         let names = self.fields().chain(ordered.filter_map(|comparison| comparison.other_field.as_deref()));
-        let is_missing = |name| {
-            let mut events = Matcher::new(&self.plain, facts, None).events();
-            events.all(|event| field::get(facts, event, name).is_none())
-        };
-        names.filter(|name| name.contains('-')).any(is_missing)
+        names.filter(|name| name.contains('-')).any(|name| !self.has_value(facts, name, |_| true))
+    }
+
+    /// Whether it compares a field that none of the events which its other words select has.
+    pub(super) fn lacks_field(&self, facts: &Facts<'_>) -> bool {
+        self.fields().any(|name| !self.has_value(facts, name, |_| true))
+    }
+
+    /// Whether one of those events has a word in this field. Its numbers then are no names of an enum.
+    pub(super) fn has_word_in(&self, facts: &Facts<'_>, name: &str) -> bool {
+        self.has_value(facts, name, |value| matches!(value, Scalar::Text(_)))
+    }
+
+    fn has_value(&self, facts: &Facts<'_>, name: &str, accepts: impl Fn(&Scalar<'_>) -> bool) -> bool {
+        let mut events = Matcher::new(&self.plain, facts, None).events();
+        events.any(|event| field::get(facts, event, name).is_some_and(|value| accepts(&value)))
+    }
+
+    /// See [`Query::may_match_unseen`].
+    pub(super) fn may_match_unseen(&self, description: &str) -> bool {
+        let mut required = self.comparisons.iter().filter(|comparison| !comparison.is_negated);
+        self.plain.may_match_unseen(description) && required.all(|it| it.query.may_match_unseen(description))
     }
 
     /// Returns the fields on the left of its comparisons.
@@ -147,14 +166,14 @@ impl Comparison {
             let is_word =
                 matches!(&value, Scalar::Text(text) if !text.starts_with(|c: char| c.is_ascii_digit() || c == '-'));
             let lacks_order = self.operator == Operator::Order && !self.is_negated && is_word && !holds;
-            return if lacks_order { Err(Choice::Incomparable(&self.field)) } else { Ok(holds) };
+            return if lacks_order { Err(Choice::Unordered(&self.field)) } else { Ok(holds) };
         };
         let Some(other) = field::get(facts, event, name) else {
             // An enum of Go is recorded as its number, although the log shows its name.
             let is_number = matches!(value, Scalar::Natural(_) | Scalar::Negative(_));
             // `leader!=none` and `-leader==none` are meant to select each number.
             let seeks_word = self.operator == Operator::Equal && !self.is_negated;
-            return if is_number && seeks_word && !holds { Err(Choice::Incomparable(&self.field)) } else { Ok(holds) };
+            return if is_number && seeks_word && !holds { Err(Choice::NoWord(&self.field)) } else { Ok(holds) };
         };
         match self.operator {
             // `role==leader` means the text, even in an event that also has a field `leader`.

@@ -3,6 +3,7 @@
 use crate::report::GapNote;
 
 pub(super) const MATCHES_NOTHING: &str = "`, which matches nothing";
+pub(super) const ALSO_LACKS: &str = "; the trace also lacks ";
 pub(super) const NO_FIELD: &str = "have no field";
 
 /// The advice for a value that is not recorded whole.
@@ -19,6 +20,8 @@ pub enum Shortfall {
     Total,
     /// Some events are not checked.
     Partial,
+    /// The rule matches nothing, but it could match lines that the recorder cannot see.
+    Hidden,
     /// The rule matches nothing.
     NoEvents,
 }
@@ -30,14 +33,22 @@ impl Shortfall {
             return Some(Shortfall::Total);
         }
         let rest = gap.why.strip_prefix("rule `")?.strip_prefix(gap.detector)?;
-        Some(if rest.starts_with(MATCHES_NOTHING) { Shortfall::NoEvents } else { Shortfall::Partial })
+        if !rest.starts_with(MATCHES_NOTHING) {
+            return Some(Shortfall::Partial);
+        }
+        Some(if rest.contains(ALSO_LACKS) { Shortfall::Hidden } else { Shortfall::NoEvents })
+    }
+
+    /// Whether the rule has had no event.
+    pub fn matches_nothing(self) -> bool {
+        matches!(self, Shortfall::Hidden | Shortfall::NoEvents)
     }
 }
 
 /// Whether a rule has no events, or lacks their fields or values.
 pub fn lacks_input(gap: &GapNote) -> bool {
     match Shortfall::of(gap) {
-        Some(Shortfall::Total | Shortfall::NoEvents) => true,
+        Some(Shortfall::Total | Shortfall::Hidden | Shortfall::NoEvents) => true,
         Some(Shortfall::Partial) => gap.why.contains(NO_FIELD) || gap.advice == LOG_A_SCALAR,
         None => false,
     }

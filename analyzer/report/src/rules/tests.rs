@@ -218,11 +218,20 @@ fn the_title_shows_where_long_values_differ() {
 #[test]
 fn lines_that_the_recorder_cannot_see_are_a_gap() {
     let lines = json!({"unseen_lines": "some lines"});
+    let line = json!({"unseen_line.Dialed a host port= ": "a line"});
     let field = json!({"unseen_field.tenant": "some attributes"});
     for (meta, rule, findings, expected) in [
         (&lines, "each = 'topic:my'; same = 'v'", 0, &[Shortfall::Partial][..]),
         (&lines, "each = 'topic:other'; at_most = 0", 0, &[Shortfall::Partial]),
-        (&lines, "each = 'topic:other'; same = 'v'", 0, &[Shortfall::NoEvents]),
+        (&lines, "each = 'topic:other'; same = 'v'", 0, &[Shortfall::Hidden]),
+        (&lines, "each = 'topic:other n<0'; at_most = 0", 0, &[Shortfall::Partial, Shortfall::Hidden]),
+        (&lines, "each = 'topic:my v==b'; at_most = 0", 0, &[Shortfall::Partial]),
+        (&line, "each = 'dialed'; same = 'port'", 0, &[Shortfall::Hidden]),
+        (&line, "each = 'dialed'; at_most = 0", 0, &[Shortfall::Partial]),
+        (&line, "each = 'port>1'; at_most = 1", 0, &[Shortfall::Hidden]),
+        (&line, "each = 'topic:other dialed'; same = 'port'", 0, &[Shortfall::NoEvents]),
+        (&line, "each = 'decided'; at_most = 0", 0, &[]),
+        (&line, "each = 'dialed n<0'; at_most = 0", 0, &[]),
         (&lines, "each = 'topic:my'; preceded_by = 'topic:other'", 0, &[Shortfall::Partial, Shortfall::Total]),
         (&lines, "each = 'topic:my'; preceded_by = 'topic:my'", 1, &[Shortfall::Partial]),
         (&field, "each = 'topic:my'; same = 'v'", 0, &[]),
@@ -268,6 +277,13 @@ fn a_number_is_not_compared_with_a_word() {
         let report = check(&format!("each = '{filter}'; at_most = 0"), &trace, &[]);
         assert_eq!((report.findings.len(), shortfalls(&report)), (0, vec![Shortfall::Partial]), "{filter}");
     }
+}
+
+#[test]
+fn a_field_can_have_a_number_or_a_word() {
+    let trace = trace("my.a leader=1; my.a leader=none");
+    let report = check("each = 'leader==none'; at_most = 1", &trace, &[]);
+    assert_eq!((report.findings.len(), shortfalls(&report)), (0, vec![]));
 }
 
 #[test]

@@ -11,12 +11,25 @@ use crate::model::Trace;
 const LINES: &str = "unseen_lines";
 /// The same for an attribute. Its name follows.
 const FIELD: &str = "unseen_field.";
+/// The same for the lines with one message. What is known about them follows.
+const LINE: &str = "unseen_line.";
 
 /// Returns the description of the lines that `selector` may miss.
 pub(super) fn lines<'t>(trace: &'t Trace, selector: &Selector) -> Option<&'t str> {
     let mut keys = vec![LINES.to_owned()];
     keys.extend(selector.fields().chain(["topic"]).map(|name| format!("{FIELD}{name}")));
-    first_of(trace, &keys)
+    first_of(trace, &keys).or_else(|| single_line(trace, selector))
+}
+
+fn single_line<'t>(trace: &'t Trace, selector: &Selector) -> Option<&'t str> {
+    for (key, value) in trace.sources().iter().flat_map(|source| &source.header.meta) {
+        if let (Some(description), Value::Text(text)) = (key.strip_prefix(LINE), value)
+            && selector.may_match_unseen(description)
+        {
+            return Some(text);
+        }
+    }
+    None
 }
 
 /// Returns the description of the attribute `name`, if the recorder could not see it in some lines.

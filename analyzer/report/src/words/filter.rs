@@ -76,6 +76,13 @@ impl Query {
         self.words.iter().all(|word| self.accepts(word, facts, facts.trace().event(event), None))
     }
 
+    /// Whether it could match a log line without a topic, of which only this is known: its message, and "name=" for each
+    /// of its fields. An empty description stands for any such line.
+    pub(crate) fn may_match_unseen(&self, description: &str) -> bool {
+        let description = description.to_lowercase();
+        self.words.iter().all(|word| word.is_negated || word.condition.may_hold_for_unseen(&description))
+    }
+
     fn accepts<'t>(&self, word: &Word, facts: &Facts<'t>, event: Event<'t>, texts: Option<&Texts>) -> bool {
         let has_text = |text: &str| match texts.and_then(|texts| texts.of(event.id())) {
             Some(known) if self.has_log_text => known.contains(text),

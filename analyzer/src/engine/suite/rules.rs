@@ -28,7 +28,7 @@ impl RuleGaps {
                 let separator = if gap.advice.is_empty() { "" } else { "; " };
                 self.first.entry((name, shortfall)).or_insert_with(|| format!("{}{separator}{}", gap.why, gap.advice));
             }
-            if shortfalls.contains(&Shortfall::NoEvents) {
+            if shortfalls.iter().any(|it| it.matches_nothing()) {
                 continue;
             }
             self.used.insert(name);
@@ -42,7 +42,7 @@ impl RuleGaps {
 
     /// Whether `gap` says that a rule matches nothing, although it has had events in another trace.
     pub(crate) fn is_outdated(&self, gap: &GapNote) -> bool {
-        Shortfall::of(gap) == Some(Shortfall::NoEvents) && self.used.contains(gap.detector)
+        Shortfall::of(gap).is_some_and(Shortfall::matches_nothing) && self.used.contains(gap.detector)
     }
 
     /// Returns the lesser gaps, which are not those of [`Self::unchecked`].
@@ -50,17 +50,24 @@ impl RuleGaps {
         let is_lesser = |name, shortfall| match shortfall {
             Shortfall::Total => self.is_checked(name),
             Shortfall::Partial => true,
-            Shortfall::NoEvents => !self.used.contains(name),
+            // Such a rule is unchecked, or has had events in another run.
+            Shortfall::Hidden => false,
+            Shortfall::NoEvents => !self.used.contains(name) && !self.first.contains_key(&(name, Shortfall::Hidden)),
         };
         let lesser = self.first.iter().filter(move |((name, shortfall), _)| is_lesser(name, *shortfall));
         lesser.map(|(_, text)| text.clone())
     }
 
-    /// Returns each rule that has had events, but could check none in any run of a test because of the recorder's limits. Its text
-    /// follows "not checked: ", and has the reason and a remedy.
+    /// Returns each rule that the recorder's limits have kept from checking any event, in all runs of a test or in all tests.
+    /// Its text follows "not checked: ", and has the reason and a remedy.
     pub(crate) fn unchecked(&self) -> impl Iterator<Item = (&'static str, String)> {
-        let total = self.first.iter().filter(|((_, shortfall), _)| *shortfall == Shortfall::Total);
-        total.filter(|((name, _), _)| !self.is_checked(name)).map(|((name, _), text)| (*name, text.clone()))
+        let is_unchecked = |name, shortfall| match shortfall {
+            Shortfall::Total => !self.is_checked(name),
+            Shortfall::Hidden => !self.used.contains(name),
+            Shortfall::Partial | Shortfall::NoEvents => false,
+        };
+        let unchecked = self.first.iter().filter(move |((name, shortfall), _)| is_unchecked(name, *shortfall));
+        unchecked.map(|((name, _), text)| (*name, text.clone()))
     }
 }
 
@@ -98,6 +105,21 @@ mod tests {
             gaps.add(0, &check(&trace, &[], &options), &options);
             assert_eq!((gaps.unchecked().count(), gaps.gaps().count()), (unchecked, lesser), "{kind} {value}");
             assert!(gaps.unchecked().all(|(name, text)| name == "a" && text.ends_with("an id or a hash")));
+        }
+    }
+
+    #[test]
+    fn a_rule_whose_lines_may_all_be_hidden_is_unchecked_until_some_test_has_them() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'kind:my.own', at_most = 1 }]").unwrap();
+        let options = Settings::nearest(folder.path()).unwrap().options;
+        let mut gaps = RuleGaps::default();
+        let hidden = r#"{"peerscope":1,"meta":{"unseen_lines":"the lines at a level that is disabled"}}
+            {"ts":1,"kind":"log"}"#;
+        let runs = [(hidden, 1), (r#"{"ts":1,"kind":"log"}"#, 1), (r#"{"ts":1,"kind":"my.own"}"#, 0), (hidden, 0)];
+        for (test, (lines, unchecked)) in runs.into_iter().enumerate() {
+            gaps.add(test, &check(&trace_from_jsonl(lines), &[], &options), &options);
+            assert_eq!((gaps.unchecked().count(), gaps.gaps().count()), (unchecked, 0), "{test}");
         }
     }
 

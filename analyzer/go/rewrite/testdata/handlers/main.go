@@ -72,6 +72,14 @@ func main() {
 	via(func(r slog.Record) { queue = append(queue, r.Clone()) }).Info("queued")
 	middleware{text}.Handle(ctx, queue[0])
 
+	inBackground := via(func(r slog.Record) {
+		done := make(chan error)
+		go func() { done <- text.Handle(ctx, slog.NewRecord(r.Time, r.Level, "re: "+r.Message, r.PC)) }()
+		<-done
+	})
+	inBackground.Info("in the background")
+	logAt(inBackground, slog.LevelInfo, "both")
+
 	two := slog.NewRecord(time.Time{}, slog.LevelInfo, "fanned out", 0)
 	for _, handler := range []slog.Handler{text, &printing} {
 		handler.Handle(ctx, two.Clone())

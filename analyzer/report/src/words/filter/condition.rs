@@ -81,6 +81,20 @@ impl Condition {
         matches!(self, Condition::Field(_, Some(_)) | Condition::Text(..))
     }
 
+    /// See [`super::Query::may_match_unseen`]. The description is in lower case.
+    pub(super) fn may_hold_for_unseen(&self, description: &str) -> bool {
+        let mentions = |text: &str| description.is_empty() || description.contains(&text.to_lowercase());
+        let has_field = |name: &str| matches!(name, "msg" | "level") || mentions(&format!("{name}="));
+        match self {
+            Condition::Key(key @ (Key::Kind | Key::Topic), values) => values.iter().any(|it| key.accepts("log", it)),
+            // A trace has only the files of the program.
+            Condition::Key(Key::Source, _) | Condition::Lasts(..) => false,
+            Condition::Key(..) | Condition::Term(_) => true,
+            Condition::Field(comparison, _) => has_field(&comparison.field),
+            Condition::Text(text, comparison) => mentions(text) || comparison.iter().any(|it| has_field(&it.field)),
+        }
+    }
+
     /// `has_text` searches the descriptions of `event`.
     pub(super) fn holds<'t>(&self, facts: &Facts<'t>, event: Event<'t>, has_text: &dyn Fn(&str) -> bool) -> bool {
         match self {
