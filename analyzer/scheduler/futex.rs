@@ -45,7 +45,10 @@ impl Baton {
                     let (running, values) = (self.running, [address as u64, woken.len() as u64, value.into()]);
                     self.detail(running, site.origin, Kind::Notify, values);
                 }
-                woken.iter().for_each(|thread| self.wake(*thread));
+                for thread in &woken {
+                    self.note_wake(*thread);
+                    self.wake(*thread);
+                }
                 woken.len() as isize
             }
             _ => self.refuse(Refusal::Call, FUTEX),

@@ -84,6 +84,8 @@ pub(crate) struct Machines {
     handlers: Handlers,
     locked: LockedFiles,
     have_own_pids: bool,
+    /// Whether `mprotect` is trapped.
+    watches_protections: bool,
     /// The working directory of the test, and the node whose directory has replaced it.
     home: Option<Handle>,
     visited: Option<usize>,
@@ -157,7 +159,11 @@ impl Simulation {
 
     /// The node of the running thread.
     pub(crate) fn node(&self) -> Option<usize> {
-        Some(self.machines.get(self.machine_of(self.running))?.node)
+        self.node_of(self.running)
+    }
+
+    pub(crate) fn node_of(&self, thread: ThreadId) -> Option<usize> {
+        Some(self.machines.get(self.machine_of(thread))?.node)
     }
 
     fn own_node(&mut self) -> &mut Node {
@@ -327,7 +333,7 @@ impl Baton {
             WRITE if self.is_foreign(a) => return c as isize,
             READ | CLOSE if self.is_foreign(a) => {}
             OPENAT if c & WRITING == 0 => {}
-            CLONE3 | SCHED_GETAFFINITY | PRLIMIT | READLINK | READLINKAT => {}
+            CLONE3 | SCHED_GETAFFINITY | PRLIMIT | READLINK | READLINKAT | MPROTECT => {}
             _ => self.stop_if_killed(),
         }
         // SAFETY: the caller's promise.

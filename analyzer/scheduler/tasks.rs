@@ -285,6 +285,7 @@ impl Simulation {
         let Some(id) = self.tasks.by_waker.get(&data).copied() else { return };
         let Some(task) = self.tasks.all.get(&id) else { return };
         let (is_recorded, target) = (task.is_recorded, if id & ROOT == 0 { id } else { task.thread });
+        self.note_wake(task.thread);
         if self.tasks.woken.insert(id) && is_recorded {
             let (running, me) = (self.running, self.me());
             let origin = me.polls.stack.last().and_then(|poll| poll.last).map(|site| site.origin);

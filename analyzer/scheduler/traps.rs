@@ -51,10 +51,21 @@ pub(crate) fn install() {
     trap_counter(true);
 }
 
-/// Also traps these calls and shared mappings, on all threads.
+/// `_IOC_WRITE`. The requests of `ioctl` that only ask, and those of terminals and sockets, lack it.
+pub(crate) const PASSES_DATA: usize = 1 << 30;
+/// `PROT_WRITE`.
+pub(crate) const WRITABLE: usize = 2;
+
+/// Also traps these calls, shared mappings and requests that may change a file, on all threads.
 pub(crate) fn watch_disks(numbers: &[usize]) {
     const SHARED: usize = 1;
     add_filter(&filter(numbers, Flagged { number: kernel::MMAP, argument: 3, flag: SHARED, is_set: true }));
+    add_filter(&filter(&[], Flagged { number: kernel::IOCTL, argument: 1, flag: PASSES_DATA, is_set: true }));
+}
+
+/// Also traps the calls that make memory writable. `malloc` makes many, so this waits until one could concern a file.
+pub(crate) fn watch_protections() {
+    add_filter(&filter(&[], Flagged { number: kernel::MPROTECT, argument: 2, flag: WRITABLE, is_set: true }));
 }
 
 /// A call that is trapped only with or without a flag.

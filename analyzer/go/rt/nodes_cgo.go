@@ -6,30 +6,51 @@
 package rt
 
 import (
+	"os"
 	"runtime"
+	"strconv"
+	"syscall"
 )
 
-// codeInC is what a scenario knows about the C code of its nodes and clients.
+// codeInC is what a scenario knows about the C code that runs during it.
 type codeInC struct {
 	root      string          // Has the disks of all nodes.
 	watch     *directoryWatch // From the first call of C until one has used a file.
 	isRunning bool
+	isCalled  bool
+	syncs     uint32 // The count of all its syncs at the latest poll.
+	// nowhere is the working directory of C code outside the nodes and clients, as a descriptor. Its relative paths may
+	// be meant for a node, and must not change the files of the test's package.
+	nowhere int
 	// usesFiles is also set if that cannot be observed.
 	usesFiles bool
 	// Finalizers must not close the databases of a crashed node: SQLite would remove the journal of the restarted one.
 	crashed []interface{}
 }
 
+func (c *codeInC) shellOfNowhere() shell { return shell(privateCopy(c.root) + "/none") }
+
 func (w *world) watchC(root string) {
-	w.c.root = root
+	c := &w.c
+	c.root = root
+	path := c.shellOfNowhere().core()
+	refuseIf(os.MkdirAll(path, 0o700))
+	nowhere, err := syscall.Open(path, pathOnly|syscall.O_CLOEXEC, 0)
+	refuseIf(err)
+	c.nowhere = nowhere
 	runtime.PeerscopeAroundC = w.aroundC
 }
 
 func (w *world) stopWatchingC() {
 	runtime.PeerscopeAroundC = nil
-	if w.c.watch != nil {
-		w.c.watch.close()
-		w.c.watch = nil
+	w.c.closeWatch()
+	syscall.Close(w.c.nowhere)
+}
+
+func (c *codeInC) closeWatch() {
+	if c.watch != nil {
+		c.watch.close()
+		c.watch = nil
 	}
 }
 
@@ -39,11 +60,55 @@ func (w *world) aroundC(isBefore bool) {
 	// A callback into Go can call C again.
 	hasRun := c.isRunning || !isBefore
 	c.isRunning = isBefore
-	isUsed, err := c.pollFiles()
-	if err != nil {
+	c.isCalled = true
+	if !c.usesFiles {
+		w.noteFilesOfC(hasRun)
+	}
+	if runtime.PeerscopeOwnNode() == nil {
+		disks := &runtime.PeerscopeDisks
+		disks.Entered = disks.TestDirectory
+		if isBefore {
+			disks.Entered = c.nowhere
+		}
+		disks.Enter(disks.Entered)
+	}
+}
+
+func (w *world) noteFilesOfC(hasRun bool) {
+	isUsed, err := w.c.pollFiles()
+	hasSynced := w.c.pollSyncs()
+	switch {
+	case err != nil:
 		w.excludePowerLoss("the files that C code uses cannot be watched (inotify: " + err.Error() + ")")
-	} else if isUsed && hasRun {
+	case hasRun && isUsed:
 		w.excludePowerLoss("C code (cgo) uses the files of a node, and its writes and syncs are not seen")
+	case hasRun && hasSynced:
+		w.excludePowerLoss("C code (cgo) syncs a file, and the model of the disk does not see which")
+	}
+}
+
+// pollSyncs reports whether C code has synced since the previous call.
+func (c *codeInC) pollSyncs() bool {
+	previous := c.syncs
+	if count := runtime.PeerscopeSyncsOfC; count != nil {
+		c.syncs = *count
+	}
+	return c.syncs != previous
+}
+
+// refuseStrayFilesOfC follows a scenario. Go code would have been refused before it created such a file.
+func (w *world) refuseStrayFilesOfC() {
+	if !w.c.isCalled {
+		return
+	}
+	for _, h := range w.hosts {
+		if h.shell.isBreached() {
+			Refuse("C code of " + leavesNode)
+		}
+	}
+	nowhere := w.c.shellOfNowhere()
+	if entries, _ := os.ReadDir(nowhere.core()); len(entries) > 0 || nowhere.isBreached() {
+		Refuse("C code of " + pathWithoutNode)
 	}
 }
 
@@ -61,7 +126,7 @@ func (c *codeInC) pollFiles() (isUsed bool, err error) {
 // excludePowerLoss makes all later crashes kills. Undoing only Go's changes would leave files that no real disk can have.
 func (w *world) excludePowerLoss(because string) {
 	w.c.usesFiles = true
-	w.stopWatchingC()
+	w.c.closeWatch()
 	if !w.losesPower {
 		return
 	}
@@ -83,6 +148,34 @@ func (h *host) releaseLocksOfC() {
 	if h.c.usesFiles || h.hasLocked {
 		refuseIf(renewOpenFiles(privateCopy(h.disk.root)))
 	}
+	if h.c.usesFiles && h.starts > 0 {
+		h.moveDisk()
+	}
+}
+
+// moveDisk gives the node's files new paths, because LevelDB and RocksDB keep their locks in static variables, by path.
+// The old paths still lead to those files, since the node may have stored them.
+func (h *host) moveDisk() {
+	old := privateCopy(string(h.shell))
+	moved := h.pathOfShell(h.starts)
+	refuseIf(os.Rename(old, moved))
+	// Linux follows at most 40 links, so they must not form a chain.
+	for start := 0; start < h.starts; start++ {
+		link := h.pathOfShell(start)
+		os.Remove(link)
+		refuseIf(os.Symlink(moved, link))
+	}
+	h.shell = shell(moved)
+	h.disk.root = h.shell.core()
+}
+
+// pathOfShell is that of the start with this number, from 0.
+func (h *host) pathOfShell(start int) string {
+	path := privateCopy(h.c.root) + "/" + strconv.Itoa(h.id)
+	if start > 0 {
+		path += "." + strconv.Itoa(start)
+	}
+	return path
 }
 
 // noteWritesOfC is called when a node is to crash before one of its next writes.

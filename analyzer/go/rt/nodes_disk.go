@@ -42,7 +42,7 @@ const (
 		"let the test use system calls to write it"
 	gapTooLarge diskGap = "the loss of some changes to a file, because a node has replaced more than 8 MiB without a sync; " +
 		"use smaller files in the test"
-	gapUnknown diskGap = "the loss of changes by `fallocate` or `renameat2`, because the model does not know their flags; " +
+	gapUnknown diskGap = "the loss of changes by `ioctl`, `fallocate` or `renameat2`, because the model does not know their flags; " +
 		"avoid those flags in the test"
 	gapFailed diskGap = "the loss of some changes to a node's files, because they could not be saved or undone; " +
 		"check `ulimit -n`, the free space, and that only the node changes them"
@@ -112,7 +112,9 @@ func (d *nodeDisk) data() string { return privateCopy(d.root) + "/data" }
 func (d *nodeDisk) temp() string { return privateCopy(d.root) + "/tmp" }
 
 // trash has the files whose removal is not durable yet.
-func (d *nodeDisk) trash() string { return privateCopy(d.root) + ".removed" }
+func (d *nodeDisk) trash() string { return privateCopy(d.root) + trashSuffix }
+
+const trashSuffix = ".removed"
 
 func (d *nodeDisk) format() error {
 	return errors.Join(os.MkdirAll(d.data(), 0o700), os.Mkdir(d.temp(), 0o700), os.Mkdir(d.trash(), 0o700))

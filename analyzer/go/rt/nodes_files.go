@@ -83,7 +83,7 @@ func (call *fileCall) begin() {
 	}
 	var file syscall.Stat_t
 	switch call.Kind {
-	case "write", "truncate", "allocate", "map":
+	case "write", "truncate", "allocate", "control", "map":
 		if syscall.Fstat(call.Descriptor, &file) == nil && isRegular(&file) {
 			call.beginOnDescriptor(&file)
 		}
@@ -92,6 +92,13 @@ func (call *fileCall) begin() {
 		call.syncFile(pathOf(call.Descriptor), file.Ino)
 	case "sync-mapping":
 		call.syncFile(mappedFile(call.Address))
+	case "unprotect":
+		path, _ := mappedFile(call.Address)
+		call.owner = call.world.ownerOf(path)
+		// A file that has lost its name does not outlast a crash.
+		if call.owner != nil && syscall.Stat(path, &file) == nil {
+			call.beginMapping(path, &file)
+		}
 	case "sync-all":
 		call.syncAll()
 	case "open", "truncate-path":
@@ -117,18 +124,27 @@ func (w *world) ownerOf(path string) *host {
 	return nil
 }
 
-// refuseStrayPath ends the run before a relative path changes a file of the user's. Such a path was meant for a node.
+const (
+	leavesNode      = "a node changes a file outside its directory through a relative path; keep its files in that directory"
+	pathWithoutNode = "a task outside the nodes changes a file through a relative path; give it an absolute path"
+)
+
+// refuseStrayPath ends the run before a relative path changes a file of the user's, or of another node.
 func (call *fileCall) refuseStrayPath(given syscall.PeerscopePath, real string) {
-	if real == "" || strings.HasPrefix(given.Name, "/") || call.world.ownerOf(real) != nil {
+	if real == "" || strings.HasPrefix(given.Name, "/") {
 		return
 	}
-	goesUp := strings.Contains("/"+given.Name+"/", "/../")
-	startsOutside := given.Directory == workingDirectory && call.world.ownerOf(realEntry(workingDirectory, ".")) == nil
-	if call.caller != nil && (goesUp || startsOutside) {
-		Refuse("a node changes a file outside its directory through a relative path; keep its files in that directory")
+	startsHere := given.Directory == workingDirectory
+	if h := call.caller; h != nil && !h.disk.contains(real) {
+		// os.RemoveAll follows an absolute path with descriptors, and relative paths from those.
+		startsInNode := startsHere || h.disk.contains(pathOf(given.Directory))
+		goesUp := strings.Contains("/"+given.Name+"/", "/../")
+		if startsInNode || goesUp {
+			Refuse(leavesNode)
+		}
 	}
-	if runtime.PeerscopeOwnNode() == nil && given.Directory == workingDirectory {
-		Refuse("a task outside the nodes changes a file through a relative path; give it an absolute path")
+	if runtime.PeerscopeOwnNode() == nil && startsHere && call.world.ownerOf(real) == nil {
+		Refuse(pathWithoutNode)
 	}
 }
 
@@ -177,11 +193,26 @@ func (call *fileCall) beginOnDescriptor(file *syscall.Stat_t) {
 		call.beginTruncation(path, target, file, call.Offset)
 	case "allocate":
 		call.beginAllocation(path, file)
+	case "control":
+		call.beginUnknown(path, file)
 	case "map":
-		if call.owner.isLogged() {
-			call.mapped = call.owner.disk.track(target, file)
-			call.gap = gapMapped
-		}
+		call.beginMapping(target, file)
+	}
+}
+
+// beginMapping precedes a call after which a file can be written through memory.
+func (call *fileCall) beginMapping(target string, file *syscall.Stat_t) {
+	if call.owner.isLogged() {
+		call.mapped = call.owner.disk.track(target, file)
+		call.gap = gapMapped
+	}
+}
+
+// beginUnknown precedes a call that may change the file in any way.
+func (call *fileCall) beginUnknown(path string, file *syscall.Stat_t) {
+	call.beginEdit(&diskChange{kind: writesFile, path: path}, descriptorPath(call.Descriptor), file)
+	if call.change != nil {
+		call.gap = gapUnknown
 	}
 }
 
@@ -223,10 +254,7 @@ func (call *fileCall) beginAllocation(path string, file *syscall.Stat_t) {
 			call.beginEdit(&diskChange{kind: writesFile, path: path, offset: call.Offset, size: end - call.Offset}, target, file)
 		}
 	default:
-		call.beginEdit(&diskChange{kind: writesFile, path: path}, target, file)
-		if call.change != nil {
-			call.gap = gapUnknown
-		}
+		call.beginUnknown(path, file)
 	}
 }
 

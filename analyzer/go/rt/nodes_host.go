@@ -19,6 +19,7 @@ type host struct {
 	*world
 	id, starts int
 	disk       nodeDisk
+	shell      shell // Its core is the root of the disk.
 	process    *nodeProcess
 	node       *Node  // What the test's functions get in this incarnation.
 	starter    uint64 // The goroutine that has called Start.
@@ -146,9 +147,9 @@ func (h *host) start() {
 	syscall.PeerscopeAssignPid(&p.simulated)
 	p.server = h.rafts.servers[h.id]
 	h.process, h.applied = p, 0
+	h.prepareDirectory()
 	h.node = &Node{ID: h.id, Dir: h.disk.data(), All: h.all, Restarts: h.starts, host: h}
 	h.starts++
-	h.prepareDirectory()
 	directory, err := syscall.Open(h.node.Dir, pathOnly|syscall.O_CLOEXEC, 0)
 	refuseIf(err)
 	p.simulated.Directory = directory

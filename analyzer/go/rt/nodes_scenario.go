@@ -123,7 +123,9 @@ func (w *world) addHosts(root string) {
 	w.watchC(root)
 	w.all = make([]*Node, w.Nodes)
 	for id := range w.all {
-		h := &host{world: w, id: id, disk: nodeDisk{root: filepath.Join(root, strconv.Itoa(id)), dice: w.dice("disk", id)}}
+		h := &host{world: w, id: id, disk: nodeDisk{dice: w.dice("disk", id)}}
+		h.shell = shell(h.pathOfShell(0))
+		h.disk.root = h.shell.core()
 		refuseIf(h.disk.format())
 		w.hosts, w.all[id] = push(w.hosts, h), &Node{ID: id, Dir: h.disk.data(), All: w.all, host: h}
 		w.rafts.servers = push(w.rafts.servers, &labServer{net: w.rafts, id: id})
@@ -144,6 +146,7 @@ func (w *world) end(onSend sendHook, onSocket socketHook) {
 	}
 	w.unwatchFiles()
 	runtime.PeerscopeOnSend, runtime.PeerscopeOnSocket = onSend, onSocket
+	w.refuseStrayFilesOfC()
 }
 
 // dice returns a stream of its own for each use, so that removing a step changes little else.

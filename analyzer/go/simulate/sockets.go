@@ -9,7 +9,7 @@ func socketEdits(goos string) []edit {
 	divert := func(function, arguments string) edit {
 		call := "(trap, a1, a2, a3, " + arguments + ") }"
 		return atStart("syscall/syscall_linux.go", function,
-			"if simIsFileCall(trap, a1) { return simFileCall"+call+"; if simIsSocketCall(trap, a1) { return simSocketCall"+call)
+			"if simIsFileCall(trap, a1, a2) { return simFileCall"+call+"; if simIsSocketCall(trap, a1) { return simSocketCall"+call)
 	}
 	return append(pollerEdits,
 		divert("Syscall", "0, 0, 0"),

@@ -25,6 +25,7 @@ pub(crate) mod calls {
         FLOCK = 32, FTRUNCATE = 46, FALLOCATE = 47, CHDIR = 49, FCHDIR = 50, GETDENTS = 61, LSEEK = 62, PREAD = 67,
         PWRITEV = 70, SYNC = 81, SETRLIMIT = 164, MSYNC = 227, SYNCFS = 267, COPY_FILE_RANGE = 285, PWRITEV2 = 287,
         SETXATTR = 5, LSETXATTR = 6, REMOVEXATTR = 14, LREMOVEXATTR = 15, FCHOWNAT = 54, UTIMENSAT = 88,
+        IOCTL = 29, MPROTECT = 226,
     }
 
     crate::kernel::constants! { usize:

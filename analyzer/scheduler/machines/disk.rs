@@ -49,7 +49,7 @@ impl Gap {
                  use smaller files in the test"
             }
             Gap::Unknown => {
-                "the loss of changes by `fallocate` or `renameat2`, because the model does not know their flags; \
+                "the loss of changes by `ioctl`, `fallocate` or `renameat2`, because the model does not know their flags; \
                  avoid those flags in the test"
             }
             Gap::Failed => {

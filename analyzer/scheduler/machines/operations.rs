@@ -13,8 +13,9 @@ use crate::files::{FileType, WRITING, file_type};
 use crate::kernel::{self, *};
 use crate::protocol::{Refusal, mix};
 use crate::queue::NEVER;
+use crate::traps::{self, PASSES_DATA, WRITABLE};
 
-/// The calls that are intercepted only once there are nodes. So is `mmap` of shared memory.
+/// The calls that are intercepted only once there are nodes. So are some calls of `mmap`, `mprotect` and `ioctl`.
 #[rustfmt::skip]
 pub(crate) const WATCHED: &[usize] = &[
     PWRITE, PWRITEV, PWRITEV2, FTRUNCATE, FALLOCATE, SYNC, SYNCFS, MSYNC, COPY_FILE_RANGE, CHDIR, FCHDIR, FCHMODAT2, CHOWN,
@@ -65,7 +66,6 @@ impl Baton {
     /// # Safety
     /// The arguments must be valid for the call.
     pub(super) unsafe fn use_disk(&mut self, number: usize, [a, b, c, d, e, f]: Arguments, call: Call<'_>) -> isize {
-        const WRITABLE: usize = 2;
         const SHARED: usize = 1;
         let at = |directory, path: usize| {
             // SAFETY: the caller's promise.
@@ -122,7 +122,12 @@ impl Baton {
             },
             SYNC | SYNCFS => self.sync_all(),
             MSYNC => self.sync_mapping(a, b, c),
-            MMAP if c & WRITABLE != 0 && d & SHARED != 0 => self.map_file(e, call),
+            MMAP if d & SHARED != 0 => self.map_file(e, c & WRITABLE != 0, call),
+            MPROTECT if c & WRITABLE != 0 => self.unprotect(a, call),
+            IOCTL if b & PASSES_DATA != 0 => match self.node_file(a) {
+                Some(file) => self.edit(&file, Edit::Unknown, call),
+                None => call(self),
+            },
             CHDIR | FCHDIR => self.change_directory(call),
             _ => call(self),
         }
@@ -149,22 +154,24 @@ impl Baton {
 
     /// Returns the owner of the real path that a call is about to change.
     ///
-    /// It ends the run before a relative path changes a file of the user's. Such a path was meant for a node.
+    /// It ends the run before a relative path changes a file of the user's, or of another node.
     fn locate_change(&mut self, (directory, given): Entry<'_>, real: &[u8]) -> Option<usize> {
         let owner = self.owner_of(real);
-        if owner.is_some() || given.starts_with(b"/") || is_trace(real) {
+        let caller = self.node();
+        let is_own = owner.is_some() && owner == caller;
+        if is_own || given.starts_with(b"/") || is_trace(real) {
             return owner;
         }
         let goes_up = given.split(|byte| *byte == b'/').any(|name| name == b"..");
         let starts_here = directory as i32 == HERE as i32;
-        let is_here_outside = host::resolve(HERE, b".").is_none_or(|here| self.owner_of(&here).is_none());
-        let leaves_node = goes_up || starts_here && is_here_outside;
-        let refusal = if self.node().is_some() && leaves_node {
+        // `remove_dir_all` follows an absolute path with descriptors, and relative paths from those.
+        let starts_in_node = starts_here || self.owner_of(&host::path_of(directory)) == caller;
+        let refusal = if caller.is_some() && (starts_in_node || goes_up) {
             Refusal::PathLeavesNode
-        } else if self.machines.shared_threads.contains(&self.running) && starts_here {
+        } else if owner.is_none() && starts_here && self.machines.shared_threads.contains(&self.running) {
             Refusal::PathWithoutNode
         } else {
-            return None;
+            return owner;
         };
         self.locate(None);
         self.refuse(refusal, 0)
@@ -292,14 +299,36 @@ impl Baton {
         result
     }
 
-    fn map_file(&mut self, descriptor: usize, call: Call<'_>) -> isize {
+    fn map_file(&mut self, descriptor: usize, is_writable: bool, call: Call<'_>) -> isize {
         let result = call(self);
         let Some(file) = self.node_file(descriptor) else { return result };
-        if result >= 0 && self.is_logged(file.node) {
-            self.note_gap(Gap::Mapped);
-            self.disk(file.node).note_mapping(&file.target, &file.status);
+        if result < 0 || !self.is_logged(file.node) {
+            return result;
+        }
+        if is_writable {
+            self.note_writable_mapping(&file);
+        } else if !self.machines.watches_protections {
+            self.machines.watches_protections = true;
+            traps::watch_protections();
         }
         result
+    }
+
+    /// Makes a call of `mprotect` that allows writes.
+    fn unprotect(&mut self, address: usize, call: Call<'_>) -> isize {
+        let result = call(self);
+        let Some((path, _)) = host::mapped_file(address) else { return result };
+        // A file that has lost its name does not outlast a crash.
+        let (Some(node), Some(status)) = (self.owner_of(&path), Status::at(&path)) else { return result };
+        if result >= 0 && self.is_logged(node) {
+            self.note_writable_mapping(&NodeFile { node, target: path.clone(), path, status });
+        }
+        result
+    }
+
+    fn note_writable_mapping(&mut self, file: &NodeFile) {
+        self.note_gap(Gap::Mapped);
+        self.disk(file.node).note_mapping(&file.target, &file.status);
     }
 
     /// Is also for a truncation by path, to another `size` than 0.

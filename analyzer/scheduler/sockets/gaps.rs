@@ -1,4 +1,4 @@
-//! Reports the uses of sockets that the faults of links miss.
+//! Reports the uses of sockets and channels that the faults of links miss.
 
 #![forbid(unsafe_code)]
 
@@ -6,7 +6,8 @@ use alloc::{format, vec};
 
 use super::{LINGER, SEND_BUFFER, STREAM, Socket};
 use crate::kernel::SOL_SOCKET;
-use crate::protocol::Origin;
+use crate::protocol::{Operation, Origin};
+use crate::queue::ThreadId;
 use crate::simulation::Simulation;
 
 const RECEIVE_BUFFER: usize = 8;
@@ -16,6 +17,10 @@ const UNIX_SOCKETS: &str =
     "faults of Unix sockets between nodes, because links carry only TCP and UDP; connect the nodes with one of those";
 const ONLY_UNIX_SOCKETS: &str = "partitions, because the nodes use only Unix sockets, which no link carries; connect \
     them with TCP or UDP, or add `.without(Fault::Partitions)`";
+const CHANNELS: &str =
+    "faults of channels between nodes, because links carry only TCP and UDP; connect the nodes with one of those";
+const ONLY_CHANNELS: &str = "partitions, because the nodes use only channels, which no link carries; connect them with \
+    TCP or UDP, or add `.without(Fault::Partitions)`";
 const FOREIGN_SOCKET: &str = "faults of a socket that a node uses, because no node has opened it; open it in `start`";
 const IGNORED_SYN_COUNT: &str = "the effect of `TCP_SYNCNT` during a partition, because the simulated TCP ignores that option; use a deadline instead";
 const IGNORED_LINGER: &str = "the effect of `SO_LINGER` during a partition, because the simulated TCP ignores that option; use a deadline instead";
@@ -35,8 +40,23 @@ impl Simulation {
 
     /// Precedes the cut of a link.
     pub(super) fn note_cut_without_effect(&mut self) {
-        if self.sockets.gaps.contains(UNIX_SOCKETS) && !self.sockets.links.are_used {
+        if self.sockets.links.are_used {
+            return;
+        }
+        if self.sockets.gaps.contains(UNIX_SOCKETS) {
             self.report_link_gap(ONLY_UNIX_SOCKETS, Some("partitions"));
+        } else if self.sockets.gaps.contains(CHANNELS) {
+            self.report_link_gap(ONLY_CHANNELS, Some("partitions"));
+        }
+    }
+
+    /// Is called when the running thread wakes another one, or a task of that. A channel that the receiver only polls is
+    /// missed. Its address would show more, but another node can get that address once the channel is gone.
+    pub(crate) fn note_wake(&mut self, woken: ThreadId) {
+        let (Some(sender), Some(receiver)) = (self.node(), self.node_of(woken)) else { return };
+        let place = self.me().site.place;
+        if sender != receiver && place.operation == Operation::Channel && !place.is_quiet {
+            self.report_link_gap(CHANNELS, None);
         }
     }
 

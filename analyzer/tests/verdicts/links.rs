@@ -201,6 +201,10 @@ fn rust_has_the_expected_results() {
     let only_unix = parse("probe Unix\nb listen-unix\na dial-unix\ncut");
     let (_, report) = run(&project, &format!("{command}; peerscope convert out/*.pscope -"), &[&only_unix[0]]);
     assert!(report.contains(r#""asked":"partitions""#), "{report}");
+
+    let small_buffer = parse("probe buffer\nconnection\na send-buffer 4096");
+    let (_, report) = run(&project, &command, &[&small_buffer[0]]);
+    assert!(report.contains("not checked: the effect of `SO_SNDBUF` and `SO_RCVBUF`"), "{report}");
 }
 
 /// An address of this machine that is free for TCP and UDP, and the sockets that keep it so.

@@ -28,6 +28,36 @@ fn losses_of_power_are_checked_unless_c_uses_the_files() {
     let project = Project::new(folder("nodes_with_c"));
     project.expect(&run("power", "WritesInC"), 2, "^ok +TestWritesInC\n^not checked: losses of power, because C code");
     project.expect(&run("power", "ComputesInC"), 1, "an acknowledged write is lost\nnot C code");
+    for (test, reason) in
+        [("WritesInPool", "C code .* uses"), ("SyncsInC", "C code .* syncs"), ("WithoutInotify", "the files .*inotify")]
+    {
+        let expected = format!("^ok +Test{test}\n^not checked: losses of power, because {reason}\nnot ulimit");
+        project.expect(&run("power", test), 2, &expected);
+    }
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_soak_with_an_unchecked_part_is_no_pass() {
+    let project = Project::new(folder("nodes_with_c"));
+    project.write("plan", "peerscope-plan 1 1\npoint=sync\teffect=step\taction=power-loss\twho=0\tamount=0\tfor=0\n");
+    let soak = "PEERSCOPE_PLAN=$PWD/plan peerscope soak --simulate -j 1 -n 1 -- $TESTS -run 'WritesInC$'";
+    project.expect(soak, 2, "losses of power, because C code");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_relative_path_reaches_neither_the_package_nor_another_node() {
+    let project = Project::new(folder("nodes_with_c"));
+    for (test, who) in [
+        ("ClimbsInC", "C code of a node"),
+        ("StraysInPool", "C code of a task outside the nodes"),
+        ("VisitsOtherNode", "a node"),
+    ] {
+        let line = format!("mkdir -p .tmp && TMPDIR=$PWD/.tmp {}", run("kill", test));
+        project.expect(&line, 2, &format!("cannot simulate: {who} changes a file .*through a relative path"));
+        assert!(!project.path("stray").exists());
+    }
 }
 
 #[test]
@@ -47,6 +77,8 @@ fn a_crash_releases_the_locks_of_c_and_reports_what_it_cannot_do() {
     let project = Project::new(folder("nodes_with_c"));
     project.expect(&run("kill", "LocksInC"), 0, "^1 passed\nnot C code");
     project.expect(&run("kill", "LocksInGo"), 0, "^1 passed");
+    project.expect(&run("kill", "LocksByPath"), 0, "^1 passed");
+    project.expect(&run("kill", "CannotCopyLock"), 2, "cannot simulate: the disk of a node .*file too large");
     project.expect(&run("kill", "StaticInC"), 1, "already open\n^not checked: a restart of the C code");
     project.expect(&run("fuse", "WritesInC"), 0, "^not checked: crashes during a call of C code");
     project.expect(&run("kill", "SleepsInC"), 2, "cannot simulate: C code of a node sleeps");

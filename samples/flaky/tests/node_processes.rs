@@ -20,6 +20,8 @@ unsafe extern "C" {
     safe fn getpgid(pid: u32) -> i32;
     fn waitpid(pid: u32, status: *mut i32, options: i32) -> i32;
     fn pthread_mutex_lock(mutex: *const [AtomicU64; 6]) -> i32;
+    fn signal(signal: i32, handler: usize) -> usize;
+    fn setrlimit(resource: i32, limits: *const [u64; 2]) -> i32;
     fn fcntl(descriptor: i32, command: i32, ...) -> i32;
 }
 
@@ -101,6 +103,70 @@ fn good_crash_releases_a_lock_that_is_kept_by_inode() {
         file.read_exact_at(&mut end, HOLE).unwrap();
         assert_eq!(&end, b"end");
         assert_eq!(fs::metadata(link).unwrap().ino(), file.metadata().unwrap().ino());
+    });
+}
+
+#[test]
+fn cannot_copy_lock() {
+    const SIZE: u64 = 1 << 36;
+    const FILE_SIZE_LIMIT: i32 = 1;
+    const FILE_TOO_LARGE: i32 = 25;
+    const IGNORE: usize = 1;
+    run(|node| {
+        let file = File::create(node.dir().join("lock")).unwrap();
+        lock(&file);
+        if node.id() == 0 {
+            file.set_len(SIZE).unwrap();
+            // SAFETY: the buffer is a `struct rlimit`, and the signal gets no handler.
+            unsafe {
+                signal(FILE_TOO_LARGE, IGNORE);
+                setrlimit(FILE_SIZE_LIMIT, &[SIZE / 2; 2]);
+            }
+        }
+    });
+}
+
+#[test]
+fn visits_other_node() {
+    run(|node| fs::write(format!("../../{}/data/visit", 1 - node.id()), "").unwrap());
+}
+
+/// Node 0 waits for a message of node 1.
+#[test]
+fn channel_of_threads() {
+    let (sender, receiver) = std::sync::mpsc::channel();
+    let receiver = Mutex::new(Some(receiver));
+    run(move |_| {
+        let receiver = receiver.lock().unwrap().take();
+        match receiver {
+            Some(receiver) => receiver.recv().unwrap(),
+            None => _ = sender.send(()),
+        }
+    });
+}
+
+#[test]
+fn channel_of_tasks() {
+    let (sender, receiver) = tokio::sync::mpsc::unbounded_channel();
+    let receiver = Mutex::new(Some(receiver));
+    run(move |_| {
+        let receiver = receiver.lock().unwrap().take();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        match receiver {
+            Some(mut receiver) => _ = runtime.block_on(runtime.spawn(async move { receiver.recv().await })),
+            None => runtime.block_on(async { _ = sender.send(()) }),
+        }
+    });
+}
+
+#[test]
+fn good_channels_lead_to_the_same_node_or_to_the_test() {
+    let (to_test, from_nodes) = std::sync::mpsc::channel();
+    std::thread::spawn(move || from_nodes.iter().count());
+    run(move |_| {
+        let (sender, receiver) = std::sync::mpsc::sync_channel(0);
+        std::thread::spawn(move || sender.send(()));
+        to_test.send(receiver.recv().unwrap()).unwrap();
     });
 }
 

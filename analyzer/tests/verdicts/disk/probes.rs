@@ -17,7 +17,7 @@ const CALLS: &[(&str, usize, usize)] = &[
     ("sync_file_range", 277, 84), ("syncfs", 306, 267), ("truncate", 76, 45), ("unlinkat", 263, 35), ("write", 1, 64),
     ("writev", 20, 66), ("old-open", 2, 0), ("old-rename", 82, 0), ("old-mkdir", 83, 0), ("old-rmdir", 84, 0),
     ("old-creat", 85, 0), ("old-link", 86, 0), ("old-unlink", 87, 0), ("old-symlink", 88, 0),
-    ("fchownat", 260, 54), ("setxattr", 188, 5), ("utimensat", 280, 88),
+    ("fchownat", 260, 54), ("setxattr", 188, 5), ("utimensat", 280, 88), ("ioctl", 16, 29), ("mprotect", 10, 226),
 ];
 
 /// Each `_` takes the next argument.
@@ -43,7 +43,7 @@ const CONSTANTS: &[(&str, i64)] = &[
     ("O_PATH", 0o10_000_000), ("O_RDONLY", 0), ("O_RDWR", 2), ("O_SYNC", 0o4_010_000), ("O_TRUNC", 0o1000),
     ("O_WRONLY", 1), ("PROT_READ", 1), ("PROT_WRITE", 2), ("RENAME_EXCHANGE", 2), ("RENAME_NOREPLACE", 1),
     ("RLIMIT_NOFILE", 7), ("RWF_APPEND", 0x10), ("RWF_DSYNC", 2), ("S_IFIFO", 0o10_000), ("SOCK_NONBLOCK", 0o4000),
-    ("SOCK_STREAM", 1),
+    ("SOCK_STREAM", 1), ("FICLONE", 0x4004_9409), ("FIONREAD", 0x541b), ("FS_IOC_FSSETXATTR", 0x401c_5820),
 ];
 
 #[derive(Default)]

@@ -29,6 +29,18 @@ static int lock(const char *path) {
 	return 1;
 }
 
+// As LevelDB does, it remembers its lock by path.
+static int lock_path(char *path) {
+	static char *locked[100];
+	static int count;
+	close(open(path, O_RDWR | O_CREAT, 0600));
+	for (int i = 0; i < count; i++) {
+		if (strcmp(locked[i], path) == 0) return 0;
+	}
+	locked[count++] = path;
+	return 1;
+}
+
 static int enter(void) {
 	static int entries;
 	return ++entries;
@@ -44,6 +56,10 @@ func Compute() bool { return nine == 9 && C.factor == 3 && C.scale(2) == 6 }
 func Save(path, text string) { C.save(C.CString(path), C.CString(text)) }
 
 func Lock(path string) bool { return C.lock(C.CString(path)) == 1 }
+
+func LockPath(path string) bool { return C.lock_path(C.CString(path)) == 1 }
+
+func Sync(descriptor uintptr) bool { return C.fsync(C.int(descriptor)) == 0 }
 
 // IsFirstUse is true once in a process.
 func IsFirstUse() bool { return C.enter() == 1 }

@@ -4,6 +4,7 @@ package a
 
 import (
 	"os"
+	"path/filepath"
 	"runtime"
 	"syscall"
 	"testing"
@@ -55,6 +56,91 @@ func TestComputesInC(t *testing.T) {
 		Compute()
 	}
 	nodes.Scenario(t, system(save, func(*nodes.Node) {}))
+}
+
+// inPool returns a function that calls Save in a goroutine of no node.
+func inPool(t *testing.T) func(path, text string) {
+	jobs := make(chan func())
+	t.Cleanup(func() { close(jobs) })
+	go func() {
+		for job := range jobs {
+			job()
+		}
+	}()
+	return func(path, text string) {
+		done := make(chan bool, 1)
+		jobs <- func() {
+			Save(path, text)
+			done <- true
+		}
+		<-done
+	}
+}
+
+func TestWritesInPool(t *testing.T) { nodes.Scenario(t, system(inPool(t), func(*nodes.Node) {})) }
+
+func TestStraysInPool(t *testing.T) {
+	save := inPool(t)
+	nodes.Scenario(t, killed(func(*nodes.Node) { save("stray", "") }))
+}
+
+// TestClimbsInC would otherwise leave the temporary directory.
+func TestClimbsInC(t *testing.T) {
+	nodes.Scenario(t, killed(func(*nodes.Node) { Save("../../../../../stray", "") }))
+}
+
+func TestVisitsOtherNode(t *testing.T) {
+	s := killed(func(n *nodes.Node) {
+		path, _ := filepath.Rel(n.Dir, n.All[1-n.ID].Dir)
+		os.WriteFile(path+"/visit", nil, 0o600)
+	})
+	s.Nodes = 2
+	nodes.Scenario(t, s)
+}
+
+func TestSyncsInC(t *testing.T) {
+	save := func(path, text string) {
+		file, _ := os.Create(path)
+		defer file.Close()
+		file.WriteString(text)
+		require(Sync(file.Fd()), "fsync has failed")
+	}
+	nodes.Scenario(t, system(save, func(*nodes.Node) {}))
+}
+
+// TestWithoutInotify has no descriptor left with which to watch its new directory.
+func TestWithoutInotify(t *testing.T) {
+	s := system(Save, func(*nodes.Node) {
+		var usual syscall.Rlimit
+		syscall.Getrlimit(syscall.RLIMIT_NOFILE, &usual)
+		syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Max: usual.Max})
+		Compute()
+		syscall.Setrlimit(syscall.RLIMIT_NOFILE, &usual)
+	})
+	nodes.Scenario(t, s)
+}
+
+func TestLocksByPath(t *testing.T) {
+	var paths []string
+	nodes.Scenario(t, killed(func(n *nodes.Node) {
+		paths = append(paths, n.Dir+"/lock")
+		require(LockPath(n.Dir+"/lock"), "the lock has survived")
+		for _, path := range paths {
+			_, err := os.Stat(path)
+			require(err == nil, "an earlier path no longer works")
+		}
+	}))
+	require(len(paths) > 1, "the node has not restarted")
+}
+
+// TestCannotCopyLock allows no file of the size of the locked one, once that exists.
+func TestCannotCopyLock(t *testing.T) {
+	const size = 1 << 36
+	nodes.Scenario(t, killed(func(n *nodes.Node) {
+		Lock(n.Dir + "/lock")
+		os.Truncate(n.Dir+"/lock", size)
+		syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: size / 2, Max: size / 2})
+	}))
 }
 
 func TestLocksInC(t *testing.T) {

@@ -1,4 +1,4 @@
-// Observes the calls that the nodes of a scenario make to C.
+// Observes the calls of C during a scenario. A goroutine outside the nodes may work for any of them.
 
 package runtime
 
@@ -7,9 +7,12 @@ import "unsafe"
 // PeerscopeAroundC is set by a scenario. It precedes and follows each such call.
 var PeerscopeAroundC func(isBefore bool)
 
+// PeerscopeSyncsOfC counts the syncs that C code has made. It is nil in a program without cgo.
+var PeerscopeSyncsOfC *uint32
+
 //go:nosplit
 func simAroundC(isBefore bool) {
-	if PeerscopeAroundC != nil && PeerscopeOwnNode() != nil {
+	if PeerscopeAroundC != nil && getg().sim.isUser {
 		PeerscopeAroundC(isBefore)
 	}
 }

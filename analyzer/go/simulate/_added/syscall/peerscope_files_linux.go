@@ -19,8 +19,8 @@ func (p PeerscopePath) needsWorkingDirectory() bool {
 
 // PeerscopeFileCall describes such a call.
 type PeerscopeFileCall struct {
-	// With a descriptor: write, truncate, allocate, map, sync or print. With a path: open, truncate-path, create, rename,
-	// remove, set-attributes or set-link-attributes. With neither: sync-all or sync-mapping.
+	// With a descriptor: write, truncate, allocate, control, map, sync or print. With a path: open, truncate-path, create,
+	// rename, remove, set-attributes or set-link-attributes. With neither: sync-all, sync-mapping or unprotect.
 	Kind          string
 	Descriptor    int
 	Path, NewPath PeerscopePath
@@ -99,9 +99,10 @@ func simKeepDirectory() {
 
 //go:nosplit
 //go:norace
-func simIsFileCall(trap, a1 uintptr) bool {
+func simIsFileCall(trap, a1, a2 uintptr) bool {
 	isOnSocket := a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket
-	if isOnSocket {
+	const passesData = 1 << 30 // _IOC_WRITE. Requests that only ask, and those of terminals, lack it.
+	if isOnSocket || trap == SYS_IOCTL && a2&passesData == 0 {
 		return false
 	}
 	// The finalizers of a node's objects can run after its scenario too.
@@ -131,8 +132,10 @@ func simNoteLock(trap, command uintptr) {
 //go:norace
 func simFilePointers(trap uintptr) int {
 	switch trap {
-	case SYS_FTRUNCATE, SYS_FALLOCATE, SYS_FSYNC, SYS_FDATASYNC, SYS_MMAP, SYS_MSYNC, SYS_SYNC, simSyncfs, SYS_FCHDIR:
+	case SYS_FTRUNCATE, SYS_FALLOCATE, SYS_FSYNC, SYS_FDATASYNC, SYS_MMAP, SYS_MSYNC, SYS_SYNC, simSyncfs, SYS_FCHDIR, SYS_MPROTECT:
 		return 0
+	case SYS_IOCTL:
+		return 0b0100 // Or a number; see simFileCall.
 	case SYS_TRUNCATE, SYS_CHDIR, simOpen, simCreat, simMkdir, simMknod, simUnlink, simRmdir, simChmod, simChown, simLchown:
 		return 0b0001
 	case SYS_WRITE, SYS_PWRITE64, SYS_WRITEV, SYS_PWRITEV, simPwritev2:
@@ -168,7 +171,9 @@ type simFileArguments struct {
 func simFileCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errno) {
 	a := simFileArguments{numbers: [6]uintptr{a1, a2, a3, a4, a5, a6}}
 	for i, mask := 0, simFilePointers(trap); mask > 0; i, mask = i+1, mask>>1 {
-		if mask&1 != 0 {
+		// The runtime takes a small number in a pointer for a corrupt stack. FICLONE passes a descriptor.
+		const lowestAddress = 4096
+		if mask&1 != 0 && a.numbers[i&3] >= lowestAddress {
 			*(*uintptr)(unsafe.Pointer(&a.pointers[i&3])) = a.numbers[i&3]
 		}
 	}
@@ -308,6 +313,12 @@ func (a *simFileArguments) describe(trap uintptr) PeerscopeFileCall {
 		if n[2]&PROT_WRITE != 0 && n[3]&MAP_SHARED != 0 && n[3]&MAP_ANON == 0 {
 			return PeerscopeFileCall{Kind: "map", Descriptor: a.descriptor(4)}
 		}
+	case SYS_MPROTECT:
+		if n[2]&PROT_WRITE != 0 {
+			return PeerscopeFileCall{Kind: "unprotect", Address: n[0]}
+		}
+	case SYS_IOCTL:
+		return PeerscopeFileCall{Kind: "control", Descriptor: a.descriptor(0)}
 	case SYS_TRUNCATE:
 		return PeerscopeFileCall{Kind: "truncate-path", Path: a.path(0), Offset: int64(n[1])}
 	case SYS_OPENAT:

@@ -130,6 +130,8 @@ func (s *sockets) perform(words []string) string {
 		)
 	case "user-timeout":
 		err = s.setOption(tcpUserTimeout, words[1])
+	case "syn-count":
+		err = s.setOption(syscall.TCP_SYNCNT, words[1])
 	case "linger":
 		err = s.stream.SetLinger(number(words[1]))
 	case "bind":

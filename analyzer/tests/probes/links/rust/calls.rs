@@ -116,6 +116,8 @@ impl Sockets {
                 self.set_option(SOCKET, 9, &[1])?;
             }
             "user-timeout" => self.set_option(TCP, 18, &[number(1)])?,
+            "syn-count" => self.set_option(TCP, 7, &[number(1)])?,
+            "send-buffer" => self.set_option(SOCKET, 7, &[number(1)])?,
             "linger" => self.set_option(SOCKET, 13, &[1, number(1)])?,
             "bind" => self.datagrams.set(Some(UdpSocket::bind(self.own)?)),
             "unbind" => self.datagrams.set(None),
