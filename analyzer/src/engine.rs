@@ -15,7 +15,7 @@ pub(crate) mod comparison;
 pub(crate) mod fake;
 mod history;
 pub(crate) mod identity;
-mod independent;
+pub(crate) mod independent;
 mod job;
 pub(crate) mod judge;
 mod profile;

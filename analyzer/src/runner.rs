@@ -30,6 +30,8 @@ pub(crate) mod wrapper;
 
 pub(crate) use self::error::Error;
 pub(crate) use self::observer::Observer;
+#[cfg(test)]
+pub(crate) use self::observer::Silent;
 
 /// An argument of the command, with the run's number in place of `{run}`.
 fn numbered(word: &std::ffi::OsString, number: Option<usize>) -> std::ffi::OsString {

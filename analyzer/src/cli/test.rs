@@ -22,9 +22,7 @@ use super::args::ReportFormat;
 use super::args::selection::Selection;
 use super::results::Results;
 use super::{Exit, Failure, args, output, progress};
-use crate::engine::identity::{self, Owner};
-use crate::engine::rerun;
-use crate::engine::{causes, saved, schedules};
+use crate::engine::{identity, independent, rerun, saved, schedules};
 use crate::runner::captured::Tail;
 use crate::runner::launcher::Launcher;
 use crate::runner::outcome::{Outcome, Test};
@@ -276,18 +274,19 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
             progress::timed("replaying", || replays(launcher.target(), &run, (&place, &outcome), &added, args.verify))?;
         Replay::new(launcher.target(), &run, &outcome, &added).save(&directory, &outcome, launcher.session())?;
         detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values.into());
-        let failure = causes::of_outcome(&outcome, launcher.session().checks());
-        if let Some((failure, seed)) = failure.zip(seed).filter(|_| save && outcome.build_failure.is_none()) {
-            let sources = schedules::sources(launcher.session().source_root());
-            let owner = Owner::in_run(launcher.target(), &run, &outcome, Some(&failure.0));
-            let schedule = Schedule::of(seed, true, &fitted.rules, &sources)
-                .drawing_at(&Vec::from_iter(fitted.drawn_as.lines()), &fitted.drawn_as, &sources)
-                .with_digest(digest::of_failed(&outcome, owner.test.as_deref(), launcher.session().checks()));
-            saved::save(
-                launcher.session().source_root().unwrap_or(Path::new(".")),
-                &saved::describe(schedule, failure, launcher.session(), &run, &owner),
-                progress::STDERR,
-            )?;
+        if let Some(seed) = seed
+            && save
+            && outcome.build_failure.is_none()
+        {
+            let session = launcher.session();
+            let sources = schedules::sources(session.source_root());
+            for bug in independent::bugs_of(launcher.target(), &run, &outcome) {
+                let schedule = Schedule::of(seed, true, &fitted.rules, &sources)
+                    .drawing_at(&Vec::from_iter(fitted.drawn_as.lines()), &fitted.drawn_as, &sources)
+                    .with_digest(digest::of_failed(&outcome, bug.owner.test.as_deref(), session.checks()));
+                let described = saved::describe(schedule, bug.failure, session, &run, &bug.owner);
+                saved::save(session.source_root().unwrap_or(Path::new(".")), &described, progress::STDERR)?;
+            }
         }
         launcher.target().complete(&place, &run, &mut outcome)?;
         launcher.release();

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
-use std::io::{self, Write};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
@@ -13,13 +12,14 @@ use serde_json::{Value, json};
 
 use crate::explore::plan;
 use crate::parallel::lock;
+use crate::runner::Error;
+use crate::runner::Silent;
 use crate::runner::outcome::{Checker, Outcome};
 use crate::runner::place::Place;
 use crate::runner::recording::Unrecorded;
 use crate::runner::session::{Options, Session};
 use crate::runner::supervisor::End;
 use crate::runner::target::{Adaptation, Meeting, Presence, Run, Sharing, Subtests, Target, TestId};
-use crate::runner::{Error, Observer};
 use crate::settings::Settings;
 
 /// Every test takes a lock once at each of these lines of `a.go`.
@@ -33,6 +33,8 @@ pub(crate) struct Circumstances {
     pub(crate) preempted: BTreeSet<u32>,
     pub(crate) delayed: BTreeSet<u32>,
     pub(crate) is_alone: bool,
+    /// Whether the run names further tests for its process.
+    pub(crate) is_with_others: bool,
     pub(crate) without_race: bool,
     pub(crate) keeps_tmpdir: bool,
     /// How long it was paused at line 4, and what it drew at each line.
@@ -60,6 +62,10 @@ pub(crate) struct FakeTest {
     pub(crate) loses_events: fn(u64) -> bool,
     /// What it records at its start, by the seed.
     pub(crate) more_events: fn(Option<u64>) -> Vec<Value>,
+    /// What it also records if the run names further tests.
+    pub(crate) events_with_others: Vec<Value>,
+    /// Whether the process with this seed fails after its tests.
+    pub(crate) fails_process: fn(Option<u64>) -> bool,
     pub(crate) is_skipped: bool,
     pub(crate) is_slowed: bool,
     /// Whether it writes outside its temporary directory.
@@ -81,6 +87,8 @@ impl FakeTest {
             refuses: |_, _| false,
             loses_events: |_| false,
             more_events: |_| Vec::new(),
+            events_with_others: Vec::new(),
+            fails_process: |_| false,
             is_skipped: false,
             is_slowed: false,
             writes: false,
@@ -100,6 +108,7 @@ impl FakeTest {
             preempted,
             delayed,
             is_alone,
+            is_with_others: !run.others.is_empty(),
             without_race: run.without_race,
             keeps_tmpdir: run.keeps_tmpdir,
             paused,
@@ -108,6 +117,9 @@ impl FakeTest {
             earlier,
         };
         let mut events = (self.more_events)(run.seed);
+        if now.is_with_others {
+            events.extend_from_slice(&self.events_with_others);
+        }
         for line in LINES {
             let src = format!("a.go:{line}");
             for (index, rule) in plan.lines().skip(1).enumerate() {
@@ -337,6 +349,7 @@ impl Target for Fake {
         }
         lines.push(json!({"ts": 10 * lines.len(), "kind": "process.end", "how": "exit 0"}));
         write(place, &lines);
+        has_failed |= selected.iter().any(|test| (test.fails_process)(run.seed));
         let was_slowed = selected[0].is_slowed;
         let mut outcome = self.session.checker.check(place, End::Status(has_failed.into()))?;
         if run.seed.is_some_and(selected[0].loses_events) {
@@ -373,21 +386,5 @@ impl Target for Fake {
 
     fn now(&self) -> Duration {
         *lock(&self.now)
-    }
-}
-
-struct Silent;
-
-impl Observer for Silent {
-    fn note(&self, _: &str) {}
-
-    fn enclose(&self, _: &str, work: &mut dyn FnMut()) {
-        work();
-    }
-
-    fn possible_hang(&self) {}
-
-    fn echo(&self) -> Box<dyn Write> {
-        Box::new(io::sink())
     }
 }

@@ -10,6 +10,7 @@ use crate::detect::registry;
 use crate::explore::aim::Aim;
 use crate::explore::schedule::{Failure, Package};
 use crate::model::Trace;
+use crate::runner::os::paths::relative;
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::target::{Presence, Run, Target, TestId};
 
@@ -32,7 +33,12 @@ impl Owner {
             let findings = outcome.report_of(test).findings;
             findings.iter().any(|it| Some((Some(it.detector), it.src())) == cause.map(Cause::finding))
         };
-        let failed = failed.iter().find(has_cause).or(failed.first());
+        Owner::of_failed(target, run, outcome, failed.iter().find(has_cause).or(failed.first()).copied())
+    }
+
+    /// The same for one of the tests that have failed in that run, if there are any.
+    pub(super) fn of_failed(target: &dyn Target, run: &Run<'_>, outcome: &Outcome, failed: Option<&Test>) -> Owner {
+        let trace = failed.and_then(|it| outcome.traces.get(it.findings.0));
         let test = run.test.or(failed.map(|it| it.name.as_str()));
         let candidates = match run.binary {
             Some(binary) => vec![binary],
@@ -40,10 +46,14 @@ impl Owner {
         };
         let mut packages = Vec::from_iter(candidates.into_iter().map(|binary| target.package(binary)));
         if packages.len() > 1 {
-            let trace = failed.and_then(|it| outcome.traces.get(it.findings.0));
             packages.retain(|it| it.as_ref().zip(trace).is_some_and(|(it, trace)| has_recorded(it, trace, target)));
         }
-        let package = if let [only] = &packages[..] { only.clone() } else { None };
+        let package = match &packages[..] {
+            // A single run leaves it to `go test` to build the binaries.
+            [] => trace.and_then(|trace| recorded_go_package(trace, target)),
+            [only] => only.clone(),
+            _ => None,
+        };
         Owner { package, test: test.map(str::to_owned) }
     }
 
@@ -82,18 +92,29 @@ impl Sought {
 
 /// Whether `trace` is from a test binary of `package`. One of Go records its directory, and one of Rust its name.
 fn has_recorded(package: &Package, trace: &Trace, target: &dyn Target) -> bool {
-    let values = |key| {
-        trace.sources().iter().filter_map(move |source| match source.header.meta(key) {
-            Some(Value::Text(text)) => Some(text),
-            _ => None,
-        })
-    };
     if let Some(name) = &package.target {
-        return values("program").any(|program| program.split('-').next() == Some(name));
+        return recorded(trace, "program").any(|program| program.split('-').next() == Some(name));
     }
     let root = target.session().source_root().unwrap_or(Path::new("."));
     let Ok(own) = root.join(&package.directory).canonicalize() else { return false };
-    values("directory").any(|directory| fs::canonicalize(&**directory).is_ok_and(|it| it == own))
+    recorded(trace, "directory").any(|directory| fs::canonicalize(directory).is_ok_and(|it| it == own))
+}
+
+fn recorded_go_package(trace: &Trace, target: &dyn Target) -> Option<Package> {
+    let session = target.session();
+    let directory = fs::canonicalize(recorded(trace, "directory").next()?).ok()?;
+    // A script can start a test binary in any directory.
+    session.checker.packages.as_ref()?.path_of(&directory)?;
+    let root = session.source_root()?.canonicalize().ok()?;
+    Some(Package::new(relative(&root, &directory), None))
+}
+
+/// The texts that the processes of `trace` have recorded under this key.
+fn recorded<'t>(trace: &'t Trace, key: &'t str) -> impl Iterator<Item = &'t str> {
+    trace.sources().iter().filter_map(move |source| match source.header.meta(key) {
+        Some(Value::Text(text)) => Some(&**text),
+        _ => None,
+    })
 }
 
 /// Whether a root cause says that a line breaks a rule of Raft. That line is wrong whichever test shows it, so the services

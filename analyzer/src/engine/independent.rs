@@ -4,9 +4,12 @@
 //! the built-in detectors therefore stay together, and their first root cause stands for all. Two kinds of finding do not
 //! follow from the others: a violation of one of the project's own rules, and a data race.
 
-use super::causes;
+use super::causes::{self, Cause};
+use super::identity::Owner;
 use crate::report::{FindingNote, Options, Report};
 use crate::runner::outcome::Outcome;
+use crate::runner::supervisor::End;
+use crate::runner::target::{Run, Target};
 
 const DATA_RACE: &str = "data-race";
 
@@ -77,7 +80,12 @@ impl<'o> Parts<'o> {
 }
 
 /// Returns the root cause of each bug of a run without delays.
-pub(super) fn causes_of(outcome: &Outcome, options: &Options) -> Vec<causes::Cause> {
+pub(super) fn causes_of(outcome: &Outcome, options: &Options) -> Vec<Cause> {
+    failures_of(outcome, options).into_iter().map(|(cause, _)| cause).collect()
+}
+
+/// The same, each with its title.
+fn failures_of(outcome: &Outcome, options: &Options) -> Vec<(Cause, String)> {
     let (parts, all) = Parts::of(outcome, options);
     let mut found = Vec::new();
     for part in &all {
@@ -85,16 +93,48 @@ pub(super) fn causes_of(outcome: &Outcome, options: &Options) -> Vec<causes::Cau
         for report in &outcome.reports {
             joined.append(parts.select(part, report));
         }
-        found.extend(causes::of(outcome.end, Some(Ok(joined)), options).map(|(cause, _)| cause));
+        found.extend(causes::of(outcome.end, Some(Ok(joined)), options));
     }
     found
+}
+
+/// A bug that a run has shown.
+pub(crate) struct Shown {
+    /// Its root cause and its title.
+    pub(crate) failure: (Cause, String),
+    pub(crate) owner: Owner,
+}
+
+/// Returns each bug of a run without delays once. That run may have had several tests.
+pub(crate) fn bugs_of(target: &dyn Target, run: &Run<'_>, outcome: &Outcome) -> Vec<Shown> {
+    let options = target.session().checks();
+    let mut candidates = Vec::new();
+    for failure in failures_of(outcome, options) {
+        let owner = Owner::in_run(target, run, outcome, Some(&failure.0));
+        candidates.push(Shown { failure, owner });
+    }
+    for test in outcome.failed_tests(options) {
+        let alone = Outcome { reports: vec![outcome.report_of(test)], ..Outcome::new(End::Status(0)) };
+        let owner = Owner::of_failed(target, run, outcome, Some(test));
+        for failure in failures_of(&alone, options) {
+            candidates.push(Shown { failure, owner: owner.clone() });
+        }
+    }
+    let mut bugs = Vec::<Shown>::new();
+    for Shown { failure, owner } in candidates {
+        let (detector, line) = failure.0.finding();
+        let is_same = |known: &Shown| known.failure.0 == failure.0 && known.owner.shares_bug(&owner, detector, line);
+        if !bugs.iter().any(is_same) {
+            bugs.push(Shown { failure, owner });
+        }
+    }
+    bugs
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::report::check;
-    use crate::runner::supervisor::End;
     use crate::settings::{FILE, Settings};
     use crate::testing::trace_from_jsonl;
 

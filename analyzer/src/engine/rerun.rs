@@ -14,7 +14,6 @@ use super::judge::run::shown_by;
 use super::judge::test::{Blame, verdict};
 use super::profile::Profile;
 use super::saved;
-use crate::explore::aim::Aim;
 use crate::explore::tuning::inquiry as tuning;
 use crate::parallel::lock;
 use crate::report::escape::clip;
@@ -79,8 +78,7 @@ impl Failure<'_> {
     /// Returns whether the target now runs `test` in another way.
     fn examine(&mut self, test: &Test, is_flaky: &dyn Fn(&Cause) -> bool) -> Result<bool, Error> {
         let session = self.target.session();
-        let failure = causes::of(End::Status(1), Some(Ok(self.outcome.report_of(test))), session.checks());
-        let Some((cause, title)) = failure else { return Ok(false) };
+        let Some((cause, title)) = self.failure_of(test) else { return Ok(false) };
         let is_flaky = self.run.test.is_some() && is_flaky(&cause);
         // The duration of a spin is only that of our patience, and says nothing about the time that the test needs.
         let duration_ns = if title.ends_with(SPINS) { 0 } else { test.duration_ns.unwrap_or(0) };
@@ -101,16 +99,7 @@ impl Failure<'_> {
                 Adaptation::Together
             }
             Blame::Simulator => {
-                let accepted = saved::aims(&saved::accepted(session)?, session);
-                let (detector, src) = cause.finding();
-                let run = Run { test: Some(name), ..*self.run };
-                let owner = Owner::in_run(self.target, &run, self.outcome, Some(&cause));
-                let is_accepted_by = |aim: &Aim| {
-                    let is_of_test = aim.test().is_some_and(|it| subtests::contains(name, it));
-                    let is_elsewhere = aim.failure.as_ref().is_some_and(|it| Owner::of(it).is_in_other_package(&owner));
-                    is_of_test && !is_elsewhere && aim.is_same(detector, src)
-                };
-                if !accepted.iter().any(is_accepted_by) {
+                if !self.is_accepted(name)? {
                     lock(&session.undecided).insert(name.clone());
                 }
                 Adaptation::RealTime(format!("{} ({failure})", blame.reason()))
@@ -122,6 +111,28 @@ impl Failure<'_> {
         };
         self.target.adapt(name, adaptation);
         Ok(true)
+    }
+
+    fn failure_of(&self, test: &Test) -> Option<(Cause, String)> {
+        causes::of(End::Status(1), Some(Ok(self.outcome.report_of(test))), self.target.session().checks())
+    }
+
+    /// Whether a failure is accepted for each test of this name that has failed. All of them will run in real time.
+    fn is_accepted(&self, name: &str) -> Result<bool, Error> {
+        let session = self.target.session();
+        let accepted = saved::aims(&saved::accepted(session)?, session);
+        let run = Run { test: Some(name), ..*self.run };
+        let mut namesakes = self.outcome.failed_tests(session.checks()).filter(|test| test.name == name);
+        Ok(namesakes.all(|test| {
+            let Some((cause, _)) = self.failure_of(test) else { return false };
+            let (detector, src) = cause.finding();
+            let owner = Owner::of_failed(self.target, &run, self.outcome, Some(test));
+            accepted.iter().any(|aim| {
+                let is_of_test = aim.test().is_some_and(|it| subtests::contains(name, it));
+                let is_elsewhere = aim.failure.as_ref().is_some_and(|it| Owner::of(it).is_in_other_package(&owner));
+                is_of_test && !is_elsewhere && aim.is_same(detector, src)
+            })
+        }))
     }
 
     /// Asks for opinions while one of them could put the blame on us.

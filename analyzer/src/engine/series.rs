@@ -11,6 +11,7 @@ use std::time::Duration;
 use std::{fs, mem};
 
 use super::campaign::{Campaign, Done, Job, Next, Plan, Sought, Strategy};
+use super::causes::Cause;
 use super::provoker::Provoker;
 use super::verdict::Verdict;
 use super::{causes, identity};
@@ -197,7 +198,7 @@ impl<'t> Series<'t> {
     pub(super) fn has_excused(&self, aim: &Aim) -> bool {
         let others = self.others();
         let causes = others.excused.iter().filter_map(|(verdict, _)| verdict.provocation.excused_cause.as_ref());
-        causes.map(causes::Cause::finding).any(|(detector, src)| aim.is_same(detector, src))
+        causes.map(Cause::finding).any(|(detector, src)| aim.is_same(detector, src))
     }
 
     fn seed_of(&self, index: u64) -> u64 {
@@ -253,6 +254,26 @@ impl<'t> Series<'t> {
         let done = self.job(next).execute(self.target, None)?;
         // A schedule says less about its failure than the plan that found it.
         Ok(if let Try::Exact(aim) = next { Done { origin: aim.origin.clone(), ..done } } else { done })
+    }
+
+    /// Repeats `done` for another root cause that it has had. Returns `None` if the new run does not have that.
+    pub(crate) fn repeat_for(&self, done: &Done, cause: &Cause) -> Result<Option<Done>, Error> {
+        let index = self.begun.fetch_add(1, Relaxed);
+        let seed = done.origin_seed;
+        let plan = Plan::new(self.provoker.clone(), seed, done.origin.clone());
+        let job = Job {
+            folder: self.directory.join((index + 1).to_string()),
+            run: Run { seed: done.run.seed.and(Some(seed)), echo: false, ..done.run },
+            test: done.test.clone(),
+            others: done.others.clone(),
+            plan: Some(Plan { sought: Some(Sought::Cause(cause.clone())), ..plan }),
+        };
+        let repeated = job.execute(self.target, None)?;
+        if repeated.verdict.root_cause() == Some(cause) {
+            return Ok(Some(repeated));
+        }
+        let _ = fs::remove_dir_all(repeated.folder);
+        Ok(None)
     }
 
     /// Keeps `done` if it is the first run with its failure. Otherwise counts it, and removes its files unless it is the

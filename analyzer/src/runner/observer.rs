@@ -36,3 +36,21 @@ impl dyn Observer {
         result.expect("an observer calls the work that it encloses")
     }
 }
+
+#[cfg(test)]
+pub(crate) struct Silent;
+
+#[cfg(test)]
+impl Observer for Silent {
+    fn note(&self, _: &str) {}
+
+    fn enclose(&self, _: &str, work: &mut dyn FnMut()) {
+        work();
+    }
+
+    fn possible_hang(&self) {}
+
+    fn echo(&self) -> Box<dyn Write> {
+        Box::new(std::io::sink())
+    }
+}

@@ -98,6 +98,57 @@ fn a_run_that_breaks_two_rules_shows_two_bugs() {
 
 #[test]
 #[ignore = "needs Go"]
+fn a_test_command_keeps_each_bug_of_its_run() {
+    let project = Project::new(folder("two_rules"));
+    let test = "peerscope test --simulate --seed 1 --values never --save";
+    let saved = "cat peerscope-failures/* && rm -r peerscope-failures";
+    project.expect(&format!("{test} -- $TESTS -run Always"), 1, "");
+    project.expect(saved, 0, "greets-once\none-value");
+    project.expect(&format!("{test} --provoke -- $TESTS -run Always"), 1, "^also failed: one-value.*\n^  replay: ");
+    project.expect(saved, 0, "greets-once\none-value");
+    project.expect("peerscope bugs", 0, "greets-once\none-value");
+
+    let project = Project::new(folder("bug_list"));
+    project.expect(r"sed -i 's/n \* 2/n + 2/; s|n / 2|n - 2|' sums.go", 0, "");
+    project.expect(&format!("{test} -- $TESTS -run 'Double|Half'"), 1, "");
+    project.expect("ls peerscope-failures", 0, "^TestDouble-\n^TestHalf-");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_failure_that_needs_the_simulation_is_accepted_only_for_its_package() {
+    let project = Project::new(folder("simulated_namesakes"));
+    let test = "peerscope test --simulate --seed 1 --values never -- $TESTS";
+    project.expect(&format!("peerscope search --seed 1 {LIMITS} --accept -- $TESTS ./a"), 0, "");
+    project.expect(&format!("{test} ./a"), 0, "in real time");
+    project.expect(&format!("{test} ./b"), 2, "fails only in simulation");
+    project.expect(&format!("{test} ./..."), 2, "fails only in simulation");
+}
+
+#[test]
+fn rust_tests_of_one_name_in_two_packages_have_their_own_bugs() {
+    let project = Project::new(folder("rust_namesakes"));
+    let manifest =
+        |name| format!("[package]\nname = '{name}'\nedition = '2021'\n[lib]\npath = 'lib.rs'\ndoctest = false\n");
+    project.write("Cargo.toml", &(manifest("a") + "[workspace]\nmembers = ['b']\n"));
+    project.write("b/Cargo.toml", &manifest("b"));
+    project.expect("cp lib.rs b && commit", 0, "");
+    let search = |more: &str| format!("peerscope search {LIMITS} {more}");
+    project.expect(&search("-- $TESTS --workspace"), 1, "This is bug 1\nThis is bug 2");
+    project.expect(&search("--accept -- $TESTS -p a"), 0, "");
+    project.expect(&search("-- $TESTS -p b"), 1, "not accepted in");
+
+    let confirm = format!("sed -i 's/n + 2/n * 2/' b/lib.rs && peerscope confirm {LIMITS} -- $TESTS -p b");
+    project.expect(&confirm, 0, "^fixed");
+    project.expect(
+        &format!("rm -r peerscope-failures && {}", search("-- $TESTS --workspace")),
+        1,
+        "^1 failing, 1 passed",
+    );
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn tests_of_one_name_in_two_packages_have_their_own_bugs() {
     let project = Project::new(folder("namesakes"));
     let search = |more: &str| format!("peerscope search {LIMITS} {more}");

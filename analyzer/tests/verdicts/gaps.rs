@@ -1,5 +1,7 @@
 //! What a search could not check decides its exit status.
 
+use std::path::Path;
+
 use crate::project::{Project, folder};
 
 const SEARCH: &str = "peerscope search -j 1 --seed 1 --for 60min";
@@ -10,9 +12,11 @@ fn a_scenario_or_a_kind_of_fault_that_cannot_be_simulated_is_no_pass() {
     let project = Project::new(folder("refused_nodes"));
     let expected = "^unfinished: TestAtEachStart: it runs only in a simulation, but the program starts a child process\n\
         not ^so far";
+    let no_real_time = "starts a child process.*; the test runs only in a simulation\nnot run it in real time";
     project.expect(&format!("{SEARCH} -n 2 -- $TESTS -run EachStart"), 2, expected);
-    project.expect("peerscope test --simulate --seed 1 -- $TESTS -run EachStart", 2, "starts a child process");
+    project.expect("peerscope test --simulate --seed 1 -- $TESTS -run EachStart", 2, no_real_time);
     project.write("other.go", "package a\n");
+    project.expect("peerscope test --simulate --seed 1 -- $TESTS -run EachStart", 2, no_real_time);
     project.expect(&format!("{SEARCH} -n 2 -- $TESTS -run EachStart"), 2, expected);
     let expected = "^not checked: crashes in TestAtRestarts, because .* starts a child process, at store_test.go:19; avoid\n\
         ; could not check crashes in TestAtRestarts";
@@ -25,6 +29,44 @@ fn a_rule_that_can_check_none_of_its_events_is_no_pass() {
     let project = Project::new(folder("unreadable_value"));
     project.expect(&format!("{SEARCH} -n 1 -- $TESTS"), 2, "^not checked: rule `same`\n; could not check rule `same`");
     project.expect("peerscope test --simulate --seed 1 -- $TESTS", 2, "^not checked: rule `same`");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_rule_whose_lines_are_not_recorded_is_no_pass() {
+    let project = Project::new(folder("unseen_lines"));
+    project.write("go.mod", "module a\ngo 1.22\nrequire example.com/dialer v1.0.0\n");
+    let search = |test: &str, each: &str, status: i32, expected: &str| {
+        project.write("peerscope.toml", &format!("rule = [{{ name = 'once', each = '{each}', at_most = 1 }}]"));
+        project.expect(&format!("{SEARCH} -n 1 -- $TESTS -run {test}"), status, expected);
+    };
+    search("Guarded", "decided", 2, "^not checked: rule `once`.*Enabled returns false\n; could not check rule `once`");
+    search("Dependency", "dialed", 2, "^not checked: rule `once`.*a dependency's line \"dialed\"");
+    search("Dependency", "port>0", 0, "^not checked: rule `once`, for a dependency's line");
+    search("Dependency", "listens", 0, "not not checked: rule");
+}
+
+#[test]
+#[ignore = "slow; .ci/long runs it"]
+fn nor_is_one_whose_lines_a_feature_of_tracing_removes() {
+    let project = Project::new(folder("max_level"));
+    let recorder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../trace-macros").canonicalize().unwrap();
+    let manifest = format!(
+        "[package]\nname = 'max-level'\nedition = '2024'\n[lib]\npath = 'lib.rs'\ndoctest = false\n[dependencies]\n\
+         peerscope = {{ path = {recorder:?} }}\n\
+         tracing = {{ version = '0.1', default-features = false, features = ['std', 'max_level_info'] }}\n\
+         tracing-subscriber = {{ version = '0.3', default-features = false, features = ['registry'] }}"
+    );
+    project.write("Cargo.toml", &manifest);
+    project.expect("peerscope test -- $TESTS", 2, "^not checked: rule `once`.*a `max_level` feature");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_shard_names_the_scenarios_that_it_leaves_out() {
+    let project = Project::new(folder("../../../samples/go-lab"));
+    let expected = "^not checked: the scenarios, which `--shard` leaves out\nnot ^scenarios: ";
+    project.expect(&format!("cd raft && {SEARCH} -n 1 --shard 1/4 -- $TESTS"), 0, expected);
 }
 
 #[test]

@@ -13,6 +13,7 @@ use crate::report::escape::{Escaped, clip};
 
 /// The last line names this many of the things that could not be checked.
 const MAX_NAMED: usize = 3;
+const FEW_RUNS: &str = " had few runs: ";
 
 impl Summary {
     pub(super) fn exit(&self) -> Exit {
@@ -53,7 +54,7 @@ fn enter_test(test: &Test, account: &mut Account) {
         }
         // The user's own code has skipped it.
         TestResult::Skipped => return,
-        TestResult::Passed => account.add_lesser(shortfall.map(|why| format!("{name} had few runs: {why}"))),
+        TestResult::Passed => account.add_lesser(shortfall.map(|why| format!("{name}{FEW_RUNS}{why}"))),
         _ => {}
     }
     account.add_lesser(test.real_time.as_ref().map(|cause| format!("{name} ran only in real time: {cause}")));
@@ -76,9 +77,12 @@ pub(super) fn totals(summary: &Summary) -> Vec<String> {
         }
         parts.push(format!("could not check {}", names.join(", ")));
     }
-    let lesser = of(summary).count_lesser();
+    let account = of(summary);
+    let lesser = account.count_lesser();
     if lesser > 0 {
-        parts.push(plural(lesser as u64, "coverage gap"));
+        let are_all_few_runs = account.texts().filter(|text| text.contains(FEW_RUNS)).count() == lesser;
+        let kind = if are_all_few_runs { " (few runs)" } else { "" };
+        parts.push(format!("{}{kind}", plural(lesser as u64, "coverage gap")));
     }
     parts
 }

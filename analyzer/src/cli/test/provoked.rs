@@ -26,6 +26,7 @@ use crate::engine::series::{Others, Series, Try};
 use crate::engine::{Provoker, retry, saved, schedules};
 use crate::runner::Error;
 use crate::runner::launcher::Launcher;
+use crate::runner::session::Session;
 use crate::runner::target::{Run, Sharing};
 
 /// The search ends after this many runs, or this long after its first, which is plain and includes the build. Simulated
@@ -75,12 +76,17 @@ pub(super) fn search(
         others.write_excused(&mut printed.after)?;
         return Ok(ControlFlow::Continue(printed));
     };
-    if let Some(failure) = done.to_saved(session)?.filter(|_| done.outcome.build_failure.is_none()) {
-        let source_root = session.source_root().unwrap_or(Path::new("."));
-        let bugs = Vec::from_iter(done.to_bug(session, source_root)?);
-        List::update(source_root, progress::STDERR, |list| list.add(source_root, bugs, None))?;
-        if wanted.save {
-            saved::save(source_root, &failure, progress::STDERR)?;
+    remember(&done, session, wanted.save)?;
+    for cause in &done.verdict.beside {
+        let other = progress::timed("examining another bug", || series.repeat_for(&done, cause))?;
+        let Some(other) = other else {
+            writeln!(printed.after, "also failed: {}, which did not happen again", Escaped(cause))?;
+            continue;
+        };
+        remember(&other, session, wanted.save)?;
+        writeln!(printed.after, "also failed: {}", Escaped(cause))?;
+        if let Some(replay) = &other.verdict.replay {
+            writeln!(printed.after, "  replay: {}", Escaped(&replay.command))?;
         }
     }
     let folder = done.folder.clone();
@@ -105,6 +111,21 @@ pub(super) fn search(
     others.write_excused(&mut printed.after)?;
     let exit = if is_cut_short { Exit::INTERRUPTED } else { results.exit() };
     printed.print(&results, keep.then_some(&folder), wanted, exit).map(ControlFlow::Break)
+}
+
+/// Adds the failure of a simulated run to the list of bugs and, with `save`, to the saved failures.
+fn remember(done: &Done, session: &Session, save: bool) -> Result<(), Failure> {
+    if done.outcome.build_failure.is_some() {
+        return Ok(());
+    }
+    let Some(failure) = done.to_saved(session)? else { return Ok(()) };
+    let source_root = session.source_root().unwrap_or(Path::new("."));
+    let bugs = Vec::from_iter(done.to_bug(session, source_root)?);
+    List::update(source_root, progress::STDERR, |list| list.add(source_root, bugs, None))?;
+    if save {
+        saved::save(source_root, &failure, progress::STDERR)?;
+    }
+    Ok(())
 }
 
 /// Returns the first run that fails, or else the first of all.

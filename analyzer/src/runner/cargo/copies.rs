@@ -190,6 +190,7 @@ fn read(workspace: &Workspace, package: &Package) -> Sources {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
+    use crate::runner::Silent;
 
     #[test]
     fn a_file_that_was_linked_is_later_copied_without_a_write_to_the_original() {
@@ -207,5 +208,18 @@ mod tests {
         assert_eq!(prepare(&["src/lib.rs"]), ["original", "original"]);
         assert_eq!(prepare(&["src/lib.rs", "src/data.rs"]), ["edited", "original"]);
         assert!(!copy.join("target").exists());
+    }
+
+    #[test]
+    fn a_lab_on_an_old_rust_runs_unedited_with_a_gap() {
+        let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/rust-lab/Cargo.toml");
+        let command = ["cargo".into(), "test".into(), "--manifest-path".into(), manifest.into()];
+        let workspace = Workspace::of(&command).unwrap().unwrap();
+        let builds = tempfile::tempdir().unwrap();
+        let toolchain = Toolchain::of_version("rustc 1.87.0 (17067e9ac 2025-05-09)");
+        let copies = Copies::prepare(&workspace, (&toolchain, builds.path()), &Settings::default(), &Silent).unwrap();
+        let why = "Raft's state, messages and scenarios, because they need Rust 1.88; use `cargo +stable test`";
+        assert_eq!(Vec::from_iter(copies.gaps.values().flatten()), [&Gap::of_scenarios(why.into())]);
+        assert!(copies.variables.is_empty());
     }
 }

@@ -96,6 +96,13 @@ impl Toolchain {
         Ok(Toolchain { directory, has_atomics, has_expansion, name: name.map(String::from), version })
     }
 
+    /// A compiler that is never run.
+    #[cfg(test)]
+    pub(super) fn of_version(version: &str) -> Toolchain {
+        let version = version.into();
+        Toolchain { directory: PathBuf::new(), has_atomics: true, has_expansion: true, name: None, version }
+    }
+
     /// What a build with this compiler cannot check.
     pub(super) fn gap(&self) -> Option<Gap> {
         let text = format!(

@@ -99,12 +99,18 @@ impl CommandTarget {
         let mut real = self.session.options.observer.phase("checking", || self.session.checker.check(&inner, end))?;
         // A Go package may have nothing but a test with nodes, which is built only for a simulation.
         let lacks_files = real.build_failure.as_ref().is_some_and(|messages| messages.0.contains(NO_GO_FILES));
-        if lacks_files && real.tests.is_empty() {
+        let has_no_tests = lacks_files && real.tests.is_empty();
+        let groups = left_out.by_cause(self.session.checker.packages.as_ref());
+        if has_no_tests || real.end == End::Status(0) {
+            // Those that are still missing after this run exist only in a simulation, so the usual advice cannot help.
+            for (group, missing) in groups.iter().zip(&mut outcome.left_out) {
+                missing.cause = format!("{PREFIX}{}; the test runs only in a simulation, so avoid that", group.cause);
+            }
+        }
+        if has_no_tests {
             return Ok(());
         }
-        for (group, missing) in
-            left_out.by_cause(self.session.checker.packages.as_ref()).into_iter().zip(&mut outcome.left_out)
-        {
+        for (group, missing) in groups.into_iter().zip(&mut outcome.left_out) {
             // The command may have ended before it got to them.
             let has_run = |name: &String| real.tests.iter().any(|test| test.name == top_level(name));
             let tests = Vec::from_iter(missing.tests.extract_if(.., |name| has_run(name)));

@@ -9,6 +9,7 @@ use crate::cli::search::tests::summarize;
 use crate::cli::search::{formats::Format, text};
 use crate::engine::fake::{Fake, FakeTest};
 use crate::engine::suite::Options;
+use crate::runner::target::Meeting;
 
 const RUNS: u64 = 30;
 
@@ -22,17 +23,26 @@ fn search(test: FakeTest) -> Searched {
 }
 
 fn search_with(test: FakeTest, options: Options) -> Searched {
+    search_in(&Fake::new(&[test]), Options { time: Duration::from_secs(3000), most_runs: RUNS, ..options })
+}
+
+/// Searches `test` and another one, which can share a process. Only a search without a number of runs has batches.
+fn search_with_neighbor(test: FakeTest, most_runs: u64) -> Searched {
+    let mut target = Fake::new(&[test, FakeTest::new("TestB", |_| None)]);
+    target.meeting = Meeting::InOrder;
+    search_in(&target, Options { time: Duration::from_secs(10), most_runs, ..Options::default() })
+}
+
+fn search_in(target: &Fake, options: Options) -> Searched {
     let directory = tempfile::tempdir().unwrap();
     let options = Options {
-        time: Duration::from_secs(3000),
         workers: 1,
-        most_runs: RUNS,
         seed: 1,
         pause: Duration::from_millis(100),
         directory: directory.path().into(),
         ..options
     };
-    let summary = summarize(&Fake::new(&[test]), options);
+    let summary = summarize(target, options);
     let mut text = Vec::new();
     text::write(&summary, &mut text).unwrap();
     Searched { summary, text: String::from_utf8(text).unwrap() }
@@ -101,7 +111,7 @@ fn a_scenario_that_we_skip_in_real_time_is_unfinished() {
 #[test]
 fn few_runs_are_a_lesser_gap() {
     let test = FakeTest { cost: Duration::from_secs(700), ..passing() };
-    search(test).expect([0, 3], "few runs: TestA", "; 1 coverage gap");
+    search(test).expect([0, 3], "few runs: TestA", "; 1 coverage gap (few runs)");
 }
 
 #[test]
@@ -168,4 +178,39 @@ fn the_scenarios_of_a_lab_are_unchecked_only_if_the_command_asks_for_them() {
     search(test.clone()).expect([0, 3], line, "; 1 coverage gap");
     let options = Options { asks_for_scenarios: true, ..Options::default() };
     search_with(test, options).expect([2, 2], line, "; could not check scenarios");
+}
+
+/// The seeds of batches are far from all others.
+fn is_of_batch(seed: Option<u64>) -> bool {
+    seed > Some(1_000_000)
+}
+
+#[test]
+fn a_gap_of_a_batch_reaches_the_report() {
+    let more_events = |seed| if is_of_batch(seed) { gap("a call of `ioctl`", None) } else { Vec::new() };
+    let searched = search_with_neighbor(FakeTest { more_events, ..passing() }, u64::MAX);
+    searched.expect([0, 3], "not checked: a call of `ioctl`", "; 1 coverage gap");
+}
+
+#[test]
+fn a_test_that_fails_only_in_a_batch_is_a_lesser_gap() {
+    let test = FakeTest::new("TestA", |now| (is_of_batch(now.seed) && now.is_with_others).then_some(10));
+    let line = "not checked: whether TestA depends on other tests";
+    search_with_neighbor(test, u64::MAX).expect([0, 3], line, "; 1 coverage gap");
+}
+
+#[test]
+fn a_batch_that_fails_outside_its_tests_is_a_lesser_gap() {
+    let line = "not checked: why a process with several tests failed outside all of them";
+    let test = FakeTest { fails_process: is_of_batch, ..passing() };
+    search_with_neighbor(test, u64::MAX).expect([0, 3], line, "; 1 coverage gap");
+}
+
+#[test]
+fn tests_that_run_together_report_their_gaps_but_for_what_runs_alone_check() {
+    let events_with_others =
+        [gap("a call of `ioctl`", None), gap("nodes, which need a process", Some("nodes"))].concat();
+    let searched = search_with_neighbor(FakeTest { events_with_others, ..passing() }, RUNS);
+    assert!(!searched.text.contains("need a process"), "{}", searched.text);
+    searched.expect([0, 3], "not checked: a call of `ioctl`", "; 1 coverage gap");
 }

@@ -1,0 +1,8 @@
+pub fn double(n: u32) -> u32 {
+    n + 2
+}
+
+#[test]
+fn doubles() {
+    assert_eq!(double(3), 6);
+}

@@ -1,0 +1,9 @@
+package a
+
+import (
+	"testing"
+
+	"a/check"
+)
+
+func TestReal(t *testing.T) { check.IsReal(t) }

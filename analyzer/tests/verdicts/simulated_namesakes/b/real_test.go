@@ -1,0 +1,9 @@
+package b
+
+import (
+	"testing"
+
+	"a/check"
+)
+
+func TestReal(t *testing.T) { check.IsReal(t) }
