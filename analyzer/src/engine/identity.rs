@@ -3,15 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use peerscope_format::value::Value;
-
 use super::causes::Cause;
 use crate::detect::registry;
 use crate::explore::aim::Aim;
 use crate::explore::schedule::{Failure, Package};
-use crate::model::Trace;
 use crate::runner::os::paths::relative;
-use crate::runner::outcome::{Outcome, Test};
+use crate::runner::outcome::{Outcome, RecordedBinary, Test};
 use crate::runner::target::{Presence, Run, Target, TestId};
 
 /// The test in which a failure has happened, as far as that is known.
@@ -33,12 +30,12 @@ impl Owner {
             let findings = outcome.report_of(test).findings;
             findings.iter().any(|it| Some((Some(it.detector), it.src())) == cause.map(Cause::finding))
         };
-        Owner::of_failed(target, run, outcome, failed.iter().find(has_cause).or(failed.first()).copied())
+        Owner::of_failed(target, run, failed.iter().find(has_cause).or(failed.first()).copied())
     }
 
     /// The same for one of the tests that have failed in that run, if there are any.
-    pub(super) fn of_failed(target: &dyn Target, run: &Run<'_>, outcome: &Outcome, failed: Option<&Test>) -> Owner {
-        let trace = failed.and_then(|it| outcome.traces.get(it.findings.0));
+    pub(super) fn of_failed(target: &dyn Target, run: &Run<'_>, failed: Option<&Test>) -> Owner {
+        let recorded = failed.map(|it| &it.binary);
         let test = run.test.or(failed.map(|it| it.name.as_str()));
         let candidates = match run.binary {
             Some(binary) => vec![binary],
@@ -46,11 +43,11 @@ impl Owner {
         };
         let mut packages = Vec::from_iter(candidates.into_iter().map(|binary| target.package(binary)));
         if packages.len() > 1 {
-            packages.retain(|it| it.as_ref().zip(trace).is_some_and(|(it, trace)| has_recorded(it, trace, target)));
+            packages.retain(|it| it.as_ref().zip(recorded).is_some_and(|(it, binary)| is_of(binary, it, target)));
         }
         let package = match &packages[..] {
             // A single run leaves it to `go test` to build the binaries.
-            [] => trace.and_then(|trace| recorded_go_package(trace, target)),
+            [] => recorded.and_then(|binary| go_package_of(binary, target)),
             [only] => only.clone(),
             _ => None,
         };
@@ -90,31 +87,23 @@ impl Sought {
     }
 }
 
-/// Whether `trace` is from a test binary of `package`. One of Go records its directory, and one of Rust its name.
-fn has_recorded(package: &Package, trace: &Trace, target: &dyn Target) -> bool {
+/// Whether this is a test binary of `package`. One of Go records its directory, and one of Rust its name.
+fn is_of(binary: &RecordedBinary, package: &Package, target: &dyn Target) -> bool {
     if let Some(name) = &package.target {
-        return recorded(trace, "program").any(|program| program.split('-').next() == Some(name));
+        return binary.programs.iter().any(|program| program.split('-').next() == Some(name));
     }
     let root = target.session().source_root().unwrap_or(Path::new("."));
     let Ok(own) = root.join(&package.directory).canonicalize() else { return false };
-    recorded(trace, "directory").any(|directory| fs::canonicalize(directory).is_ok_and(|it| it == own))
+    binary.directories.iter().any(|directory| fs::canonicalize(directory).is_ok_and(|it| it == own))
 }
 
-fn recorded_go_package(trace: &Trace, target: &dyn Target) -> Option<Package> {
+fn go_package_of(binary: &RecordedBinary, target: &dyn Target) -> Option<Package> {
     let session = target.session();
-    let directory = fs::canonicalize(recorded(trace, "directory").next()?).ok()?;
+    let directory = fs::canonicalize(binary.directories.first()?).ok()?;
     // A script can start a test binary in any directory.
     session.checker.packages.as_ref()?.path_of(&directory)?;
     let root = session.source_root()?.canonicalize().ok()?;
     Some(Package::new(relative(&root, &directory), None))
-}
-
-/// The texts that the processes of `trace` have recorded under this key.
-fn recorded<'t>(trace: &'t Trace, key: &'t str) -> impl Iterator<Item = &'t str> {
-    trace.sources().iter().filter_map(move |source| match source.header.meta(key) {
-        Some(Value::Text(text)) => Some(&**text),
-        _ => None,
-    })
 }
 
 /// Whether a root cause says that a line breaks a rule of Raft. That line is wrong whichever test shows it, so the services

@@ -115,7 +115,7 @@ pub(crate) fn bugs_of(target: &dyn Target, run: &Run<'_>, outcome: &Outcome) -> 
     }
     for test in outcome.failed_tests(options) {
         let alone = Outcome { reports: vec![outcome.report_of(test)], ..Outcome::new(End::Status(0)) };
-        let owner = Owner::of_failed(target, run, outcome, Some(test));
+        let owner = Owner::of_failed(target, run, Some(test));
         for failure in failures_of(&alone, options) {
             candidates.push(Shown { failure, owner: owner.clone() });
         }

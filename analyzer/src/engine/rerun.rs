@@ -126,7 +126,7 @@ impl Failure<'_> {
         Ok(namesakes.all(|test| {
             let Some((cause, _)) = self.failure_of(test) else { return false };
             let (detector, src) = cause.finding();
-            let owner = Owner::of_failed(self.target, &run, self.outcome, Some(test));
+            let owner = Owner::of_failed(self.target, &run, Some(test));
             accepted.iter().any(|aim| {
                 let is_of_test = aim.test().is_some_and(|it| subtests::contains(name, it));
                 let is_elsewhere = aim.failure.as_ref().is_some_and(|it| Owner::of(it).is_in_other_package(&owner));

@@ -56,6 +56,31 @@ pub(crate) struct Test {
     pub(crate) ran_alone: bool,
     /// Whether it used files while other processes of ours were running.
     pub(crate) may_be_disturbed: bool,
+    pub(crate) binary: RecordedBinary,
+}
+
+/// What the processes of a trace have recorded about their program. It tells tests of one name apart.
+#[derive(Clone)]
+pub(crate) struct RecordedBinary {
+    /// The working directories. In Go, that is the package's.
+    pub(crate) directories: Vec<String>,
+    pub(crate) programs: Vec<String>,
+}
+
+impl RecordedBinary {
+    fn of(trace: &Trace) -> RecordedBinary {
+        let texts = |key| {
+            let mut all = Vec::new();
+            for source in trace.sources() {
+                if let Some(Value::Text(text)) = source.header.meta(key) {
+                    all.push(text.to_string());
+                }
+            }
+            all.dedup();
+            all
+        };
+        RecordedBinary { directories: texts("directory"), programs: texts("program") }
+    }
 }
 
 pub(crate) struct Outcome {
@@ -323,6 +348,7 @@ impl Checker {
             outcome.races.retain(|race| !group.files.contains(race));
             return Ok(());
         }
+        let binary = RecordedBinary::of(&trace);
         for test in results.into_iter().filter(|test| group.role == Role::Main && !partial.contains(&test.id)) {
             let name = trace.tests().name(test.id).into_owned();
             let verdict = match test.recorded {
@@ -339,6 +365,7 @@ impl Checker {
                 findings,
                 ran_alone: false,
                 may_be_disturbed: false,
+                binary: binary.clone(),
             });
         }
         if !matches!(outcome.end, End::Status(_)) || trace.sources().iter().any(|it| it.stopped_ns().is_some()) {

@@ -117,6 +117,7 @@ fn cannot_copy_lock() {
         lock(&file);
         if node.id() == 0 {
             file.set_len(SIZE).unwrap();
+            file.sync_all().unwrap();
             // SAFETY: the buffer is a `struct rlimit`, and the signal gets no handler.
             unsafe {
                 signal(FILE_TOO_LARGE, IGNORE);

@@ -224,7 +224,7 @@ fn lines_that_the_recorder_cannot_see_are_a_gap() {
         (&lines, "each = 'topic:my'; same = 'v'", 0, &[Shortfall::Partial][..]),
         (&lines, "each = 'topic:other'; at_most = 0", 0, &[Shortfall::Partial]),
         (&lines, "each = 'topic:other'; same = 'v'", 0, &[Shortfall::Hidden]),
-        (&lines, "each = 'topic:other n<0'; at_most = 0", 0, &[Shortfall::Partial, Shortfall::Hidden]),
+        (&lines, "each = 'topic:other n<0'; at_most = 0", 0, &[Shortfall::Hidden, Shortfall::Partial]),
         (&lines, "each = 'topic:my v==b'; at_most = 0", 0, &[Shortfall::Partial]),
         (&line, "each = 'dialed'; same = 'port'", 0, &[Shortfall::Hidden]),
         (&line, "each = 'dialed'; at_most = 0", 0, &[Shortfall::Partial]),
