@@ -77,6 +77,15 @@ impl Operands<'_> {
             self.found.push(path);
         }
     }
+
+    /// Adds the variables in a format string, such as `"{key} {entry:?}"`.
+    fn add_placeholders(&mut self, template: &str) {
+        for rest in template.replace("{{", "").split('{').skip(1) {
+            if let Some((name, _)) = rest.split_once(['}', ':']) {
+                self.add(&[name.to_owned()]);
+            }
+        }
+    }
 }
 
 impl Visit<'_> for Operands<'_> {
@@ -105,7 +114,14 @@ impl Visit<'_> for Operands<'_> {
     }
 
     fn visit_macro(&mut self, invocation: &syn::Macro) {
-        macros::arguments(invocation).iter().for_each(|argument| self.visit_expr(argument));
+        for argument in macros::arguments(invocation) {
+            match &argument {
+                Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(template), .. }) => {
+                    self.add_placeholders(&template.value())
+                }
+                _ => self.visit_expr(&argument),
+            }
+        }
     }
 
     /// The statements of a block have their own sites.

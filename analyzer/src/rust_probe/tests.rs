@@ -68,6 +68,7 @@ fn operands_are_the_locals_that_exist_before_the_line() {
         ("let c = a.iter().map(|b| b + 1);", "a"),
         ("if let Some(b) = a && b > 0 {}", "a"),
         ("assert_eq!(a.len(), b);", "a b"),
+        ("write(format!(\"{{a}} {b:?} {}\", 1));", "b"),
         ("match a { _ => b }", "a"),
     ] {
         let text = format!("fn f(&self, a: A, b: B) {{\n{statement}\n}}");

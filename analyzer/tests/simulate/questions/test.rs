@@ -1,3 +1,5 @@
+//! The test of the program that `questions.rs` asks.
+
 #[test]
 fn fails() {
     let order = asked::work(); // 1
