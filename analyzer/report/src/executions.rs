@@ -4,6 +4,7 @@ mod answers;
 mod contexts;
 mod counts;
 pub mod files;
+mod numbering;
 mod sources;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ pub use self::answers::{Answers, TOPIC};
 pub use self::contexts::{Contexts, Who};
 pub use self::counts::{Column, Counts};
 use self::files::{Extent, Moment, Site, Steps, Table};
+pub use self::numbering::Numbering;
 pub use self::sources::{Sources, split};
 use crate::report::values::{Replay, Value};
 

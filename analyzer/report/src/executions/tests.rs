@@ -15,9 +15,13 @@ const EVENTS: &str = r#"{"peerscope":1}
 "#;
 
 fn trace() -> Trace {
+    parse(EVENTS)
+}
+
+fn parse(events: &str) -> Trace {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("a.jsonl");
-    fs::write(&path, EVENTS).unwrap();
+    fs::write(&path, events).unwrap();
     read::read(&[path]).unwrap().0
 }
 
@@ -116,4 +120,18 @@ fn damaged_files_give_an_error_or_an_answer() {
         fs::write(&path, whole).unwrap();
         assert_eq!(ask(), Ok(()));
     }
+}
+
+#[test]
+fn a_moment_of_a_replay_is_found_in_the_run_whatever_either_has_logged() {
+    let trace = |events: &[(&str, &str)]| {
+        let line = |(test, kind): &(&str, &str)| format!(r#"{{"ts":1,"kind":"{kind}","msg":"a","test":"{test}"}}"#);
+        let lines = Vec::from_iter(events.iter().map(line)).join("\n");
+        parse(&format!("{{\"peerscope\":1}}\n{lines}\n"))
+    };
+    let run = trace(&[("B", "step"), ("B", "step"), ("A", "step"), ("A", "step")]);
+    let replay = trace(&[("A", "log"), ("A", "step"), ("A", "log"), ("A", "step"), ("A", "step")]);
+    let numbering = Numbering::new(&replay, &run, &|test| test == "A");
+    let before = [1, 2, 3, 4, 5].map(|events| numbering.event_before(moment(events, 1, 0)).map(|event| event.0));
+    assert_eq!(before, [None, Some(2), Some(2), Some(3), None]);
 }

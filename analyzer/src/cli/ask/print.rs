@@ -5,13 +5,13 @@ use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use peerscope_report::executions::{self, Answers, Execution, Executions, Recording, Who, split};
+use peerscope_report::executions::{self, Answers, Execution, Executions, Numbering, Recording, Who, split};
 use serde_json::json;
 
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::{self, Format, Where};
-use crate::cli::{Exit, Failure, output};
+use crate::cli::{Exit, Failure, input, output};
 use crate::model::Trace;
 use crate::report::escape::{Escaped, quoted};
 use crate::report::{self, duration};
@@ -115,10 +115,15 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
         warnings,
         hints,
     };
-    output::print(Exit::Clean, |out| match args.format {
-        Format::Text => answer.write_text(out),
-        Format::Json => report::write_json(out, &answer.to_json()),
-    })
+    match args.format {
+        Format::Text => output::print(Exit::Clean, |out| answer.write_text(out)),
+        Format::Json => {
+            // A viewer has opened the trace that it names, and that may be one of a replay.
+            let files = if args.common.run.is_file() { vec![args.common.run.clone()] } else { run.traces() };
+            let numbering = Numbering::new(&opened.trace, &input::open(&files)?.trace, &|id| run.is_same_test(id));
+            output::print(Exit::Clean, |out| report::write_json(out, &answer.to_json(&numbering)))
+        }
+    }
 }
 
 /// The lines come first. No expression of Go or Rust ends in a colon and a number.
@@ -282,7 +287,7 @@ impl Answer<'_> {
         text
     }
 
-    fn to_json(&self) -> serde_json::Value {
+    fn to_json(&self, numbering: &Numbering) -> serde_json::Value {
         let trace = self.trace;
         let row = |(execution, who): &(Execution, Who)| {
             json!({
@@ -293,7 +298,7 @@ impl Answer<'_> {
                 "cluster": who.cluster.map(|cluster| trace.clusters().name(cluster)),
                 "peer": who.peer.map(|peer| trace.peers().name(peer)),
                 "term": who.term.map(|term| term.0),
-                "after": execution.moment.events.checked_sub(1),
+                "after": numbering.event_before(execution.moment).map(|event| event.0),
                 "outcome": execution.outcome,
                 "values": execution.values,
             })
@@ -303,7 +308,8 @@ impl Answer<'_> {
             "total": self.total,
             "matched": self.matched,
             "trace": self.merged.as_ref().map(|path| path.to_string_lossy()),
-            "notes": Vec::from_iter(self.warnings.iter().chain(&self.hints)),
+            "notes": self.warnings,
+        "hints": self.hints,
         })
     }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use peerscope_report::executions::files::Site;
 use peerscope_report::executions::{Recording, Sources, split};
+use peerscope_report::report::twin;
 
 use super::Common;
 use crate::cli::{Failure, input, progress};
@@ -68,6 +69,10 @@ fn folder_of_bug(number: u32) -> Result<PathBuf, Failure> {
 fn folder_around_or_below(path: &Path) -> Result<PathBuf, Failure> {
     fs::metadata(path).map_err(Failure::at(path))?;
     if let Some(folder) = path.ancestors().take(MAX_DEPTH).find(|folder| Recipe::is_in(folder)) {
+        if path.strip_prefix(folder).is_ok_and(|below| below.starts_with(twin::PASSING)) {
+            let problem = "is the passing run beside a failure; only the failed run can be asked";
+            return Err(Failure::Input(format!("{} {problem}", path.display())));
+        }
         return Ok(if folder.as_os_str().is_empty() { ".".into() } else { folder.into() });
     }
     let mut below = Vec::new();
