@@ -152,7 +152,9 @@ fn evaluate(
     };
     let claimed = claimed.get(&(ballot.candidate, ballot.term)).copied();
     let recorded = own_log(facts, ballot).or_else(|| log_at_request(facts, ballot, claimed?.2));
-    let Some(candidates) = recorded.into_iter().chain(claimed).max_by_key(|last| (last.0, last.1)) else {
+    // Only the request shows whether the candidate built it before or after its log grew.
+    let grown = if recorded.is_some() && claimed.is_none() { received_since(facts, ballot) } else { None };
+    let Some(candidates) = recorded.into_iter().chain(claimed).chain(grown).max_by_key(|last| (last.0, last.1)) else {
         unsure.unknown.push(ballot.candidate);
         return None;
     };
@@ -193,6 +195,14 @@ fn own_log(facts: &Facts<'_>, ballot: &Ballot) -> Option<Last> {
     let own = of_candidate.iter().rfind(|own| own.candidate == own.voter && !own.restored)?;
     let log = facts.logs().at(own.voter, own.event).filter(|log| log.is_ordered(facts, own.event))?;
     log.end().map(|(index, term)| (term, index, own.event))
+}
+
+/// The last entry that the candidate has got from a leader of this term, before the vote.
+fn received_since(facts: &Facts<'_>, ballot: &Ballot) -> Option<Last> {
+    let last = facts.logs().last_recorded(ballot.candidate, ballot.event)?.reaches()?;
+    let written = facts.trace().event(last.event);
+    let is_received = written.term() == Some(ballot.term) && facts.roles().leading_at(written).is_none();
+    is_received.then_some((last.term?, last.index, last.event))
 }
 
 /// The last entry that the candidate had recorded when it sent `request`.
@@ -372,6 +382,22 @@ mod tests {
               log.append peer 1 appends entry 2 of term 1
               vote peer 0 starts an election in term 2: its log ends with entry 1 of term 1
               vote peer 1 votes for peer 0 in term 2
+            "#,
+        );
+    }
+
+    #[test]
+    fn a_request_that_is_not_recorded_may_have_entries_from_after_the_candidacy() {
+        check_ended(
+            r#"
+            {"ts":1,"peer":0,"term":0,"kind":"role","role":"follower"}
+            {"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":2,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}
+            {"ts":3,"peer":0,"term":2,"kind":"vote","for":0}
+            {"ts":4,"peer":0,"term":2,"kind":"log.append","first":2,"entries":[{"term":1}]}
+            {"ts":5,"peer":1,"term":2,"kind":"vote","for":0}
+
+            clean vote-for-stale-log
             "#,
         );
     }
