@@ -139,11 +139,13 @@ fn settings_features_and_header_keys_are_documented() {
 
 #[test]
 fn json_keys_are_documented() {
+    // These write private files, in the cache or beside a run's trace.
+    let private =
+        ["engine/bugs.rs", "engine/saved.rs", "simulation/earlier.rs", "simulation/recipe.rs", "executions/files.rs"];
     let source: String =
         files(&["analyzer/src", "analyzer/trace/src", "analyzer/detect/src", "analyzer/report/src"], "rs")
             .iter()
-            // The list of bugs is a private file in the cache.
-            .filter(|file| !file.ends_with("engine/bugs.rs") && !file.ends_with("engine/saved.rs"))
+            .filter(|file| !private.iter().any(|name| file.ends_with(name)))
             .map(read)
             .collect();
     let keys = between(&source, "Serialize)]", "}\n").flat_map(|fields| {
