@@ -25,7 +25,6 @@ mod stats;
 mod stuck;
 mod test;
 mod versions;
-mod why;
 
 use std::ffi::OsString;
 use std::io;
@@ -147,7 +146,7 @@ enum Command {
     Print(ask::print::Args),
     Lines(ask::lines::Args),
     Follow(ask::follow::Args),
-    Why(why::Args),
+    Why(ask::why::Args),
     Stuck(stuck::Args),
     State(state::Args),
     Log(log::Args),
@@ -237,7 +236,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
         Command::Print(args) => ask::print::run(args),
         Command::Lines(args) => ask::lines::run(args),
         Command::Follow(args) => ask::follow::run(args),
-        Command::Why(args) => why::run(args),
+        Command::Why(args) => ask::why::run(args),
         Command::View(args) if args.wants_help() => Ok(dispatch(&["peerscope", "help", "view"].map(OsString::from))),
         Command::View(args) => view::run(args),
         Command::Test(args) => test::run(args),

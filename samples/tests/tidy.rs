@@ -183,6 +183,10 @@ fn only_the_guard_of_tests_links_the_emitter() {
 fn only_the_reader_touches_trace_files() {
     // Synthetic traces for benches are written where they are made; settings, source, findings and cause files are not traces.
     let but = [
+        "report/src/executions/files.rs",
+        "report/src/executions/sources.rs",
+        "report/src/executions/tests.rs",
+        "report/src/project_files.rs",
         "report/src/report/ci/paths.rs",
         "report/src/report/custom/file.rs",
         "report/src/report/excerpt.rs",

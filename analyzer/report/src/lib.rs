@@ -8,6 +8,7 @@ pub mod diff;
 pub mod executions;
 #[doc(hidden)]
 pub mod html;
+mod project_files;
 pub mod report;
 pub mod rules;
 pub mod settings;

@@ -9,7 +9,7 @@ pub mod ci;
 pub mod custom;
 #[doc(hidden)]
 pub mod escape;
-pub(crate) mod excerpt;
+mod excerpt;
 #[doc(hidden)]
 pub mod explain;
 mod groups;

@@ -5,6 +5,7 @@ pub(super) mod lines;
 pub(super) mod print;
 mod recordings;
 mod run;
+pub(super) mod why;
 
 use std::io::{self, Write};
 use std::ops::RangeInclusive;

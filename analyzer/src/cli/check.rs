@@ -15,7 +15,8 @@ use peerscope_analyzer::values::{PLACES, Question};
 use peerscope_report::report::custom::kept;
 
 use super::args::selection::{self, Selection};
-use super::{Exit, Failure, input, output, progress, why};
+use super::ask::why;
+use super::{Exit, Failure, input, output, progress};
 
 const HELP: &str = "\
 Examples:

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use rustc_hash::FxHasher;
 
+use crate::project_files;
 use crate::read::pinned;
-use crate::report::excerpt;
 
 /// The files of the project in one directory.
 pub struct Sources {
@@ -28,7 +28,27 @@ impl Sources {
 
     /// The canonical path of `file`, unless that is outside the project.
     pub fn locate(&self, file: &str) -> Option<PathBuf> {
-        excerpt::find(&self.root, file)
+        project_files::find(&self.root, file)
+    }
+
+    /// The files below the root whose paths end with `name`, as paths from there.
+    pub fn ending_with(&self, name: &str) -> Vec<String> {
+        const MAX_FOLDERS: usize = 2000;
+        let mut found = Vec::new();
+        let mut folders = vec![self.root.clone()];
+        for _ in 0..MAX_FOLDERS {
+            let Some(folder) = folders.pop() else { break };
+            for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+                let path = entry.path();
+                let is_of_tool = entry.file_name() == "target" || entry.file_name().to_string_lossy().starts_with('.');
+                if entry.file_type().is_ok_and(|it| it.is_dir()) && !is_of_tool {
+                    folders.push(path);
+                } else if let Some(below) = path.strip_prefix(&self.root).ok().filter(|it| it.ends_with(name)) {
+                    found.push(below.to_string_lossy().into_owned());
+                }
+            }
+        }
+        found
     }
 
     /// A number that changes with the text of `file`. During a search, that is the text which it has built.

@@ -1,3 +1,5 @@
+//! Reads recordings that a `Writer` has made, beside a small trace.
+
 use std::fs;
 
 use super::files::{self, Printed, Step, Writer};

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-/// Larger files are assumed not to be source code.
-const MAX_FILE: u64 = 4 << 20;
+use crate::project_files::find;
+
 /// Longer lines are clipped.
 const MAX_LINE: usize = 160;
 /// A trace and its sources that were copied together can differ by this much in age.
@@ -61,18 +61,6 @@ pub(super) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
 pub(super) fn split(src: &str) -> Option<(&str, usize)> {
     let (file, line) = src.rsplit_once(':')?;
     Some((file, line.parse().ok()?))
-}
-
-/// Returns the canonical path of `file`, if it is a source file under `root`.
-pub(crate) fn find(root: &Path, file: &str) -> Option<PathBuf> {
-    // The compiler names a member's files from the root of its workspace.
-    let mut bases = root.ancestors().filter(|base| *base == root || base.join("Cargo.toml").is_file());
-    let path = bases.find_map(|base| fs::canonicalize(base.join(file)).ok())?;
-    let meta = fs::metadata(&path).ok()?;
-    // Go names the files of a sibling package from the tested one, as in `../raft/raft.go`.
-    let module = || root.ancestors().find(|base| base.join("go.mod").is_file());
-    let is_sibling = || path.extension() == Some("go".as_ref()) && module().is_some_and(|it| path.starts_with(it));
-    ((path.starts_with(root) || is_sibling()) && meta.is_file() && meta.len() <= MAX_FILE).then_some(path)
 }
 
 fn read(root: &Path, file: &str, recorded: Option<SystemTime>) -> Option<String> {

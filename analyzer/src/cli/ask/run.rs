@@ -207,14 +207,20 @@ impl Run {
         let in_trace = BTreeSet::from_iter(trace.events().filter_map(|event| Some(split(event.src()?)?.0)));
         let recordings = self.recordings();
         let in_recordings = recordings.iter().flat_map(|it| it.extent.sources.keys().map(String::as_str));
-        let files = in_trace.into_iter().chain(in_recordings).filter(|file| Path::new(file).ends_with(name));
+        let named = in_trace.into_iter().chain(in_recordings).filter(|file| Path::new(file).ends_with(name));
+        let mut files = Vec::from_iter(named.map(str::to_owned));
+        if files.is_empty() {
+            // A file without locks, messages or prints is in no event.
+            files = self.sources.ending_with(name);
+        }
+        let files = files.iter();
         let files =
             Vec::from_iter(BTreeSet::from_iter(files.filter_map(|file| Some((self.sources.locate(file)?, file)))));
         match &files[..] {
             [(path, _)] => Ok(path.clone()),
             [] => Err(Failure::Usage(format!("cannot find the source file `{name}`; give its path"))),
             several => {
-                let listed = names::enumerate(&Vec::from_iter(several.iter().map(|it| it.1.to_owned())), 8);
+                let listed = names::enumerate(&Vec::from_iter(several.iter().map(|it| it.1.clone())), 8);
                 Err(Failure::Usage(format!("`{name}` can mean {listed}; give its path")))
             }
         }

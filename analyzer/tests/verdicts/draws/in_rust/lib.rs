@@ -1,3 +1,5 @@
+//! A test that fails for some keys of its hasher.
+
 #![cfg(test)]
 
 use std::hash::{BuildHasher, RandomState};

@@ -12,8 +12,8 @@ use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report;
 use peerscope_analyzer::values::{PLACES, Question, Replay, Story};
 
-use super::args::{self, Format};
-use super::{Exit, Failure, input, output};
+use crate::cli::args::{self, Format};
+use crate::cli::{Exit, Failure, input, output};
 use crate::runner::go::map_reduce;
 use crate::runner::launcher::detailed::DIRECTORY;
 use crate::runner::place;
@@ -37,7 +37,7 @@ Exit status:
 /// Show where a value came from, or why a line did not run
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
-pub(super) struct Args {
+pub(in crate::cli) struct Args {
     /// The directory of a simulated run, or of its detailed replay
     #[arg(value_name = "DIR")]
     directory: PathBuf,
@@ -65,7 +65,7 @@ pub(super) struct Args {
 }
 
 /// The places of the answer to `question` about the replay in or below `directory`.
-pub(super) fn story(
+pub(in crate::cli) fn story(
     directory: &Path,
     question: &Question,
     places: Range<usize>,
@@ -79,7 +79,7 @@ pub(super) fn story(
     replay.story((&facts, &report), question, places, root).map_err(Failure::Input)
 }
 
-pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let question = match (args.line, args.value, args.event) {
         (Some(line), value, _) => Question::Line(line, value),
         (None, Some(value), _) => Question::Variable(value),
