@@ -43,8 +43,8 @@ type printPoint struct {
 	condition     ast.Expr  // If it is set, the call goes before that.
 }
 
-// printPointsOf returns where the line of a node can print, from the best point. There is none if the node is no
-// statement or function.
+// printPointsOf returns where the line of a node can print. The points after the first are for variables that the line
+// declares. There is none if the node is no statement or function.
 func printPointsOf(node ast.Node) []printPoint {
 	inBlock := func(opening token.Pos) []printPoint {
 		return []printPoint{{at: opening + 1, scope: opening + 1, after: ";"}}
@@ -89,13 +89,22 @@ func (f *File) printPoints(line int) (points []printPoint) {
 	labels := map[ast.Stmt]token.Pos{}
 	inHeader := map[ast.Node]bool{}
 	ast.Inspect(f.AST, func(node ast.Node) bool {
-		if node == nil || points != nil {
+		if node == nil {
 			return false
+		}
+		if points != nil {
+			// The parameters of `go func(peer int) {` exist only inside it.
+			if literal, ok := node.(*ast.FuncLit); ok && f.line(literal.Pos()) == line {
+				points = append(points, printPointsOf(literal)...)
+			}
+			return true
 		}
 		// No statement can be added beside one in the header of another.
 		switch n := node.(type) {
 		case *ast.LabeledStmt:
-			labels[n.Stmt] = n.Pos()
+			if isLeftByLabel(n) {
+				labels[n.Stmt] = n.Pos()
+			}
 		case *ast.IfStmt:
 			inHeader[n.Init] = true
 		case *ast.ForStmt:
@@ -119,6 +128,17 @@ func (f *File) printPoints(line int) (points []printPoint) {
 		return true
 	})
 	return points
+}
+
+// isLeftByLabel reports whether a break or continue names the label. Any other label is only the target of a goto.
+func isLeftByLabel(labeled *ast.LabeledStmt) (isNamed bool) {
+	ast.Inspect(labeled.Stmt, func(node ast.Node) bool {
+		if jump, ok := node.(*ast.BranchStmt); ok && jump.Tok != token.GOTO && jump.Label != nil {
+			isNamed = isNamed || jump.Label.Name == labeled.Label.Name
+		}
+		return !isNamed
+	})
+	return isNamed
 }
 
 // addPrints edits the asked lines of a package.
@@ -147,20 +167,45 @@ func (r *rewriter) eachAskedLine(p *Package, edit func(f *File, line int) error)
 
 func (r *rewriter) addPrint(p *Package, f *File, line int) error {
 	src := fmt.Sprintf("%s:%d", f.relative, line)
-	err := errors.New("no statement begins on this line")
-	for _, point := range f.printPoints(line) {
-		var call string
-		if call, err = r.printCall(p, src, point.scope); err != nil {
+	points := f.printPoints(line)
+	if len(points) == 0 {
+		return fmt.Errorf("%s: no statement begins on this line", src)
+	}
+	point := points[0]
+	for _, later := range points[1:] {
+		if r.namesVariableOf(p, f, line, later.scope) {
+			point = later
+			break
+		}
+	}
+	call, err := r.printCall(p, src, point.scope)
+	if err != nil {
+		return fmt.Errorf("%s: %w", src, err)
+	}
+	if point.condition != nil {
+		(&detailer{File: f}).wrapOutside(point.condition, call+" && bool(", ")")
+	} else {
+		f.Insert(point.at, point.before+call+point.after)
+	}
+	return nil
+}
+
+// namesVariableOf reports whether an expression at scope uses a variable that this line declares. That may hide another.
+func (r *rewriter) namesVariableOf(p *Package, f *File, line int, scope token.Pos) bool {
+	for _, text := range r.question.Expressions {
+		expression, err := parser.ParseExprFrom(p.Fset, "", text, 0)
+		if err != nil {
 			continue
 		}
-		if point.condition != nil {
-			(&detailer{File: f}).wrapOutside(point.condition, call+" && bool(", ")")
-		} else {
-			f.Insert(point.at, point.before+call+point.after)
+		info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
+		types.CheckExpr(p.Fset, p.Types, scope, expression, info) // printCall reports the errors.
+		for _, object := range info.Uses {
+			if p.Fset.File(object.Pos()) == f.tokens && f.line(object.Pos()) == line {
+				return true
+			}
 		}
-		return nil
 	}
-	return fmt.Errorf("%s: %w", src, err)
+	return false
 }
 
 // printCall returns a call that prints the expressions, or the type checker's message about one of them.

@@ -168,7 +168,7 @@ func (d *detailer) block(list []ast.Stmt, guards ...guard) {
 	d.guards = outer
 }
 
-// statement inserts the statement's step at start, which precedes its label.
+// statement inserts the statement's step at start, which can precede its label.
 func (d *detailer) statement(node ast.Stmt, start token.Pos, label string) {
 	begin := func(kind string) *statement {
 		s := d.newStatement(node.Pos(), kind)
@@ -177,6 +177,9 @@ func (d *detailer) statement(node ast.Stmt, start token.Pos, label string) {
 	}
 	switch n := node.(type) {
 	case *ast.LabeledStmt:
+		if !isLeftByLabel(n) {
+			start = n.Stmt.Pos() // A goto must not jump over the step.
+		}
 		d.statement(n.Stmt, start, n.Label.Name)
 	case *ast.BlockStmt:
 		d.block(n.List)

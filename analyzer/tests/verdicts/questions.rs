@@ -21,6 +21,7 @@ fn the_recording_of_a_report_answers_without_a_replay() {
         "till.go:26  false\ntill.go:32  \n8 executions, 2 selected",
     );
     project.expect("peerscope log run/print --topic print,lock", 0, "lock.acquire .*\\n.*false .*till.go:26");
+    ask("lines run scopes", "^ +3  66 +i");
     ask("print run till.go:29", "^0 executions$");
     ask("lines run", "^ +5  till.go:23  Till.Sell$\n^ +0  till.go  .*Till.Unused");
     ask("lines run Sell --time ..3.5s --time 3.5s..", "^ +0 +2  27 +return$\n^ +3 +0  32 \nnot Total");
@@ -28,7 +29,7 @@ fn the_recording_of_a_report_answers_without_a_replay() {
 
     for (question, error) in [
         ("print run till.go:30", "no recorded statement begins on line 30; try till.go:29 or till.go:31"),
-        ("print run till.go:999", "that file has 62 lines"),
+        ("print run till.go:999", "that file has 74 lines"),
         ("print run total", "expected FILE:LINE"),
         ("print run till.go:26 sale --recorded", "nothing is recorded about this"),
         ("lines run till.go:Buy", "no recorded function `Buy`.*Till.Sell"),
@@ -48,6 +49,8 @@ fn an_expression_is_shown_whole_and_changes_nothing() {
     let patterns = format!("{whole}\n<panic: .*index out of range\n^13 executions$\nnot note:");
     let line = r#"peerscope print run till.go:26 till.go:28 till.go:51 sale t 't.sold[sale.Item][0].Price'"#;
     project.expect(line, 0, &patterns);
+    project.expect("peerscope print run till.go:66 till.go:70 i", 0, "70  i=0$\n70  i=1$\n^5 executions$");
+    project.expect("peerscope print run till.go:71 peer", 0, "peer=8$\n^2 executions$");
     project.expect("git status --porcelain", 0, "not till");
     project.expect("peerscope print run till.go:26 price", 2, "till.go:26: `price`: undefined: price");
     project.expect("peerscope print run till.go:26 't.mu.Lock()'", 2, "expected an expression with one value");

@@ -215,7 +215,7 @@ impl Run {
         }
         let files = files.iter();
         let files =
-            Vec::from_iter(BTreeSet::from_iter(files.filter_map(|file| Some((self.sources.locate(file)?, file)))));
+            Vec::from_iter(BTreeMap::from_iter(files.filter_map(|file| Some((self.sources.locate(file)?, file)))));
         match &files[..] {
             [(path, _)] => Ok(path.clone()),
             [] => Err(Failure::Usage(format!("cannot find the source file `{name}`; give its path"))),

@@ -60,3 +60,15 @@ func sum(count int) (total int) {
 	}
 	return total
 }
+
+func scopes() (i int) {
+again:
+	i++
+	if i < 3 {
+		goto again
+	}
+	for i := range [2]bool{} {
+		func(peer int) { _ = peer }(i + 7)
+	}
+	return i
+}

@@ -15,6 +15,7 @@ func TestSells(t *testing.T) {
 	}
 	close(sales)
 	<-done
+	scopes()
 	if till.Total() != 15 {
 		t.Fatal("wrong total")
 	}
