@@ -23,7 +23,15 @@ impl Where {
         if let Some(option) = self.queries.iter().find(|it| it.strip_prefix("--").is_some_and(is_option)) {
             return Err(Failure::Usage(format!("`--where` needs a filter, but found the option `{option}`")));
         }
-        Query::parse(&self.queries.join(" ")).map(Query::with_log_text).map_err(Failure::Input)
+        Where::parse(&self.text())
+    }
+
+    pub(crate) fn text(&self) -> String {
+        self.queries.join(" ")
+    }
+
+    pub(crate) fn parse(text: &str) -> Result<Query, Failure> {
+        Query::parse(text).map(Query::with_log_text).map_err(Failure::Input)
     }
 }
 

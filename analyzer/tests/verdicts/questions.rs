@@ -21,6 +21,10 @@ fn the_recording_of_a_report_answers_without_a_replay() {
         "till.go:26  false\ntill.go:32  \n8 executions, 2 selected",
     );
     project.expect("peerscope log run/print --topic print,lock", 0, "lock.acquire .*\\n.*false .*till.go:26");
+    ask(
+        "print run till.go:26 --where 'len(known)>1 sale.Item!=ink'",
+        "3 selected\n^note: --where compares `sale.Item`",
+    );
     ask("lines run scopes", "^ +3  66 +i");
     ask("print run till.go:29", "^0 executions$");
     ask("lines run", "^ +5  till.go:23  Till.Sell$\n^ +0  till.go  .*Till.Unused");

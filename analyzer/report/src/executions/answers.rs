@@ -1,12 +1,14 @@
 //! Turns the executions of lines into log events, so that filters, rules, tables and the viewer need nothing new.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use peerscope_format::value::Value;
 use peerscope_format::wire::{Context, EventHead, ImageBuilder};
 
-use super::Execution;
 use super::contexts::{Contexts, Who};
+use super::{Execution, Operand};
 use crate::facts::Facts;
 use crate::model::{TestId, Trace};
 use crate::read;
@@ -38,6 +40,7 @@ impl Execution {
         for value in &self.values {
             let is_also_read = value.is_write && self.values.iter().any(|it| !it.is_write && it.name == value.name);
             let name = if is_also_read { format!("new.{}", value.name) } else { value.name.clone() };
+            let name = field_name(&name);
             arguments.push((name, typed(&value.text)));
         }
         arguments.extend(self.outcome.map(|outcome| ("outcome".into(), Value::Bool(outcome))));
@@ -51,6 +54,13 @@ impl Execution {
             ("args", Value::Map(arguments)),
         ]
     }
+}
+
+/// The name under which a filter finds an expression: `len(log)` is `len_log_`.
+fn field_name(expression: &str) -> String {
+    let allowed = |it: char| if it.is_alphanumeric() || it == '.' { it } else { '_' };
+    let name = String::from_iter(expression.chars().map(allowed));
+    if name.starts_with(|it: char| it.is_alphabetic() || it == '_') { name } else { format!("_{name}") }
 }
 
 /// The value that a filter compares: `key==k1` must match `"k1"`.
@@ -73,6 +83,32 @@ impl<'t> Answers<'t> {
         let with_peer = |execution: Execution| contexts.at(execution.moment).map(|who| (execution, who));
         let rows = executions.into_iter().filter_map(with_peer).filter(|(_, who)| who.is_in(tests)).collect();
         Answers { trace, rows }
+    }
+
+    /// Replaces each expression in the text of a filter with the name of its field.
+    pub fn with_field_names(&self, filter: &str) -> String {
+        let names = BTreeSet::from_iter(self.values().map(|value| value.name.as_str()));
+        let mut names = Vec::from_iter(names);
+        // One expression can be a part of another.
+        names.sort_by_key(|name| Reverse(name.len()));
+        let mut filter = filter.to_owned();
+        for name in names {
+            for relation in ["=", "!=", "<", ">"] {
+                filter = filter.replace(&format!("{name}{relation}"), &format!("{}{relation}", field_name(name)));
+            }
+        }
+        filter
+    }
+
+    /// A value that `filter` names, and that is not whole in some row.
+    pub fn shortened_in(&self, filter: &str) -> Option<&str> {
+        let is_named = |name: &str| filter.split(['=', '!', '<', '>', ' ', '-']).any(|word| word == field_name(name));
+        let shortened = BTreeSet::from_iter(self.values().filter(|it| it.text.contains('…')).map(|it| &*it.name));
+        shortened.into_iter().find(|name| is_named(name))
+    }
+
+    fn values(&self) -> impl Iterator<Item = &Operand> {
+        self.rows.iter().flat_map(|(execution, _)| &execution.values)
     }
 
     /// Keeps the rows whose events match. If none does, it returns what a filter could ask for instead.

@@ -82,7 +82,8 @@ struct Answer<'a> {
 }
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
-    let query = args.filter.query()?;
+    // A mistake in the filter must not cost a replay.
+    args.filter.query()?;
     let run = run::find(&args.common)?;
     let probe = parse(&args.words, &run)?;
     let (recording, executions) = executions(&run, &probe)?;
@@ -94,6 +95,13 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let total = answers.rows.len();
     let times = args.time.unwrap_or_default();
     answers.rows.retain(|(execution, _)| times.range.contains(&execution.moment.ts));
+    let filter = answers.with_field_names(&args.filter.text());
+    if let Some(name) = answers.shortened_in(&filter) {
+        warnings.push(format!(
+            "--where compares `{name}` as it is shown, with its `…`; name it after the line to compare more"
+        ));
+    }
+    let query = Where::parse(&filter)?;
     let mut hints = Vec::from_iter(answers.keep_matching(&query).map_err(Failure::at(&run.folder))?);
 
     let shows_nothing = |(execution, _): &(Execution, Who)| execution.values.is_empty();
