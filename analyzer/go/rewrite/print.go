@@ -13,6 +13,7 @@ import (
 	"go/types"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -38,9 +39,10 @@ func (q *question) load(path string) error {
 // printPoint is a position at which a call can be inserted.
 type printPoint struct {
 	at            token.Pos
-	scope         token.Pos // Where the names of an expression are looked up.
-	before, after string    // The text around the call.
-	condition     ast.Expr  // If it is set, the call goes before that.
+	scope         token.Pos  // Where the names of an expression are looked up.
+	declared      []ast.Expr // The left side of the `:=` before it. That may reuse a variable, such as err.
+	before, after string     // The text around the call.
+	condition     ast.Expr   // If it is set, the call goes before that.
 }
 
 // printPointsOf returns where the line of a node can print. The points after the first are for variables that the line
@@ -76,7 +78,11 @@ func printPointsOf(node ast.Node) []printPoint {
 		return inBlock(n.Colon)
 	case *ast.AssignStmt, *ast.DeclStmt:
 		// A variable that the statement declares exists only after it.
-		return []printPoint{ahead, {at: n.End(), scope: n.End(), before: "; "}}
+		behind := printPoint{at: n.End(), scope: n.End(), before: "; "}
+		if assignment, ok := n.(*ast.AssignStmt); ok && assignment.Tok == token.DEFINE {
+			behind.declared = assignment.Lhs
+		}
+		return []printPoint{ahead, behind}
 	case *ast.BlockStmt, *ast.EmptyStmt, *ast.LabeledStmt:
 	case ast.Stmt:
 		return []printPoint{ahead}
@@ -173,7 +179,7 @@ func (r *rewriter) addPrint(p *Package, f *File, line int) error {
 	}
 	point := points[0]
 	for _, later := range points[1:] {
-		if r.namesVariableOf(p, f, line, later.scope) {
+		if r.namesVariableOf(p, f, line, later) {
 			point = later
 			break
 		}
@@ -190,17 +196,19 @@ func (r *rewriter) addPrint(p *Package, f *File, line int) error {
 	return nil
 }
 
-// namesVariableOf reports whether an expression at scope uses a variable that this line declares. That may hide another.
-func (r *rewriter) namesVariableOf(p *Package, f *File, line int, scope token.Pos) bool {
+// namesVariableOf reports whether an expression at a point uses a variable that this line declares. That may hide another.
+func (r *rewriter) namesVariableOf(p *Package, f *File, line int, point printPoint) bool {
 	for _, text := range r.question.Expressions {
 		expression, err := parser.ParseExprFrom(p.Fset, "", text, 0)
 		if err != nil {
 			continue
 		}
 		info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
-		types.CheckExpr(p.Fset, p.Types, scope, expression, info) // printCall reports the errors.
+		types.CheckExpr(p.Fset, p.Types, point.scope, expression, info) // printCall reports the errors.
 		for _, object := range info.Uses {
-			if p.Fset.File(object.Pos()) == f.tokens && f.line(object.Pos()) == line {
+			isNew := p.Fset.File(object.Pos()) == f.tokens && f.line(object.Pos()) == line
+			isReused := slices.ContainsFunc(point.declared, func(name ast.Expr) bool { return p.Info.Uses[name.(*ast.Ident)] == object })
+			if isNew || isReused {
 				return true
 			}
 		}

@@ -25,6 +25,8 @@ fn the_recording_of_a_report_answers_without_a_replay() {
         "print run till.go:26 --where 'len(known)>1 sale.Item!=ink'",
         "3 selected\n^note: --where compares `sale.Item`",
     );
+    ask("print run till.go:32 --where 't.total != sale.Price && sale.Price > t.total'", "^3 executions, 2 selected");
+    ask("print run till.go:32 --where 't.total==sale.Price'", "^3 executions, 1 selected\nt.total=3  sale.Price=3");
     ask("lines run scopes", "^ +3  66 +i");
     ask("print run till.go:29", "^0 executions$");
     ask("lines run", "^ +5  till.go:23  Till.Sell$\n^ +0  till.go  .*Till.Unused");
@@ -33,7 +35,7 @@ fn the_recording_of_a_report_answers_without_a_replay() {
 
     for (question, error) in [
         ("print run till.go:30", "no recorded statement begins on line 30; try till.go:29 or till.go:31"),
-        ("print run till.go:999", "that file has 74 lines"),
+        ("print run till.go:999", "that file has 76 lines"),
         ("print run total", "expected FILE:LINE"),
         ("print run till.go:26 sale --recorded", "nothing is recorded about this"),
         ("lines run till.go:Buy", "no recorded function `Buy`.*Till.Sell"),
@@ -53,7 +55,7 @@ fn an_expression_is_shown_whole_and_changes_nothing() {
     let patterns = format!("{whole}\n<panic: .*index out of range\n^13 executions$\nnot note:");
     let line = r#"peerscope print run till.go:26 till.go:28 till.go:51 sale t 't.sold[sale.Item][0].Price'"#;
     project.expect(line, 0, &patterns);
-    project.expect("peerscope print run till.go:66 till.go:70 i", 0, "70  i=0$\n70  i=1$\n^5 executions$");
+    project.expect("peerscope print run till.go:66 till.go:70 till.go:73 i", 0, "70  i=1$\n73  i=9$\n^6 executions$");
     project.expect("peerscope print run till.go:71 peer", 0, "peer=8$\n^2 executions$");
     project.expect("git status --porcelain", 0, "not till");
     project.expect("peerscope print run till.go:26 price", 2, "till.go:26: `price`: undefined: price");
@@ -70,6 +72,7 @@ fn a_replay_that_differs_says_so() {
         "^note: the replay differs from the run",
     );
     project.expect("sed -i '1i // The lines move.' till.go && peerscope lines run Sell", 0, "^ +3  33 \nnot note:");
+    project.expect("peerscope print run till.go:33", 0, "^note: till.go has been saved since the run");
     project.expect(
         "sed -i 's/> 2/> 9/' till.go && SHOP=1 peerscope lines run Sell",
         0,

@@ -85,19 +85,45 @@ impl<'t> Answers<'t> {
         Answers { trace, rows }
     }
 
-    /// Replaces each expression in the text of a filter with the name of its field.
+    /// Turns a filter that is written like a condition of the program into the words of a [`Query`].
     pub fn with_field_names(&self, filter: &str) -> String {
         let names = BTreeSet::from_iter(self.values().map(|value| value.name.as_str()));
         let mut names = Vec::from_iter(names);
         // One expression can be a part of another.
         names.sort_by_key(|name| Reverse(name.len()));
-        let mut filter = filter.to_owned();
+        let mut filter = filter.replace(" && ", " ");
+        for relation in ["==", "!=", "<=", ">=", "<", ">"] {
+            filter = filter.replace(&format!(" {relation} "), relation);
+        }
         for name in names {
+            let field = field_name(name);
             for relation in ["=", "!=", "<", ">"] {
-                filter = filter.replace(&format!("{name}{relation}"), &format!("{}{relation}", field_name(name)));
+                filter = filter.replace(&format!("{name}{relation}"), &format!("{field}{relation}"));
+                filter = filter.replace(&format!("{relation}{name}"), &format!("{relation}{field}"));
             }
         }
         filter
+    }
+
+    /// Applies the words of `filter` that say whether two values of a row are equal, and returns the other words. In a
+    /// [`Query`], the right side of `==` is always a constant.
+    pub fn keep_by_equality(&mut self, filter: &str) -> String {
+        let fields = BTreeSet::from_iter(self.values().map(|value| field_name(&value.name)));
+        let mut others = Vec::new();
+        for word in filter::split_words(filter) {
+            let sides = word.split_once("==").or_else(|| word.split_once("!="));
+            let Some((left, right)) = sides.filter(|(left, right)| fields.contains(*left) && fields.contains(*right))
+            else {
+                others.push(word);
+                continue;
+            };
+            self.rows.retain(|(execution, _)| {
+                let text =
+                    |field: &str| execution.values.iter().find(|it| field_name(&it.name) == field).map(|it| &it.text);
+                text(left).zip(text(right)).is_some_and(|(left, right)| (left == right) == word.contains("=="))
+            });
+        }
+        others.join(" ")
     }
 
     /// A value that `filter` names, and that is not whole in some row.

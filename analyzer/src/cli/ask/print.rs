@@ -84,12 +84,16 @@ struct Answer<'a> {
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     // A mistake in the filter must not cost a replay.
     args.filter.query()?;
+    if args.filter.text().contains(" || ") {
+        return Err(Failure::Usage("--where has no `||`; separate the values of one field with commas".into()));
+    }
     let run = run::find(&args.common)?;
     let probe = parse(&args.words, &run)?;
     let (recording, executions) = executions(&run, &probe)?;
     let mut opened = run.open(recording)?;
     let mut warnings = std::mem::take(&mut opened.notes);
     warnings.extend(executions.gap);
+    warnings.extend(run.note_on_edits(&probe.files, &opened.recording));
 
     let mut answers = Answers::new(&opened.trace, executions.all, &opened.tests);
     let total = answers.rows.len();
@@ -101,9 +105,14 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
             "--where compares `{name}` as it is shown, with its `…`; name it after the line to compare more"
         ));
     }
-    let query = Where::parse(&filter)?;
+    let query = Where::parse(&answers.keep_by_equality(&filter))?;
     let mut hints = Vec::from_iter(answers.keep_matching(&query).map_err(Failure::at(&run.folder))?);
 
+    if filter.contains("term:") {
+        hints.push(
+            "a row has the last recorded term, which can lag inside a handler; print the field to be sure".into(),
+        );
+    }
     let shows_nothing = |(execution, _): &(Execution, Who)| execution.values.is_empty();
     if !answers.rows.is_empty() && answers.rows.iter().all(shows_nothing) {
         hints.push("to see a value here, such as a struct or a map, name it after the line".into());

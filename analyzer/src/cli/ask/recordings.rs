@@ -112,6 +112,16 @@ impl Run {
         result
     }
 
+    /// Only the events of a replay are compared with those of the run, and an edit can change a value but no event.
+    pub(super) fn note_on_edits(&self, files: &[PathBuf], recording: &Recording) -> Option<String> {
+        let modified = |path: &PathBuf| path.metadata().and_then(|it| it.modified()).ok();
+        let recorded = modified(self.traces().first()?)?;
+        let edited = files.iter().find(|file| modified(file).is_some_and(|time| time > recorded))?;
+        let name = edited.file_name()?.display();
+        let note = format!("{name} has been saved since the run; these are the values of its current code");
+        (self.recipe.is_own() && recording.extent.difference.is_none()).then_some(note)
+    }
+
     /// What may have made a replay differ.
     fn suspects(&self, recording: &Recording) -> Vec<String> {
         let mut suspects = Vec::new();
@@ -140,8 +150,10 @@ impl Run {
             ));
         }
         if recording.extent.was_stopped {
-            let end = crate::report::duration::format(trace.times().max().unwrap_or(0));
-            notes.push(format!("the replay was stopped at {end} of simulated time, so later executions are missing"));
+            notes.push("the replay was stopped in real time, so it may end before or after the run".into());
+        }
+        if recording.extent.was_stopped || self.recipe.was_stopped {
+            notes.push("a run that does not end by itself is not compared with its replay".into());
         }
         notes.extend(recording.table.notes.iter().cloned());
         Ok(Opened { recording, trace, tests, notes })

@@ -125,7 +125,11 @@ fn choose_test(recipe: &Recipe, args: &Common) -> Result<RecordedTest, Failure> 
         |test: &&RecordedTest| all.iter().any(|parent| test.name.starts_with(&format!("{}/", parent.name)));
     let whole = Vec::from_iter(all.iter().filter(|test| !is_subtest(test)));
     let chosen = match (&args.test, &whole[..]) {
-        (Some(name), _) => all.iter().find(|test| test.name == *name),
+        (Some(name), _) => whole
+            .iter()
+            .copied()
+            .find(|test| name.split('/').next() == Some(&test.name))
+            .or_else(|| all.iter().find(|test| test.name == *name)),
         (None, [only]) => Some(*only),
         (None, _) => {
             let given = whole.iter().copied().find(in_given_trace);

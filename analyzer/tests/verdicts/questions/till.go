@@ -70,5 +70,7 @@ again:
 	for i := range [2]bool{} {
 		func(peer int) { _ = peer }(i + 7)
 	}
+	isNew, i := true, 9
+	_ = isNew
 	return i
 }
