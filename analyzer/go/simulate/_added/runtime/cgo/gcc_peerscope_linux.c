@@ -1,7 +1,9 @@
 // Counts the syncs of C code, for which inotify has no event. These functions take the place of those of the C library.
 // They are weak, because the program may have its own.
 
+#ifndef _GNU_SOURCE
 #define _GNU_SOURCE
+#endif
 #include <stdint.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
