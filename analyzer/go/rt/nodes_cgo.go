@@ -6,7 +6,9 @@
 package rt
 
 import (
+	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strconv"
 	"syscall"
@@ -14,14 +16,19 @@ import (
 
 // codeInC is what a scenario knows about the C code that runs during it.
 type codeInC struct {
-	root      string          // Has the disks of all nodes.
-	watch     *directoryWatch // From the first call of C until one has used a file.
-	isRunning bool
-	isCalled  bool
-	syncs     uint32 // The count of all its syncs at the latest poll.
+	root         string          // Has the disks of all nodes.
+	watch        *directoryWatch // From the first call of C until one has used a file.
+	isRunning    bool
+	isCalled     bool
+	hasMovedDisk bool
+	syncs        uint32 // The count of all its syncs at the latest poll.
 	// nowhere is the working directory of C code outside the nodes and clients, as a descriptor. Its relative paths may
 	// be meant for a node, and must not change the files of the test's package.
 	nowhere int
+	// openCalls counts the calls of such code that have not returned. Meanwhile, nowhere replaces testDirectory.
+	openCalls     int
+	testDirectory int
+	wasNowhere    bool
 	// usesFiles is also set if that cannot be observed.
 	usesFiles bool
 	// Finalizers must not close the databases of a crashed node: SQLite would remove the journal of the restarted one.
@@ -43,6 +50,9 @@ func (w *world) watchC(root string) {
 
 func (w *world) stopWatchingC() {
 	runtime.PeerscopeAroundC = nil
+	for w.c.openCalls > 0 {
+		w.c.leaveNowhere()
+	}
 	w.c.closeWatch()
 	syscall.Close(w.c.nowhere)
 }
@@ -65,13 +75,40 @@ func (w *world) aroundC(isBefore bool) {
 		w.noteFilesOfC(hasRun)
 	}
 	if runtime.PeerscopeOwnNode() == nil {
-		disks := &runtime.PeerscopeDisks
-		disks.Entered = disks.TestDirectory
 		if isBefore {
-			disks.Entered = c.nowhere
+			c.enterNowhere()
+		} else {
+			c.leaveNowhere()
 		}
-		disks.Enter(disks.Entered)
 	}
+}
+
+// enterNowhere lasts until the outermost call returns, although a callback may call C again, or block.
+func (c *codeInC) enterNowhere() {
+	c.wasNowhere = true
+	c.openCalls++
+	if c.openCalls == 1 {
+		c.testDirectory = runtime.PeerscopeDisks.TestDirectory
+		enterTestDirectory(c.nowhere)
+	}
+}
+
+func (c *codeInC) leaveNowhere() {
+	// The call may have begun before the scenario.
+	if c.openCalls == 0 {
+		return
+	}
+	c.openCalls--
+	if c.openCalls == 0 {
+		enterTestDirectory(c.testDirectory)
+	}
+}
+
+func enterTestDirectory(directory int) {
+	disks := &runtime.PeerscopeDisks
+	disks.TestDirectory = directory
+	disks.Entered = directory
+	disks.Enter(directory)
 }
 
 func (w *world) noteFilesOfC(hasRun bool) {
@@ -148,9 +185,19 @@ func (h *host) releaseLocksOfC() {
 	if h.c.usesFiles || h.hasLocked {
 		refuseIf(renewOpenFiles(privateCopy(h.disk.root)))
 	}
-	if h.c.usesFiles && h.starts > 0 {
+	if h.c.usesFiles && h.starts > 0 && hasEmptyFile(privateCopy(h.disk.root)) {
 		h.moveDisk()
 	}
+}
+
+// hasEmptyFile reports whether a directory may have a file that only serves as a lock. Without one, a node keeps its
+// path, as it would on a real machine.
+func hasEmptyFile(directory string) (found bool) {
+	filepath.Walk(directory, func(_ string, info fs.FileInfo, err error) error {
+		found = found || err == nil && info.Mode().IsRegular() && info.Size() == 0
+		return nil
+	})
+	return found
 }
 
 // moveDisk gives the node's files new paths, because LevelDB and RocksDB keep their locks in static variables, by path.
@@ -165,6 +212,7 @@ func (h *host) moveDisk() {
 		os.Remove(link)
 		refuseIf(os.Symlink(moved, link))
 	}
+	h.c.hasMovedDisk = true
 	h.shell = shell(moved)
 	h.disk.root = h.shell.core()
 }
@@ -190,5 +238,13 @@ func (w *world) noteMemoryOfC() {
 	if len(w.c.crashed) > 0 {
 		Gap(lineOf(w.Start), "a restart of the C code (cgo), because its static variables survive a crash; "+
 			"if they cause the failure, set `Without: []nodes.Fault{nodes.Crashes}`")
+	}
+	if w.c.hasMovedDisk {
+		Gap(lineOf(w.Start), "a restart with the same n.Dir, because C code (cgo) may keep a lock by its path; "+
+			"if the node compares paths from before a crash, make those relative to n.Dir")
+	}
+	if w.c.wasNowhere {
+		Gap(lineOf(w.Start), "the relative paths of C code (cgo) outside the nodes and clients, because it works in an empty "+
+			"directory; if it misses a file, use an absolute path")
 	}
 }

@@ -65,18 +65,28 @@ type recordOrigin struct {
 
 // linesByCall has the latest line of each such call, by its program counter. A record that is made for that call
 // elsewhere is a copy, which a handler has rebuilt on a goroutine of its own.
-var linesByCall table[*slogLine]
+var linesByCall table[*callLine]
+
+type callLine struct {
+	line *slogLine
+	task *G
+}
 
 func rememberCall(pc uintptr, line *slogLine) {
 	rec.Lock()
 	defer rec.Unlock()
-	linesByCall.put(uint64(pc), line)
+	linesByCall.put(uint64(pc), &callLine{line, knownTask()})
 }
 
 func lineOfCall(pc uintptr) *slogLine {
 	rec.Lock()
 	defer rec.Unlock()
-	return linesByCall.get(uint64(pc))
+	latest := linesByCall.get(uint64(pc))
+	// A logger that collects its lines, and makes their records later in the same goroutine, has no copies.
+	if latest == nil || latest.task == knownTask() {
+		return nil
+	}
+	return latest.line
 }
 
 func isOnStack(pc uintptr) bool {

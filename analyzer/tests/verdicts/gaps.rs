@@ -41,6 +41,9 @@ fn a_rule_whose_lines_are_not_recorded_is_no_pass() {
         project.expect(&format!("{SEARCH} -n 1 -- $TESTS -run {test}"), status, expected);
     };
     search("Guarded", "decided", 2, "^not checked: rule `once`.*Enabled returns false\n; could not check rule `once`");
+    search("Guarded", "kind:lock.acquire", 0, "not Enabled");
+    project.write("peerscope.toml", "rule = [{ name = 'one-value', each = 'decided', same = 'value' }]");
+    project.expect(&format!("{SEARCH} -n 1 -- $TESTS -run Collected"), 1, "one-value");
     search("Dependency", "dialed", 2, "^not checked: rule `once`.*a dependency's line \"dialed\"");
     search("Dependency", "port>0", 0, "^not checked: rule `once`, for a dependency's line");
     search("Dependency", "listens", 0, "not not checked: rule");

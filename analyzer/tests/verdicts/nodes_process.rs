@@ -52,6 +52,7 @@ fn a_relative_path_reaches_neither_the_package_nor_another_node() {
     for (test, who) in [
         ("ClimbsInC", "C code of a node"),
         ("StraysInPool", "C code of a task outside the nodes"),
+        ("CallsBackInPool", "C code of a task outside the nodes"),
         ("VisitsOtherNode", "a node"),
     ] {
         let line = format!("mkdir -p .tmp && TMPDIR=$PWD/.tmp {}", run("kill", test));
@@ -78,6 +79,7 @@ fn a_crash_releases_the_locks_of_c_and_reports_what_it_cannot_do() {
     project.expect(&run("kill", "LocksInC"), 0, "^1 passed\nnot C code");
     project.expect(&run("kill", "LocksInGo"), 0, "^1 passed");
     project.expect(&run("kill", "LocksByPath"), 0, "^1 passed");
+    project.expect(&run("kill", "KeepsItsPath"), 0, "^1 passed");
     project.expect(&run("kill", "CannotCopyLock"), 2, "cannot simulate: the disk of a node .*file too large");
     project.expect(&run("kill", "StaticInC"), 1, "already open\n^not checked: a restart of the C code");
     project.expect(&run("fuse", "WritesInC"), 0, "^not checked: crashes during a call of C code");

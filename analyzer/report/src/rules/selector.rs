@@ -89,6 +89,10 @@ impl Selector {
         self.plain.may_match_unseen(description) && required.all(|it| it.query.may_match_unseen(description))
     }
 
+    pub(super) fn may_match_log(&self) -> bool {
+        self.plain.may_match_log()
+    }
+
     /// Returns the fields on the left of its comparisons.
     pub(super) fn fields(&self) -> impl Iterator<Item = &str> {
         self.comparisons.iter().map(|comparison| comparison.field.as_str())

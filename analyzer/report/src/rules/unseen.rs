@@ -16,6 +16,9 @@ const LINE: &str = "unseen_line.";
 
 /// Returns the description of the lines that `selector` may miss.
 pub(super) fn lines<'t>(trace: &'t Trace, selector: &Selector) -> Option<&'t str> {
+    if !selector.may_match_log() {
+        return None;
+    }
     let mut keys = vec![LINES.to_owned()];
     keys.extend(selector.fields().chain(["topic"]).map(|name| format!("{FIELD}{name}")));
     first_of(trace, &keys).or_else(|| single_line(trace, selector))

@@ -83,6 +83,11 @@ impl Query {
         self.words.iter().all(|word| word.is_negated || word.condition.may_hold_for_unseen(&description))
     }
 
+    /// Whether it could match any log line.
+    pub(crate) fn may_match_log(&self) -> bool {
+        self.words.iter().all(|word| word.is_negated || word.condition.may_hold_for_log())
+    }
+
     fn accepts<'t>(&self, word: &Word, facts: &Facts<'t>, event: Event<'t>, texts: Option<&Texts>) -> bool {
         let has_text = |text: &str| match texts.and_then(|texts| texts.of(event.id())) {
             Some(known) if self.has_log_text => known.contains(text),

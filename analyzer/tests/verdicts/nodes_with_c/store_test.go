@@ -58,8 +58,8 @@ func TestComputesInC(t *testing.T) {
 	nodes.Scenario(t, system(save, func(*nodes.Node) {}))
 }
 
-// inPool returns a function that calls Save in a goroutine of no node.
-func inPool(t *testing.T) func(path, text string) {
+// inPool returns a function that calls save in a goroutine of no node.
+func inPool(t *testing.T, save func(path, text string)) func(path, text string) {
 	jobs := make(chan func())
 	t.Cleanup(func() { close(jobs) })
 	go func() {
@@ -70,18 +70,33 @@ func inPool(t *testing.T) func(path, text string) {
 	return func(path, text string) {
 		done := make(chan bool, 1)
 		jobs <- func() {
-			Save(path, text)
+			save(path, text)
 			done <- true
 		}
 		<-done
 	}
 }
 
-func TestWritesInPool(t *testing.T) { nodes.Scenario(t, system(inPool(t), func(*nodes.Node) {})) }
+func TestWritesInPool(t *testing.T) { nodes.Scenario(t, system(inPool(t, Save), func(*nodes.Node) {})) }
 
 func TestStraysInPool(t *testing.T) {
-	save := inPool(t)
+	save := inPool(t, Save)
 	nodes.Scenario(t, killed(func(*nodes.Node) { save("stray", "") }))
+}
+
+func TestCallsBackInPool(t *testing.T) {
+	save := inPool(t, SaveAfterCallback)
+	nodes.Scenario(t, killed(func(*nodes.Node) { save("stray", "") }))
+}
+
+func TestKeepsItsPath(t *testing.T) {
+	var paths []string
+	nodes.Scenario(t, killed(func(n *nodes.Node) {
+		Save(n.Dir+"/manifest", n.Dir)
+		paths = append(paths, n.Dir)
+		require(n.Dir == paths[0], "the node has moved")
+	}))
+	require(len(paths) > 1, "the node has not restarted")
 }
 
 // TestClimbsInC would otherwise leave the temporary directory.

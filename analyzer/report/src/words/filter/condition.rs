@@ -95,6 +95,13 @@ impl Condition {
         }
     }
 
+    pub(super) fn may_hold_for_log(&self) -> bool {
+        match self {
+            Condition::Key(Key::Kind, values) => values.iter().any(|it| Key::Kind.accepts("log", it)),
+            _ => true,
+        }
+    }
+
     /// `has_text` searches the descriptions of `event`.
     pub(super) fn holds<'t>(&self, facts: &Facts<'t>, event: Event<'t>, has_text: &dyn Fn(&str) -> bool) -> bool {
         match self {
