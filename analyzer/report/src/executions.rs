@@ -1,6 +1,5 @@
 //! Which lines a simulated run has executed, and with which values. `docs/design/values.md` describes the design.
 
-mod answers;
 mod contexts;
 mod counts;
 pub mod files;
@@ -13,7 +12,6 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-pub use self::answers::{Answers, TOPIC};
 pub use self::contexts::{Contexts, Who};
 pub use self::counts::{Column, Counts};
 use self::files::{Extent, Moment, Site, Steps, Table};

@@ -3,9 +3,13 @@
 //! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
 
 #[doc(hidden)]
+pub mod answers;
+#[doc(hidden)]
 pub mod diff;
 #[doc(hidden)]
 pub mod executions;
+#[doc(hidden)]
+pub mod forwards;
 #[doc(hidden)]
 pub mod html;
 mod project_files;

@@ -9,7 +9,7 @@ pub mod ci;
 pub mod custom;
 #[doc(hidden)]
 pub mod escape;
-mod excerpt;
+pub(crate) mod excerpt;
 #[doc(hidden)]
 pub mod explain;
 mod groups;
@@ -33,7 +33,7 @@ pub mod search;
 pub mod state;
 #[doc(hidden)]
 pub mod stuck;
-mod style;
+pub(crate) mod style;
 #[doc(hidden)]
 pub mod template;
 pub(crate) mod text;

@@ -115,7 +115,8 @@ fn environment_variables_are_documented() {
     let source: String = files(&CRATES, "rs").iter().filter(|file| !file.ends_with(file!())).map(read).collect();
     // Tests pass the `TEST_` variables to their own child processes.
     let names = between(&source, "\"PEERSCOPE_", "\"")
-        .filter(|name| !name.starts_with("TEST_") && name.chars().all(|c| c.is_ascii_uppercase() || c == '_'));
+        .filter(|name| !name.is_empty() && !name.starts_with("TEST_"))
+        .filter(|name| name.chars().all(|c| c.is_ascii_uppercase() || c == '_'));
     let pages = read("docs/reference/configuration.md") + &read("CONTRIBUTING.md");
     assert_documented(&pages, names.map(|name| format!("PEERSCOPE_{name}")), 10);
 }

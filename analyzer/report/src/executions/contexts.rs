@@ -5,7 +5,6 @@ use rustc_hash::FxHashMap;
 
 use super::files::Moment;
 use crate::model::{ClusterId, Event, EventId, PeerId, TaskId, TestId, Trace};
-use crate::words::names;
 
 /// Whose line it is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,22 +38,6 @@ impl Who {
     /// Whether it belongs to one of these tests. What belongs to no test may serve any.
     pub(crate) fn is_in(&self, tests: &[TestId]) -> bool {
         self.test.is_none_or(|own| tests.contains(&own))
-    }
-
-    /// Such as `cluster 101, peer 0, term 3`. Without a peer, it is the task.
-    pub fn describe(&self, trace: &Trace) -> String {
-        let mut parts = Vec::new();
-        // A lab's only cluster has a name that nobody has chosen.
-        if let Some(cluster) = self.cluster.filter(|_| trace.clusters().len() > 1) {
-            parts.push(format!("cluster {}", names::name(&trace.clusters().name(cluster))));
-        }
-        match (self.peer, self.task) {
-            (Some(peer), _) => parts.push(names::peer(trace, peer)),
-            (None, Some(task)) => parts.push(names::task(trace, task)),
-            (None, None) => {}
-        }
-        parts.extend(self.term.map(|term| format!("term {}", term.0)));
-        parts.join(", ")
     }
 }
 

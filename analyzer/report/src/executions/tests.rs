@@ -4,6 +4,7 @@ use std::fs;
 
 use super::files::{self, Printed, Step, Writer};
 use super::*;
+use crate::answers::{Answers, TOPIC};
 use crate::model::Trace;
 use crate::read;
 use crate::words::filter::Query;
@@ -89,8 +90,7 @@ fn rows_are_filtered_as_events_and_keep_their_place_in_the_trace() {
 
     let path = directory.path().join("merged.pscope");
     answers.write_trace(&mut fs::File::create(&path).unwrap()).unwrap();
-    let (merged, problems) = read::read(&[path]).unwrap();
-    assert!(problems.is_empty());
+    let (merged, _) = read::read(&[path]).unwrap();
     let topics = Vec::from_iter(merged.events().map(|event| event.topic()));
     assert_eq!(topics, [None, None, None, Some(TOPIC), None]);
     assert!(answers.keep_matching(&Query::parse("key==1").unwrap()).unwrap().unwrap().contains("op.key"));

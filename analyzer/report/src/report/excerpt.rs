@@ -13,7 +13,7 @@ const MAX_LINE: usize = 160;
 const COPY_TIME: Duration = Duration::from_secs(2);
 
 /// Quotes source lines, and caches each file that it reads.
-pub(super) struct Excerpts {
+pub(crate) struct Excerpts {
     root: Option<PathBuf>,
     files: HashMap<String, Option<String>>,
     /// When the run was recorded. A file that has changed since is not quoted.
@@ -22,17 +22,17 @@ pub(super) struct Excerpts {
 
 impl Excerpts {
     /// Only files under `root` are quoted, after resolving symbolic links.
-    pub(super) fn new(root: Option<&Path>) -> Self {
+    pub(crate) fn new(root: Option<&Path>) -> Self {
         Excerpts { root: root.and_then(|root| fs::canonicalize(root).ok()), files: HashMap::new(), recorded: None }
     }
 
     /// Leaves out the files that were edited after this trace file was written.
-    pub(super) fn unchanged_since(self, trace: Option<&str>) -> Self {
+    pub(crate) fn unchanged_since(self, trace: Option<&str>) -> Self {
         Excerpts { recorded: trace.and_then(|trace| fs::metadata(trace).ok()?.modified().ok()), ..self }
     }
 
     /// The line that `src` ("file:line") names, without its indentation.
-    pub(super) fn line(&mut self, src: &str) -> Option<String> {
+    pub(crate) fn line(&mut self, src: &str) -> Option<String> {
         let root = self.root.as_deref()?;
         let (file, line) = split(src)?;
         let text = self.files.entry(file.to_owned()).or_insert_with(|| read(root, file, self.recorded)).as_deref()?;
@@ -41,7 +41,7 @@ impl Excerpts {
     }
 
     /// The lines of `file` that are at most `distance` from `line`, with their numbers and indentation.
-    pub(super) fn around(&mut self, file: &str, line: usize, distance: usize) -> Vec<(usize, String)> {
+    pub(crate) fn around(&mut self, file: &str, line: usize, distance: usize) -> Vec<(usize, String)> {
         let text = self.root.as_deref().and_then(|root| read(root, file, self.recorded)).unwrap_or_default();
         let near = (1..).zip(text.lines()).filter(|(number, _)| line.abs_diff(*number) <= distance);
         near.map(|(number, text)| (number, super::escape::clip(text, MAX_LINE).into_owned())).collect()
@@ -49,7 +49,7 @@ impl Excerpts {
 }
 
 /// Returns the file and line that `src` ("file:line") names, if the file may be quoted.
-pub(super) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
+pub(crate) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     let (file, line) = split(src)?;
     let whole = fs::canonicalize(root).ok()?;
     let found = find(&whole, file)?;
@@ -58,7 +58,7 @@ pub(super) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     (line > 0).then(|| (root.join(below), line))
 }
 
-pub(super) fn split(src: &str) -> Option<(&str, usize)> {
+pub(crate) fn split(src: &str) -> Option<(&str, usize)> {
     let (file, line) = src.rsplit_once(':')?;
     Some((file, line.parse().ok()?))
 }

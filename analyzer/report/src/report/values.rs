@@ -11,18 +11,16 @@ mod contrast;
 mod costs;
 #[doc(hidden)]
 pub mod diagram;
-mod files;
-#[doc(hidden)]
-pub mod forwards;
+pub(crate) mod files;
 mod lines;
-mod links;
-mod log;
+pub(crate) mod links;
+pub(crate) mod log;
 mod loops;
 #[doc(hidden)]
 pub mod obvious;
 mod omissions;
 mod origins;
-mod program;
+pub(crate) mod program;
 mod questions;
 mod requests;
 mod restores;
@@ -57,9 +55,9 @@ const MAX_NAME: usize = 48;
 
 /// The last statements of a run.
 pub struct Replay {
-    log: Log,
+    pub(crate) log: Log,
     /// It also has the steps of the whole run.
-    directory: PathBuf,
+    pub(crate) directory: PathBuf,
 }
 
 /// One execution of a statement. Later steps have greater IDs.
@@ -223,7 +221,7 @@ impl Replay {
     }
 
     /// As [`Replay::text`], without the type in an interface.
-    fn plain_text(&self, record: Record) -> Option<String> {
+    pub(crate) fn plain_text(&self, record: Record) -> Option<String> {
         let (kind, number) = (&*self.log.program.type_of(record.shown_type())?.kind, record.summary());
         // The record of an entry has its key, and its operand is the value.
         let is_key = record.is(Kind::ReadEntry) || record.is(Kind::WriteEntry);

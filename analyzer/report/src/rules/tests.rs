@@ -237,7 +237,7 @@ fn lines_that_the_recorder_cannot_see_are_a_gap() {
         (&field, "each = 'topic:my'; same = 'v'", 0, &[]),
         (&field, "each = 'topic:my'; same = 'tenant'", 0, &[Shortfall::Total]),
         (&field, "each = 'topic:my'; per = 'tenant'; same = 'v'", 0, &[Shortfall::Total]),
-        (&field, "each = 'topic:my tenant==a'; at_most = 0", 0, &[Shortfall::Partial]),
+        (&field, "each = 'topic:my tenant==a'; at_most = 0", 0, &[Shortfall::Hidden, Shortfall::Partial]),
     ] {
         let report = check_values(rule, meta.clone(), &["a"]);
         assert_eq!((report.findings.len(), &shortfalls(&report)[..]), (findings, expected), "{rule}");

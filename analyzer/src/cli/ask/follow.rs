@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use peerscope_report::forwards::output::{Answer, Limit};
+use peerscope_report::forwards::{self, Question, Recording, Sought};
 use peerscope_report::report::values::Replay;
-use peerscope_report::report::values::forwards::output::{Answer, Limit};
-use peerscope_report::report::values::forwards::{self, Question, Recording, Sought};
 
 use super::lines::find_peers;
 use super::run::{self, Run};

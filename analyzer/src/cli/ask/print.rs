@@ -5,7 +5,8 @@ use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use peerscope_report::executions::{self, Answers, Execution, Executions, Numbering, Recording, Who, split};
+use peerscope_report::answers::{Answers, TOPIC};
+use peerscope_report::executions::{Execution, Executions, Numbering, Recording, Who, split};
 use serde_json::json;
 
 use super::run::{self, Run};
@@ -254,7 +255,7 @@ fn ends<T>(rows: &[T], first: Option<usize>, last: Option<usize>) -> Vec<&T> {
 
 /// Replaces the previous answer in `folder`.
 fn save(answers: &Answers<'_>, folder: &Path) -> io::Result<Option<PathBuf>> {
-    let path = folder.join(format!("{}.pscope", executions::TOPIC));
+    let path = folder.join(format!("{TOPIC}.pscope"));
     if answers.rows.is_empty() {
         let _ = fs::remove_file(path);
         return Ok(None);

@@ -1,3 +1,5 @@
+//! Decides twice, in lines that a feature of `tracing` removes.
+
 #[test]
 fn decides_twice() {
     use tracing_subscriber::prelude::*;

@@ -1,3 +1,5 @@
+//! A function that the tests of two targets check.
+
 pub fn double(n: u32) -> u32 {
     n + 2
 }

@@ -14,20 +14,20 @@ use crate::executions::files::Site;
 const STATEMENTS: &str = "values.statements";
 const RECORDS: &str = "values.records";
 const TYPES: &str = "values.types";
-pub(super) const TEXTS: &str = "values.texts";
+pub(crate) const TEXTS: &str = "values.texts";
 const MAX_BYTES: u64 = 256 << 20;
 
-pub(super) fn exist(directory: &Path) -> bool {
+pub(crate) fn exist(directory: &Path) -> bool {
     directory.join(RECORDS).is_file()
 }
 
-pub(super) fn read(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn read(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     File::open(path)?.take(max_bytes).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
-pub(super) fn load(directory: &Path) -> Result<Log, String> {
+pub(crate) fn load(directory: &Path) -> Result<Log, String> {
     let blame = |name: &str, why: String| {
         format!("{}: {why}; run `peerscope test --simulate` again", directory.join(name).display())
     };

@@ -18,7 +18,7 @@ use crate::model::{Event, EventId, PeerScope, TaskId, Trace};
 const MAX_EVENTS_BACK: usize = 200;
 const MAX_STEPS_BACK: usize = 10_000;
 
-pub(super) fn number_of(trace: &Trace, task: TaskId) -> Option<u64> {
+pub(crate) fn number_of(trace: &Trace, task: TaskId) -> Option<u64> {
     trace.tasks().id(task).to_string().parse().ok()
 }
 
@@ -29,12 +29,12 @@ fn task_of(log: &Log, event: Event<'_>) -> Option<u64> {
 }
 
 /// The step during which `event` was recorded.
-pub(super) fn step_of(log: &Log, event: Event<'_>) -> Option<Number> {
+pub(crate) fn step_of(log: &Log, event: Event<'_>) -> Option<Number> {
     log.current_step(task_of(log, event)?, log.after_events(event.id().0 + 1))
 }
 
 /// As [`step_of`], or the last step before that on the event's line. A change of state is recorded when its lock is released.
-pub(super) fn cause_of(log: &Log, event: Event<'_>) -> Option<Number> {
+pub(crate) fn cause_of(log: &Log, event: Event<'_>) -> Option<Number> {
     let steps = log.steps_of_task(task_of(log, event)?, 0..log.after_events(event.id().0 + 1));
     let is_there = |step: &&Number| log.statement(**step).map(|it| &*it.src) == event.src();
     // Some steps of a service are recorded just before their statement.
@@ -73,14 +73,14 @@ fn pair_sends(trace: &Trace) -> FxHashMap<EventId, EventId> {
 }
 
 /// The two ends of an RPC.
-pub(super) struct Call {
+pub(crate) struct Call {
     /// The step that made it.
-    pub(super) caller: Option<Number>,
+    pub(crate) caller: Option<Number>,
     /// The call of the handler.
-    pub(super) handler: Option<Number>,
+    pub(crate) handler: Option<Number>,
 }
 
-pub(super) struct Links<'r> {
+pub(crate) struct Links<'r> {
     log: &'r Log,
     trace: &'r Trace,
     tasks: FxHashMap<u64, TaskId>,
@@ -93,7 +93,7 @@ pub(super) struct Links<'r> {
 }
 
 impl<'r> Links<'r> {
-    pub(super) fn new(log: &'r Log, trace: &'r Trace) -> Links<'r> {
+    pub(crate) fn new(log: &'r Log, trace: &'r Trace) -> Links<'r> {
         let tasks = trace.tasks().ids().filter_map(|task| Some((number_of(trace, task)?, task))).collect();
         Links { log, trace, tasks, sends: OnceCell::new(), rpcs: OnceCell::new(), starts: OnceCell::new() }
     }
@@ -110,29 +110,29 @@ impl<'r> Links<'r> {
     }
 
     /// The last event of the task of `step` before it.
-    pub(super) fn last_event(&self, step: Number) -> Option<EventId> {
+    pub(crate) fn last_event(&self, step: Number) -> Option<EventId> {
         self.events_before(step).next().map(Event::id)
     }
 
     /// The name of the peer that a step ran on.
-    pub(super) fn peer(&self, step: Number) -> Option<String> {
+    pub(crate) fn peer(&self, step: Number) -> Option<String> {
         let peer = self.events_before(step).next()?.peer()?;
         Some(self.trace.peers().name(peer).into_owned())
     }
 
     /// The send of the value that was last received before the record `moment`.
-    pub(super) fn send_event(&self, moment: Number) -> Option<EventId> {
+    pub(crate) fn send_event(&self, moment: Number) -> Option<EventId> {
         let received = self.events_before(moment).find(|event| event.kind() == Some(Kind::ChanReceived))?;
         self.sends.get_or_init(|| pair_sends(self.trace)).get(&received.id()).copied()
     }
 
     /// The step of that send.
-    pub(super) fn sender(&self, moment: Number) -> Option<Number> {
+    pub(crate) fn sender(&self, moment: Number) -> Option<Number> {
         step_of(self.log, self.trace.event(self.send_event(moment)?))
     }
 
     /// If the value that was last received before the record `moment` is a committed entry, returns the step that submitted it.
-    pub(super) fn submitter(&self, moment: Number) -> Option<Option<Number>> {
+    pub(crate) fn submitter(&self, moment: Number) -> Option<Option<Number>> {
         let trace = self.trace;
         let received = self.events_before(moment).find(|event| event.kind() == Some(Kind::ChanReceived))?;
         let entry = |event: Event<'r>, step: &str| {
@@ -194,13 +194,13 @@ impl<'r> Links<'r> {
     }
 
     /// The `go` statement that started the task of `step`.
-    pub(super) fn spawner(&self, step: Number) -> Option<Number> {
+    pub(crate) fn spawner(&self, step: Number) -> Option<Number> {
         let task = *self.tasks.get(&self.log.get(step)?.task())?;
         step_of(self.log, self.trace.event(self.trace.lifetime(task).spawn?))
     }
 
     /// The RPC of the last event of this kind before the record `moment`.
-    pub(super) fn rpc(&self, kind: Kind, moment: Number) -> Option<Call> {
+    pub(crate) fn rpc(&self, kind: Kind, moment: Number) -> Option<Call> {
         let rpcs = self.rpcs.get_or_init(|| {
             Rpcs::new(self.trace)
                 .all()

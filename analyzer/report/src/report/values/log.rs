@@ -11,19 +11,19 @@ use rustc_hash::FxHashMap;
 use super::program::{Program, Statement};
 
 /// The size of a record, and of the header.
-pub(super) const RECORD_BYTES: usize = 48;
+pub(crate) const RECORD_BYTES: usize = 48;
 /// How many records the ring holds.
-pub(super) const WINDOW: usize = 2 << 20;
+pub(crate) const WINDOW: usize = 2 << 20;
 /// How many executions of a statement, or steps of a call, are looked at.
-pub(super) const MAX_STEPS: usize = 100_000;
+pub(crate) const MAX_STEPS: usize = 100_000;
 const VERSION: u64 = 1;
 const ADDRESS_MASK: u64 = (1 << 48) - 1;
 
 /// The number of a record, from 1. A step is known by its record, and a call by its first step.
-pub(super) type Number = u32;
+pub(crate) type Number = u32;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Enter = 1,
     Leave,
     Step,
@@ -34,28 +34,28 @@ pub(super) enum Kind {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Record([u64; 6]);
+pub(crate) struct Record([u64; 6]);
 
 impl Record {
-    pub(super) fn is(self, kind: Kind) -> bool {
+    pub(crate) fn is(self, kind: Kind) -> bool {
         self.0[0] >> 60 == kind as u64
     }
 
-    pub(super) fn is_step(self) -> bool {
+    pub(crate) fn is_step(self) -> bool {
         self.is(Kind::Enter) || self.is(Kind::Step)
     }
 
-    pub(super) fn is_write(self) -> bool {
+    pub(crate) fn is_write(self) -> bool {
         self.is(Kind::Write) || self.is(Kind::WriteEntry)
     }
 
     /// Its statement or operand.
-    pub(super) fn id(self) -> u32 {
+    pub(crate) fn id(self) -> u32 {
         (self.0[0] << 4 >> 36) as u32
     }
 
     /// How many events the trace had by then.
-    pub(super) fn events(self) -> u32 {
+    pub(crate) fn events(self) -> u32 {
         self.0[0] as u32
     }
 
@@ -64,77 +64,77 @@ impl Record {
         (self.0[1] >> 32) as u32
     }
 
-    pub(super) fn step(self) -> Number {
+    pub(crate) fn step(self) -> Number {
         self.0[1] as u32
     }
 
     /// Of a step, the step that made its call.
-    pub(super) fn caller(self) -> Number {
+    pub(crate) fn caller(self) -> Number {
         (self.0[2] >> 32) as u32
     }
 
     /// Of a step, its call.
-    pub(super) fn frame(self) -> Number {
+    pub(crate) fn frame(self) -> Number {
         self.0[2] as u32
     }
 
-    pub(super) fn task(self) -> u64 {
+    pub(crate) fn task(self) -> u64 {
         self.0[3]
     }
 
-    pub(super) fn ts(self) -> u64 {
+    pub(crate) fn ts(self) -> u64 {
         self.0[4]
     }
 
     /// Of a round, how many before it were left out because they only repeated themselves.
-    pub(super) fn skipped_rounds(self) -> usize {
+    pub(crate) fn skipped_rounds(self) -> usize {
         self.0[5] as u32 as usize
     }
 
     /// Of a step, the latest event with the same test and peer, numbered from 1.
-    pub(super) fn context(self) -> u32 {
+    pub(crate) fn context(self) -> u32 {
         (self.0[5] >> 32) as u32
     }
 
     /// Of a value, where it is stored; of an entry, its map.
-    pub(super) fn address(self) -> u64 {
+    pub(crate) fn address(self) -> u64 {
         self.0[2] & ADDRESS_MASK
     }
 
-    pub(super) fn declared_type(self) -> u16 {
+    pub(crate) fn declared_type(self) -> u16 {
         (self.0[2] >> 48) as u16
     }
 
     /// Differs from the declared type for an interface.
-    pub(super) fn shown_type(self) -> u16 {
+    pub(crate) fn shown_type(self) -> u16 {
         (self.0[5] >> 48) as u16
     }
 
     /// The value itself, a length, an address or a hash.
-    pub(super) fn summary(self) -> u64 {
+    pub(crate) fn summary(self) -> u64 {
         self.0[3]
     }
 
     /// Of a slice, the address of its first element.
-    pub(super) fn elements(self) -> u64 {
+    pub(crate) fn elements(self) -> u64 {
         self.0[4] & ADDRESS_MASK
     }
 
     /// A short string, or both ends of a long one.
-    pub(super) fn text(self) -> [u8; 14] {
+    pub(crate) fn text(self) -> [u8; 14] {
         std::array::from_fn(|index| self.0[4 + index / 8].to_le_bytes()[index % 8])
     }
 }
 
 /// A write to memory or to a map.
-pub(super) struct Write {
-    pub(super) number: Number,
-    pub(super) range: Range<u64>,
+pub(crate) struct Write {
+    pub(crate) number: Number,
+    pub(crate) range: Range<u64>,
 }
 
 #[derive(Default)]
-pub(super) struct Log {
-    pub(super) program: Program,
+pub(crate) struct Log {
+    pub(crate) program: Program,
     records: Vec<Record>,
     /// The number of the first record that the ring still held.
     first: Number,
@@ -155,7 +155,7 @@ fn words(bytes: &[u8]) -> Record {
 }
 
 /// How many records were written to the log with this header, including those that were overwritten.
-pub(super) fn count(header: &[u8]) -> Result<u32, String> {
+pub(crate) fn count(header: &[u8]) -> Result<u32, String> {
     match words(header).0 {
         [count, VERSION, ..] if count < u32::MAX.into() => Ok(count as u32),
         _ => Err("it is not a log of values of version 1".into()),
@@ -163,7 +163,7 @@ pub(super) fn count(header: &[u8]) -> Result<u32, String> {
 }
 
 impl Log {
-    pub(super) fn parse(program: Program, bytes: &[u8]) -> Result<Log, String> {
+    pub(crate) fn parse(program: Program, bytes: &[u8]) -> Result<Log, String> {
         let count = count(bytes)? as usize;
         let kept = count.min(WINDOW);
         let ring = bytes.get(RECORD_BYTES..(kept + 1) * RECORD_BYTES).ok_or("it is cut off")?;
@@ -195,25 +195,25 @@ impl Log {
         }
     }
 
-    pub(super) fn first(&self) -> Number {
+    pub(crate) fn first(&self) -> Number {
         self.first
     }
 
     /// One more than the last record.
-    pub(super) fn end(&self) -> Number {
+    pub(crate) fn end(&self) -> Number {
         self.first + self.records.len() as Number
     }
 
-    pub(super) fn get(&self, number: Number) -> Option<Record> {
+    pub(crate) fn get(&self, number: Number) -> Option<Record> {
         self.records.get(number.checked_sub(self.first)? as usize).copied()
     }
 
-    pub(super) fn statement(&self, step: Number) -> Option<&Statement> {
+    pub(crate) fn statement(&self, step: Number) -> Option<&Statement> {
         self.program.statement(self.get(step).filter(|record| record.is_step())?.id())
     }
 
     /// The first record after the trace had this many events.
-    pub(super) fn after_events(&self, events: u32) -> Number {
+    pub(crate) fn after_events(&self, events: u32) -> Number {
         self.first + self.records.partition_point(|record| record.events() < events) as Number
     }
 
@@ -224,78 +224,78 @@ impl Log {
     }
 
     /// The values that a step read and wrote.
-    pub(super) fn values(&self, step: Number) -> impl Iterator<Item = (Number, Record)> {
+    pub(crate) fn values(&self, step: Number) -> impl Iterator<Item = (Number, Record)> {
         self.following(step).take_while(|(_, record)| !record.is_step() && !record.is(Kind::Leave))
     }
 
-    pub(super) fn value(&self, step: Number, operand: u32) -> Option<(Number, Record)> {
+    pub(crate) fn value(&self, step: Number, operand: u32) -> Option<(Number, Record)> {
         self.values(step).find(|(_, record)| record.id() == operand)
     }
 
-    pub(super) fn next_in_call(&self, step: Number) -> Option<Number> {
+    pub(crate) fn next_in_call(&self, step: Number) -> Option<Number> {
         self.following(step).find(|(_, record)| record.is_step()).map(|(number, _)| number)
     }
 
     /// `step`, and the earlier ones of its call.
-    pub(super) fn back_in_call(&self, step: Number) -> impl Iterator<Item = Number> {
+    pub(crate) fn back_in_call(&self, step: Number) -> impl Iterator<Item = Number> {
         successors(Some(step), |step| Some(self.get(self.get(*step)?.previous())?.step()).filter(|it| it < step))
     }
 
     /// `step`, and the steps whose calls it is in.
-    pub(super) fn stack(&self, step: Number) -> impl Iterator<Item = Number> {
+    pub(crate) fn stack(&self, step: Number) -> impl Iterator<Item = Number> {
         successors(Some(step), |step| Some(self.get(*step)?.caller()).filter(|it| (self.first..*step).contains(it)))
     }
 
-    pub(super) fn steps_of_statement(&self, statement: u32, within: Range<Number>) -> &[Number] {
+    pub(crate) fn steps_of_statement(&self, statement: u32, within: Range<Number>) -> &[Number] {
         between(self.steps_by_statement.get(&statement), within)
     }
 
     /// The last execution of `statement` in the call of `step`, before it.
-    pub(super) fn last_in_call(&self, statement: u32, step: Number) -> Option<Number> {
+    pub(crate) fn last_in_call(&self, statement: u32, step: Number) -> Option<Number> {
         let frame = self.get(step)?.frame();
         let mut steps = self.steps_of_statement(statement, frame..step).iter().rev().take(MAX_STEPS).copied();
         steps.find(|it| self.get(*it).is_some_and(|it| it.frame() == frame))
     }
 
-    pub(super) fn steps_of_task(&self, task: u64, within: Range<Number>) -> &[Number] {
+    pub(crate) fn steps_of_task(&self, task: u64, within: Range<Number>) -> &[Number] {
         between(self.steps_by_task.get(&task), within)
     }
 
-    pub(super) fn tasks(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn tasks(&self) -> impl Iterator<Item = u64> {
         self.steps_by_task.keys().copied()
     }
 
     /// The step that `task` was in just before the record `moment`.
-    pub(super) fn current_step(&self, task: u64, moment: Number) -> Option<Number> {
+    pub(crate) fn current_step(&self, task: u64, moment: Number) -> Option<Number> {
         let is_open =
             |step: &Number| self.get(*step).is_some_and(|it| self.leave(it.frame()).is_none_or(|it| it >= moment));
         self.stack(*self.steps_of_task(task, 0..moment).last()?).find(is_open)
     }
 
-    pub(super) fn calls_of(&self, step: Number) -> &[Number] {
+    pub(crate) fn calls_of(&self, step: Number) -> &[Number] {
         self.calls_by_caller.get(&step).map_or(&[], |calls| calls)
     }
 
-    pub(super) fn leave(&self, call: Number) -> Option<Number> {
+    pub(crate) fn leave(&self, call: Number) -> Option<Number> {
         self.leaves.get(&call).copied()
     }
 
     /// Whether `step` begins a call that has not returned.
-    pub(super) fn is_open_call(&self, step: Number) -> bool {
+    pub(crate) fn is_open_call(&self, step: Number) -> bool {
         self.get(step).is_some_and(|record| record.is(Kind::Enter)) && self.leave(step).is_none()
     }
 
-    pub(super) fn last_step(&self, call: Number) -> Option<Number> {
+    pub(crate) fn last_step(&self, call: Number) -> Option<Number> {
         Some(self.get(self.leave(call)?)?.step())
     }
 
     /// The writes that overlap `range` before the record `moment`, from the latest.
-    pub(super) fn writes_to(&self, range: Range<u64>, moment: Number) -> impl Iterator<Item = &Write> {
+    pub(crate) fn writes_to(&self, range: Range<u64>, moment: Number) -> impl Iterator<Item = &Write> {
         latest(&self.writes, range, moment)
     }
 
     /// As [`Log::writes_to`], for the entries of a map.
-    pub(super) fn writes_to_map(&self, map: u64, moment: Number) -> impl Iterator<Item = (Number, Record)> {
+    pub(crate) fn writes_to_map(&self, map: u64, moment: Number) -> impl Iterator<Item = (Number, Record)> {
         let writes = latest(&self.entry_writes, map..map.saturating_add(1), moment);
         writes.filter_map(|write| Some((write.number, self.get(write.number)?)))
     }

@@ -10,7 +10,7 @@ use serde::Deserialize;
 /// Statements and operands are numbered from 1.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Program {
+pub(crate) struct Program {
     statements: Vec<Statement>,
     operands: Vec<Operand>,
     /// The names of constants, by their values.
@@ -21,34 +21,34 @@ pub(super) struct Program {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Statement {
-    pub(super) src: String,
-    pub(super) function: String,
+pub(crate) struct Statement {
+    pub(crate) src: String,
+    pub(crate) function: String,
     /// The type of the method's receiver.
-    pub(super) receiver: String,
-    pub(super) kind: StatementKind,
+    pub(crate) receiver: String,
+    pub(crate) kind: StatementKind,
     /// Whether it enters a declared function, and not a literal.
     #[serde(rename = "declaration")]
-    pub(super) is_declaration: bool,
+    pub(crate) is_declaration: bool,
     /// The branches on which it depends, from the outermost.
-    pub(super) guards: Vec<Guard>,
+    pub(crate) guards: Vec<Guard>,
     /// Its condition, its results, the values that it sends, or a call that is the whole statement.
-    pub(super) flows: Vec<Flow>,
-    pub(super) calls: Vec<Flow>,
+    pub(crate) flows: Vec<Flow>,
+    pub(crate) calls: Vec<Flow>,
     /// The variables, fields and types of channels that it can change.
-    pub(super) targets: Vec<String>,
+    pub(crate) targets: Vec<String>,
     /// The types of channels from which it receives.
-    pub(super) awaits: Vec<String>,
+    pub(crate) awaits: Vec<String>,
     /// Of a round, the statement that begins its loop.
     #[serde(rename = "loop")]
-    pub(super) start: u32,
+    pub(crate) start: u32,
     /// Of a round, the statements that leave its loop.
-    pub(super) exits: Vec<u32>,
+    pub(crate) exits: Vec<u32>,
 }
 
 #[derive(Clone, Copy, Default, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum StatementKind {
+pub(crate) enum StatementKind {
     Enter,
     If,
     Switch,
@@ -63,24 +63,24 @@ pub(super) enum StatementKind {
 
 /// The outcome of a condition is 0 or 1. That of a switch, select or loop is the statement that runs next.
 #[derive(Clone, Copy, Deserialize, PartialEq, Eq)]
-pub(super) struct Guard {
-    pub(super) statement: u32,
-    pub(super) outcome: u32,
+pub(crate) struct Guard {
+    pub(crate) statement: u32,
+    pub(crate) outcome: u32,
     /// Whether any outcome but this one is needed.
     #[serde(default)]
-    pub(super) avoided: bool,
+    pub(crate) avoided: bool,
 }
 
 /// An expression whose value is recorded.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Operand {
+pub(crate) struct Operand {
     /// Empty for a new object, and for a part of a condition.
-    pub(super) text: String,
+    pub(crate) text: String,
     /// Of a write, the value that it stores.
-    pub(super) flow: Option<Flow>,
+    pub(crate) flow: Option<Flow>,
     /// Whether the write creates a variable.
-    pub(super) defines: bool,
+    pub(crate) defines: bool,
     /// The enumeration that its values are of, from 1.
     enumeration: usize,
 }
@@ -88,30 +88,30 @@ pub(super) struct Operand {
 /// Where the value of an expression comes from.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Flow {
-    pub(super) kind: FlowKind,
-    pub(super) operand: u32,
+pub(crate) struct Flow {
+    pub(crate) kind: FlowKind,
+    pub(crate) operand: u32,
     /// The operand of an index, a key, a lower bound, or the slice that is appended to.
-    pub(super) key: u32,
+    pub(crate) key: u32,
     /// The operand of an upper bound.
-    pub(super) end: u32,
+    pub(crate) end: u32,
     /// Of a load, whether the expression is the address of what it names.
-    pub(super) address: bool,
+    pub(crate) address: bool,
     /// The number of a parameter or a result. The receiver is parameter 0.
-    pub(super) index: usize,
+    pub(crate) index: usize,
     /// The function that is called, or `+` for the concatenation of strings.
-    pub(super) name: String,
+    pub(crate) name: String,
     /// The fields of a literal, or those that a load passes, with `[]` for an index.
-    pub(super) names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// Of a literal on several lines, the `file:line` of each field.
-    pub(super) lines: Vec<String>,
-    pub(super) target: String,
-    pub(super) parts: Vec<Flow>,
+    pub(crate) lines: Vec<String>,
+    pub(crate) target: String,
+    pub(crate) parts: Vec<Flow>,
 }
 
 #[derive(Clone, Copy, Default, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum FlowKind {
+pub(crate) enum FlowKind {
     #[default]
     Constant,
     Zero,
@@ -149,26 +149,26 @@ pub(super) enum FlowKind {
 }
 
 #[derive(Default)]
-pub(super) struct Type {
+pub(crate) struct Type {
     /// As in Go's `reflect`.
-    pub(super) kind: String,
-    pub(super) name: String,
-    pub(super) size: u64,
+    pub(crate) kind: String,
+    pub(crate) name: String,
+    pub(crate) size: u64,
     /// What a pointer or slice points to, or the element of an array.
-    pub(super) element: u16,
-    pub(super) fields: Vec<Field>,
+    pub(crate) element: u16,
+    pub(crate) fields: Vec<Field>,
 }
 
-pub(super) struct Field {
-    pub(super) name: String,
-    pub(super) offset: u64,
-    pub(super) of: u16,
+pub(crate) struct Field {
+    pub(crate) name: String,
+    pub(crate) offset: u64,
+    pub(crate) of: u16,
 }
 
 impl Program {
     /// Each line of `types` has an ID, a kind, a size and an element, then each field's name, offset and type.
     /// The name of the type follows a tab.
-    pub(super) fn parse(statements: &[u8], types: &str) -> Result<Program, String> {
+    pub(crate) fn parse(statements: &[u8], types: &str) -> Result<Program, String> {
         let mut program: Program = serde_json::from_slice(statements).map_err(|error| error.to_string())?;
         let parse = |line: &str| {
             let (line, name) = line.split_once('\t').unwrap_or((line, ""));
@@ -187,69 +187,69 @@ impl Program {
         Ok(program)
     }
 
-    pub(super) fn statement(&self, id: u32) -> Option<&Statement> {
+    pub(crate) fn statement(&self, id: u32) -> Option<&Statement> {
         self.statements.get((id as usize).checked_sub(1)?)
     }
 
-    pub(super) fn statements(&self) -> impl Iterator<Item = (u32, &Statement)> {
+    pub(crate) fn statements(&self) -> impl Iterator<Item = (u32, &Statement)> {
         (1..).zip(&self.statements)
     }
 
-    pub(super) fn operands(&self) -> &[Operand] {
+    pub(crate) fn operands(&self) -> &[Operand] {
         &self.operands
     }
 
-    pub(super) fn types(&self) -> impl Iterator<Item = (u16, &Type)> {
+    pub(crate) fn types(&self) -> impl Iterator<Item = (u16, &Type)> {
         self.types.iter().map(|(id, it)| (*id, it))
     }
 
     /// If statement `id` is in a function literal, returns the statement that has the literal.
-    pub(super) fn creator_of_literal(&self, id: u32) -> Option<u32> {
+    pub(crate) fn creator_of_literal(&self, id: u32) -> Option<u32> {
         let outer = self.statement(id)?.function.strip_suffix(".func")?;
         (1..id).rev().find(|earlier| self.statement(*earlier).is_some_and(|it| it.function == outer))
     }
 
-    pub(super) fn operand(&self, id: u32) -> Option<&Operand> {
+    pub(crate) fn operand(&self, id: u32) -> Option<&Operand> {
         self.operands.get((id as usize).checked_sub(1)?)
     }
 
     /// The constant that `value` stands for in this operand.
-    pub(super) fn constant(&self, operand: u32, value: u64) -> Option<&String> {
+    pub(crate) fn constant(&self, operand: u32, value: u64) -> Option<&String> {
         self.enumerations.get(self.operand(operand)?.enumeration.checked_sub(1)?)?.get(&(value as i64))
     }
 
-    pub(super) fn type_of(&self, id: u16) -> Option<&Type> {
+    pub(crate) fn type_of(&self, id: u16) -> Option<&Type> {
         self.types.get(&id)
     }
 
-    pub(super) fn size_of(&self, id: u16) -> u64 {
+    pub(crate) fn size_of(&self, id: u16) -> u64 {
         self.type_of(id).map_or(0, |it| it.size)
     }
 }
 
 impl Statement {
     /// The folder of its file.
-    pub(super) fn package(&self) -> &str {
+    pub(crate) fn package(&self) -> &str {
         self.src.rsplit_once('/').map_or("", |(folder, _)| folder)
     }
 
     /// Whether it changes variables, and no field or channel.
-    pub(super) fn is_local(&self) -> bool {
+    pub(crate) fn is_local(&self) -> bool {
         !self.targets.is_empty() && self.targets.iter().all(|target| target.contains('@'))
     }
 
     /// Whether it can send on a channel.
-    pub(super) fn sends(&self) -> bool {
+    pub(crate) fn sends(&self) -> bool {
         self.targets.iter().any(|target| target.starts_with("chan "))
     }
 
     /// Whether `target` is a field of its method's receiver.
-    pub(super) fn owns(&self, target: &str) -> bool {
+    pub(crate) fn owns(&self, target: &str) -> bool {
         target.rsplit_once('.').is_some_and(|(owner, _)| owner == self.receiver) && !target.contains(' ')
     }
 
     /// Its call of a function with one of these names.
-    pub(super) fn call(&self, names: &[&str]) -> Option<&Flow> {
+    pub(crate) fn call(&self, names: &[&str]) -> Option<&Flow> {
         self.calls.iter().find(|call| names.contains(&&*call.name))
     }
 }

@@ -7,12 +7,12 @@ use std::io::{self, Write};
 use peerscope_format::value::Value;
 use peerscope_format::wire::{Context, EventHead, ImageBuilder};
 
-use super::contexts::{Contexts, Who};
-use super::{Execution, Operand};
+use crate::executions::{Contexts, Execution, Operand, Who};
 use crate::facts::Facts;
 use crate::model::{TestId, Trace};
 use crate::read;
 use crate::words::filter::{self, Matcher, Query};
+use crate::words::names;
 
 /// The topic of those events.
 pub const TOPIC: &str = "print";
@@ -22,6 +22,24 @@ pub struct Answers<'t> {
     trace: &'t Trace,
     /// In the order of the run.
     pub rows: Vec<(Execution, Who)>,
+}
+
+impl Who {
+    /// Such as `cluster 101, peer 0, term 3`. Without a peer, it is the task.
+    pub fn describe(&self, trace: &Trace) -> String {
+        let mut parts = Vec::new();
+        // A lab's only cluster has a name that nobody has chosen.
+        if let Some(cluster) = self.cluster.filter(|_| trace.clusters().len() > 1) {
+            parts.push(format!("cluster {}", names::name(&trace.clusters().name(cluster))));
+        }
+        match (self.peer, self.task) {
+            (Some(peer), _) => parts.push(names::peer(trace, peer)),
+            (None, Some(task)) => parts.push(names::task(trace, task)),
+            (None, None) => {}
+        }
+        parts.extend(self.term.map(|term| format!("term {}", term.0)));
+        parts.join(", ")
+    }
 }
 
 impl Execution {

@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use rustc_hash::FxHashSet;
 
-use super::super::log::Number;
 use super::memory::{Entry, Id, Memory, NOTHING, Node, Part, Shape};
+use crate::report::values::log::Number;
 
 /// Only a linked structure is nested more deeply.
 const MAX_DEPTH: usize = 200;

@@ -5,10 +5,10 @@
 
 use rustc_hash::FxHashMap;
 
-use super::super::log::Number;
-use super::super::program::Flow;
 use super::flows::Machine;
 use super::memory::{Id, NOTHING, Node, Shape};
+use crate::report::values::log::Number;
+use crate::report::values::program::Flow;
 
 #[derive(Default)]
 struct Stream {

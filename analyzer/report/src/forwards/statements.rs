@@ -3,9 +3,6 @@
 use peerscope_format::vocabulary::Kind as EventKind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::super::links::{self, Links};
-use super::super::log::{Kind, Log, Number, Record};
-use super::super::program::{Flow, FlowKind, Operand, StatementKind};
 use super::flows::{Loop, Machine};
 use super::memory::{Entry, Fingerprints, Id, Memory, NOTHING, Node, Object, Origin, Shape};
 use super::walks::Hit;
@@ -14,6 +11,9 @@ use crate::executions::files::Moment;
 use crate::executions::{Contexts, Who};
 use crate::facts::Facts;
 use crate::model::{Event, EventId, PeerId, RpcId, Trace};
+use crate::report::values::links::{self, Links};
+use crate::report::values::log::{Kind, Log, Number, Record};
+use crate::report::values::program::{Flow, FlowKind, Operand, StatementKind};
 use crate::words::names;
 
 /// How far up a stack a method is looked for.

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use rustc_hash::FxHashMap;
 
-use super::super::files;
-use super::super::log::Record;
+use crate::report::values::files;
+use crate::report::values::log::Record;
 
 const MAX_BYTES: u64 = 64 << 20;
 /// Stands in place of a key's type.

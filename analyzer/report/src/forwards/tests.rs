@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 
 use proptest::prelude::*;
 
-use super::super::log::{Log, RECORD_BYTES};
-use super::super::program::Program;
 use super::output::{Answer, Limit};
 use super::*;
 use crate::model::Trace;
 use crate::report::Style;
+use crate::report::values::log::{Log, RECORD_BYTES};
+use crate::report::values::program::Program;
 
-const RECORDS: &[u8] = include_bytes!("../../../../tests/follow/values/values.records");
-const TEXTS: &[u8] = include_bytes!("../../../../tests/follow/values/values.texts");
+const RECORDS: &[u8] = include_bytes!("../../tests/follow/values/values.records");
+const TEXTS: &[u8] = include_bytes!("../../tests/follow/values/values.texts");
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/follow")
@@ -23,8 +23,8 @@ fn depot() -> Trace {
 }
 
 fn recording(records: &[u8], texts: &[u8]) -> Option<Recording> {
-    let statements = include_bytes!("../../../../tests/follow/values/values.statements");
-    let program = Program::parse(statements, include_str!("../../../../tests/follow/values/values.types")).unwrap();
+    let statements = include_bytes!("../../tests/follow/values/values.statements");
+    let program = Program::parse(statements, include_str!("../../tests/follow/values/values.types")).unwrap();
     Some(Recording {
         replay: Replay { log: Log::parse(program, records).ok()?, directory: Default::default() },
         texts: Texts::parse(texts),
@@ -126,7 +126,7 @@ fn the_copies_are_those_at_the_end_of_the_time() {
 #[test]
 fn a_ring_that_has_lost_its_start_is_reported() {
     // The ring ends with the records of the test, as if it had been filled once before.
-    let window = super::super::log::WINDOW;
+    let window = crate::report::values::log::WINDOW;
     let count = RECORDS.len() / RECORD_BYTES - 1;
     let mut records = RECORDS.to_vec();
     records.resize((window + 1) * RECORD_BYTES, 0);
@@ -146,8 +146,7 @@ fn events_follow_a_stored_entry_to_peers_whose_statements_do_not_show_it() {
 "#;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("depot.jsonl");
-    std::fs::write(&file, include_str!("../../../../tests/follow/values/depot.jsonl").trim().to_owned() + appends)
-        .unwrap();
+    std::fs::write(&file, include_str!("../../tests/follow/values/depot.jsonl").trim().to_owned() + appends).unwrap();
     let trace = crate::read::read(&[file]).unwrap().0;
     let history = history(&trace, recording(RECORDS, TEXTS).as_ref(), "701", u64::MAX);
     assert_eq!(copies(&history), ["entry 1 of its log", "entry 1 of its log"]);

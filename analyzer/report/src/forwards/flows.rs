@@ -2,11 +2,11 @@
 
 use rustc_hash::FxHashMap;
 
-use super::super::links::Links;
-use super::super::log::{Log, Number};
-use super::super::program::{Flow, FlowKind, StatementKind};
 use super::encodings::Streams;
 use super::memory::{Entry, Id, Memory, NOTHING, Node, Part, Shape};
+use crate::report::values::links::Links;
+use crate::report::values::log::{Log, Number};
+use crate::report::values::program::{Flow, FlowKind, StatementKind};
 
 /// Bounds the chain of calls that return the results of other calls.
 const MAX_DEPTH: usize = 100;

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::super::log::{Log, Number, Record};
 use super::{Recording, Sought};
+use crate::report::values::log::{Log, Number, Record};
 
 /// Bounds the walks through types, which a damaged file could make circular.
 const MAX_NESTING: usize = 16;

@@ -23,10 +23,10 @@ use serde::Serialize;
 
 pub use self::sought::Sought;
 use self::texts::Texts;
-use super::Replay;
 use crate::executions::Who;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, PeerId, TestId};
+use crate::report::values::Replay;
 
 /// The recorded statements of a run, with the full text of their strings.
 pub struct Recording {
