@@ -91,8 +91,8 @@ fn rows_are_filtered_as_events_and_keep_their_place_in_the_trace() {
     let path = directory.path().join("merged.pscope");
     answers.write_trace(&mut fs::File::create(&path).unwrap()).unwrap();
     let (merged, _) = read::read(&[path]).unwrap();
-    let topics = Vec::from_iter(merged.events().map(|event| event.topic()));
-    assert_eq!(topics, [None, None, None, Some(TOPIC), None]);
+    let topics = Vec::from_iter(merged.events().filter_map(|event| event.topic()));
+    assert_eq!(topics, ["log", "log", "log", TOPIC, "log"]);
     assert!(answers.keep_matching(&Query::parse("key==1").unwrap()).unwrap().unwrap().contains("op.key"));
 }
 

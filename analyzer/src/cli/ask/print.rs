@@ -83,8 +83,6 @@ struct Answer<'a> {
 }
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
-    // A mistake in the filter must not cost a replay.
-    args.filter.query()?;
     if args.filter.text().contains(" || ") {
         return Err(Failure::Usage("--where has no `||`; separate the values of one field with commas".into()));
     }
