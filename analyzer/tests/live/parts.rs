@@ -55,7 +55,7 @@ fn results_and_output_are_in_order_when_a_later_test_ends_first() {
     let output = fs::read_to_string(stage.path("out/output.txt")).unwrap();
     assert_eq!(output, "output of TestA\noutput of TestB\noutput of TestC\nPASS\n\nok  \tlab\t(simulated)\n");
     let files = stage.files("out");
-    assert!(files.len() == 4 && files[1].starts_with("lab.TestB."), "{files:?}");
+    assert!(files.len() == 5 && files[1].starts_with("lab.TestB."), "{files:?}");
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_failure_counts_unless_the_test_passes_in_its_suite() {
     expect(&mut run(&suite("fail", "fail"), "-o out go test"), 1, &parts);
     let stage = suite("fail", "pass");
     expect(&mut run(&stage, "-o out go test"), 0, &["TestB fails only in a process of its own", "3 passed"]);
-    assert_eq!(stage.files("out").len(), 2);
+    assert_eq!(stage.files("out").len(), 3);
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn a_bug_in_several_tests_is_described_once_and_each_test_is_replayed() {
     }
     let parts = [
         "2 times in 2 tests",
-        "peerscope log out/lab.TestB.",
+        "peerscope lines out/lab.TestB.",
         "'^TestB$'\n        verified",
         "'^TestC$'\n        verified",
     ];

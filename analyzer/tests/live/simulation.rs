@@ -88,7 +88,7 @@ fn a_failure_gets_the_narrowest_command_that_repeats_it() {
     expect(&mut run(), 1, &[&format!("{command} '^TestB$'\n"), "verified: a replay gave the same events"]);
     write(&stage, "alone.jsonl", &test("TestB", 1, 6, "fail"));
     expect(&mut run(), 1, &[&format!("{command} Test\n"), "TestB runs differently without the other tests"]);
-    assert_eq!(stage.files("cache/test-runs/2"), ["lab.1.pscope", "output.txt"]);
+    assert_eq!(stage.files("cache/test-runs/2"), ["lab.1.pscope", "output.txt", "run.recipe"]);
 }
 
 #[test]

@@ -80,7 +80,9 @@ fn good_kill_loses_nothing() {
 #[test]
 fn good_files_outside_are_left_alone() {
     let start = |node: &Node| match node.restarts() {
-        0 => symlink(std::env::temp_dir(), "link").and_then(|()| fs::write("link/outside", "kept")).unwrap(),
+        0 => symlink(std::env::temp_dir(), "link")
+            .and_then(|()| fs::write(node.dir().join("link/outside"), "kept"))
+            .unwrap(),
         _ => see(fs::read_to_string(std::env::temp_dir().join("outside")).unwrap()),
     };
     assert_eq!(seen_in(system(start).nodes(1)), "kept");
