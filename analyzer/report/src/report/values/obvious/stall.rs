@@ -82,7 +82,7 @@ impl Period {
         has_worked.then(|| Period { onset, settled: onset.midpoint(end), end, waits_for: Some(peers) })
     }
 
-    /// As [`Period::of`], for a caller that has not followed a request.
+    /// As `Period::of`, for a caller that has not followed a request.
     pub fn of_failure(facts: &Facts<'_>, report: &Report) -> Option<Period> {
         Period::of(facts, report, failed_request(facts, report).as_ref())
     }
