@@ -2,6 +2,7 @@
 //! the detectors have finished, their report.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
@@ -54,6 +55,10 @@ pub struct Loaded {
     /// The result of the filter. It may briefly still be that of the previous filter.
     pub(crate) filtered: Option<Filtered>,
 }
+
+// These are released. The callback that wakes the window would take them away, although it has no state to damage.
+impl UnwindSafe for Loaded {}
+impl RefUnwindSafe for Loaded {}
 
 impl Loaded {
     /// Creates a run that has no report yet.
