@@ -26,7 +26,7 @@ const LABS: [Lab; 2] = [
         rebuild: "go test -c -o /dev/null",
         file: "server.go",
         line: "kv.restore(msg.Snapshot)",
-        expressions: ["msg.SnapshotIndex", "kv.me"],
+        expressions: ["msg.SnapshotIndex", "len(kv.data)"],
     },
     Lab {
         sample: "rust-lab",
