@@ -51,7 +51,7 @@ impl Replay {
         for &number in &steps {
             let Some(record) = self.log.get(number) else { continue };
             let step = self.step(StepId(number));
-            // A line such as `if v, ok := m[k]; ok {` has several statements. The next round of a loop starts anew.
+            // A line such as `if v, ok := m[k]; ok {` has several statements. Each round of a loop is a new row.
             let continued = by_call.get(&record.frame()).filter(|open| {
                 let is_next = self.log.next_in_call(open.step) == Some(number);
                 is_next && open.statement < record.id() && executions[open.index].src == step.src

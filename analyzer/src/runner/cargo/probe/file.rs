@@ -60,7 +60,7 @@ impl File {
         self.failure.is_none() && (*counts_entries || *counts_statements || !lines.is_empty())
     }
 
-    /// Makes [`File::edited`] anew, with sites that are numbered from `first_site`. Returns how many it has.
+    /// Makes [`File::edited`] again, with sites that are numbered from `first_site`. Returns how many it has.
     pub(super) fn edit(&mut self, first_site: u32) -> u32 {
         self.edited = None;
         if self.is_wanted() {
