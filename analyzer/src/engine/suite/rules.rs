@@ -111,12 +111,14 @@ mod tests {
     #[test]
     fn a_rule_whose_lines_may_all_be_hidden_is_unchecked_until_some_test_has_them() {
         let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'kind:my.own', at_most = 1 }]").unwrap();
+        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'topic:my', at_most = 1 }]").unwrap();
         let options = Settings::nearest(folder.path()).unwrap().options;
         let mut gaps = RuleGaps::default();
         let hidden = r#"{"peerscope":1,"meta":{"unseen_lines":"the lines at a level that is disabled"}}
             {"ts":1,"kind":"log"}"#;
-        let runs = [(hidden, 1), (r#"{"ts":1,"kind":"log"}"#, 1), (r#"{"ts":1,"kind":"my.own"}"#, 0), (hidden, 0)];
+        let other = r#"{"ts":1,"kind":"log"}"#;
+        let matching = r#"{"ts":1,"kind":"log","topic":"my"}"#;
+        let runs = [(hidden, 1), (other, 1), (matching, 0), (hidden, 0)];
         for (test, (lines, unchecked)) in runs.into_iter().enumerate() {
             gaps.add(test, &check(&trace_from_jsonl(lines), &[], &options), &options);
             assert_eq!((gaps.unchecked().count(), gaps.gaps().count()), (unchecked, 0), "{test}");
