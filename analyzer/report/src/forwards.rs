@@ -3,17 +3,22 @@
 //! [`follow`] returns a [`History`] of typed facts, which [`output`] prints. With a [`Recording`] of a Go run, `statements`
 //! executes the recorded steps again on a model of the program's memory. For any other run, `events` reads the trace.
 
+mod concatenations;
 mod encodings;
 mod entries;
 mod events;
+mod fingerprints;
 mod flows;
 mod memory;
+mod objects;
+mod observations;
 pub mod output;
 mod sought;
 mod statements;
 #[cfg(test)]
 mod tests;
 mod texts;
+mod types;
 mod walks;
 
 use std::path::Path;
@@ -195,6 +200,17 @@ pub struct History {
     pub gaps: Vec<Gap>,
 }
 
+impl History {
+    /// The time at which the recorded statements begin, if the value may have been stored before it.
+    pub fn unrecorded_start(&self) -> Option<u64> {
+        let start = self.gaps.iter().find_map(|gap| match gap {
+            Gap::StartLost(start) => Some(*start),
+            _ => None,
+        })?;
+        self.steps.first().is_none_or(|first| first.ts <= start).then_some(start)
+    }
+}
+
 /// What to follow, and how far.
 #[derive(Clone, Copy)]
 pub struct Question<'a> {
@@ -218,7 +234,7 @@ pub fn follow(facts: &Facts<'_>, recording: Option<&Recording>, question: Questi
         Some(recording) => {
             let of_statements = statements::follow(facts, recording, question);
             let of_events = events::follow(facts, question, &of_statements.steps);
-            merged(of_statements, of_events)
+            merged(of_statements, of_events, question.until)
         }
         None => {
             let mut of_events = events::follow(facts, question, &[]);
@@ -232,7 +248,12 @@ pub fn follow(facts: &Facts<'_>, recording: Option<&Recording>, question: Questi
 }
 
 /// Adds the steps of the events to those of the statements, except where both would show the same.
-fn merged(mut history: History, of_events: History) -> History {
+fn merged(mut history: History, mut of_events: History, until: u64) -> History {
+    let starts_too_late = history.gaps.iter().any(|gap| matches!(gap, Gap::StartLost(first) if *first > until));
+    if starts_too_late {
+        of_events.gaps.splice(..0, history.gaps);
+        return of_events;
+    }
     let shown_events = FxHashSet::from_iter(history.steps.iter().filter_map(|step| step.event));
     let shown_lines = FxHashSet::from_iter(history.steps.iter().map(|step| (step.who.peer, step.src.as_deref())));
     let is_line_shown = |step: &Step| shown_lines.contains(&(step.who.peer, step.src.as_deref()));

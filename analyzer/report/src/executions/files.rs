@@ -260,6 +260,8 @@ pub struct Probe {
     pub lines: Vec<(PathBuf, u32)>,
     /// What to evaluate there. If there is none, each line shows its own operands.
     pub expressions: Vec<String>,
+    /// Asks for the values of all statements of a Go test, until its trace has this many events.
+    pub values_until: Option<u32>,
 }
 
 /// The contents of the file of steps.

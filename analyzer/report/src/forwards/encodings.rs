@@ -6,7 +6,8 @@
 use rustc_hash::FxHashMap;
 
 use super::flows::Machine;
-use super::memory::{Id, NOTHING, Node, Shape};
+use super::memory::{Id, NOTHING, Node};
+use super::types::Shape;
 use crate::report::values::log::Number;
 use crate::report::values::program::Flow;
 

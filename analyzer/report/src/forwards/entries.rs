@@ -179,7 +179,9 @@ impl<'a, 't> Entries<'a, 't> {
         let cluster = event.trace().peers().scope(peer);
         for (position, target) in self.targets.iter_mut().enumerate().filter(|(_, target)| target.cluster == cluster) {
             let state = self.states.entry((peer, position)).or_default();
-            if let Some((action, detail)) = state.advance(self.facts, target, event, peer) {
+            if let Some(action) = state.advance(self.facts, target, event) {
+                let is_removal = matches!(action, Action::Compacted | Action::Truncated | Action::NotRestored);
+                let detail = is_removal.then(|| event_text(self.facts, event.id()));
                 target.is_applied |= action == Action::Applied;
                 steps.push(Step { place: Some(target.place()), detail, ..Step::of(event, action) });
             }
@@ -227,14 +229,8 @@ impl<'a, 't> Entries<'a, 't> {
 }
 
 impl State {
-    /// Executes an event of `peer`. Returns what it does to the target, with any detail.
-    fn advance(
-        &mut self,
-        facts: &Facts<'_>,
-        target: &Target,
-        event: Event<'_>,
-        peer: PeerId,
-    ) -> Option<(Action, Option<String>)> {
+    /// Executes an event of its peer. Returns what it does to the target.
+    fn advance(&mut self, facts: &Facts<'_>, target: &Target, event: Event<'_>) -> Option<Action> {
         let reaches = |field: &str| event.field::<u64>(field).is_some_and(|last| last >= target.index);
         match event.kind()? {
             Kind::PeerStart => {
@@ -244,7 +240,7 @@ impl State {
             }
             Kind::Persist if self.held == Held::InLog && !self.is_persisted && reaches("last_index") => {
                 self.is_persisted = true;
-                Some((Action::Persisted, None))
+                Some(Action::Persisted)
             }
             Kind::Apply if event.field("index") == Some(target.index) => {
                 let digest = text(event.field("digest"));
@@ -252,25 +248,20 @@ impl State {
                 let is_target =
                     target.is(digest, event.field("entry_term")) || is_unidentified && self.held == Held::InLog;
                 self.is_applied |= is_target;
-                is_target.then_some((Action::Applied, None))
+                is_target.then_some(Action::Applied)
             }
             Kind::Snapshot if reaches("last_index") && matches!(self.held, Held::InLog | Held::BeforeRestart) => {
                 // A leader's snapshot can have another entry at the index of one that was never committed.
                 self.held = if target.is_applied { Held::InSnapshot } else { Held::Nothing };
-                Some((Action::Compacted, Some(event_text(facts, event.id()))))
+                Some(Action::Compacted)
             }
-            Kind::LogAppend | Kind::LogTruncate | Kind::Snapshot => self.change_log(facts, target, event, peer),
+            Kind::LogAppend | Kind::LogTruncate | Kind::Snapshot => self.change_log(facts, target, event),
             _ => None,
         }
     }
 
-    fn change_log(
-        &mut self,
-        facts: &Facts<'_>,
-        target: &Target,
-        event: Event<'_>,
-        peer: PeerId,
-    ) -> Option<(Action, Option<String>)> {
+    fn change_log(&mut self, facts: &Facts<'_>, target: &Target, event: Event<'_>) -> Option<Action> {
+        let peer = event.peer()?;
         let written = appended(event).find(|(index, _)| *index == target.index).map(|(_, entry)| entry);
         let term = written.and_then(|entry| u64::from_value(entry.get("term")?));
         let digest = written.and_then(|entry| text(entry.get("digest")));
@@ -278,7 +269,7 @@ impl State {
             let is_new = self.held != Held::InLog;
             self.held = Held::InLog;
             self.is_persisted |= event.restored();
-            return is_new.then_some((if event.restored() { Action::Restored } else { Action::Appended }, None));
+            return is_new.then_some(if event.restored() { Action::Restored } else { Action::Appended });
         }
         let is_replaced = digest.is_some() && target.digest.is_some() || term.is_some() && target.term.is_some();
         let is_absent = || facts.logs().at(peer, event.id()).is_some_and(|log| log.slot(target.index) == Slot::Absent);
@@ -293,6 +284,6 @@ impl State {
             _ => return None,
         };
         *self = State::default();
-        Some((action, Some(event_text(facts, event.id()))))
+        Some(action)
     }
 }

@@ -134,9 +134,13 @@ pub(super) fn follow(facts: &Facts<'_>, question: Question<'_>, known: &[Step]) 
         steps: Vec::new(),
     };
     let mut end = 0;
-    for event in trace.events().filter(|event| event.ts() <= until && question.covers(&Who::of(*event))) {
-        end = end.max(event.ts());
-        scan.event(event);
+    for event in trace.events() {
+        let ts = event.ts();
+        // Of all that `Who::of` would look up, only the test decides.
+        if ts <= until && question.covers(&Who { test: event.test(), ..Who::default() }) {
+            end = end.max(ts);
+            scan.event(event);
+        }
     }
     let mut copies = scan.entries.copies();
     copies.extend(scan.places.into_iter().map(|((peer, place), text)| Holding { peer, place, text: Some(text) }));
@@ -270,14 +274,18 @@ impl Scan<'_, '_> {
 
     fn write(&mut self, event: Event<'_>, place: String, value: Option<ValueRef<'_>>) {
         let old = self.places.remove(&(event.peer(), place.clone()));
+        let has_value = value.is_some_and(|value| find(self.sought, "", value).is_some());
+        if old.is_none() && !has_value {
+            return;
+        }
         let text = value.map(|value| show(self.sought, value));
         // An append can put a digit next to the value.
         let is_continued = |new: &str| old.as_deref().is_some_and(|old| new.starts_with(old.trim_matches('"')));
         let is_kept = old.is_some() && matches!(value, Some(ValueRef::Text(new)) if is_continued(new));
-        let action = if is_kept || value.is_some_and(|value| find(self.sought, "", value).is_some()) {
+        let action = if is_kept || has_value {
             self.places.insert((event.peer(), place.clone()), text.clone().unwrap_or_default());
             if old.is_some() && old != text { Action::Changed } else { Action::Stored }
-        } else if old.is_none() || value.is_some_and(is_shortened) {
+        } else if value.is_some_and(is_shortened) {
             return;
         } else {
             Action::Overwritten

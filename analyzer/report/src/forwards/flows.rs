@@ -3,7 +3,8 @@
 use rustc_hash::FxHashMap;
 
 use super::encodings::Streams;
-use super::memory::{Entry, Id, Memory, NOTHING, Node, Part, Shape};
+use super::memory::{Entry, Id, Memory, NOTHING, Node};
+use super::types::{Part, Shape};
 use crate::report::values::links::Links;
 use crate::report::values::log::{Log, Number};
 use crate::report::values::program::{Flow, FlowKind, StatementKind};
@@ -39,12 +40,12 @@ impl<'r> Machine<'r> {
         Machine {
             log: memory.log,
             links,
-            memory,
             streams: Streams::default(),
-            seen: Vec::new(),
+            seen: Vec::with_capacity((memory.log.end() - memory.log.first()) as usize),
             loops: FxHashMap::default(),
             requests: FxHashMap::default(),
             depth: 0,
+            memory,
         }
     }
 
@@ -107,7 +108,7 @@ impl<'r> Machine<'r> {
             }
             FlowKind::Compute if flow.name == "+" => {
                 let strings = self.evaluate_all(step, &flow.parts);
-                self.memory.join(&strings)
+                Some(self.memory.join(&strings))
             }
             FlowKind::Slice => self.slice(step, flow),
             FlowKind::Append | FlowKind::Concatenate => self.append(step, flow),
@@ -151,7 +152,7 @@ impl<'r> Machine<'r> {
         }
         let low = low.unwrap_or(0);
         let Node::Slice { address, length, of } = self.memory.nodes[whole] else { return None };
-        let address = address.checked_add(low.checked_mul(self.log.program.size_of(of))?)?;
+        let address = address.checked_add(low.checked_mul(self.memory.types.size(of))?)?;
         let length = high.unwrap_or(length).checked_sub(low)?;
         Some(self.memory.add(Node::Slice { address, length, of }))
     }
@@ -186,7 +187,7 @@ impl<'r> Machine<'r> {
         let (over, index) = self.range(step, flow)?;
         match &self.memory.nodes[over] {
             &Node::Slice { address, of, .. } if self.memory.shape(of) != Shape::Irrelevant => {
-                let offset = index.checked_mul(self.log.program.size_of(of))?;
+                let offset = index.checked_mul(self.memory.types.size(of))?;
                 Some(self.memory.load(address.checked_add(offset)?, of))
             }
             Node::List { items, .. } => items.iter().find(|(it, _)| *it == index).map(|(_, item)| *item),

@@ -20,6 +20,7 @@ const MAX_ROWS: usize = 22;
 const MAX_COPIES: usize = 4;
 /// How many groups of peers with different places the text lists.
 const MAX_HOLDERS: usize = 8;
+const MAY_BE_HIDDEN: &str = "there may be a copy that the recording cannot show (see the notes above)";
 
 /// Which of the selected steps are listed one by one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -418,10 +419,15 @@ impl<'a> Answer<'a> {
         if count > MAX_HOLDERS {
             pen.line(Ink::Faint, format_args!("  {} more, see --peer", count - MAX_HOLDERS))?;
         }
-        match (count, &without[..]) {
-            (0, []) => pen.line(Ink::Plain, "  none"),
-            (_, []) => Ok(()),
-            _ => pen.line(Ink::Plain, format_args!("  none known on {}", without.join("; "))),
+        // Each gap can hide a copy, and then the lack of one does not mean that the value is gone.
+        let has_gaps = !self.history.gaps.is_empty();
+        let without = without.join("; ");
+        match (count, &*without) {
+            (0, "") if has_gaps => pen.line(Ink::Plain, format_args!("  unknown: {MAY_BE_HIDDEN}")),
+            (0, "") => pen.line(Ink::Plain, "  none"),
+            (_, "") => Ok(()),
+            _ if has_gaps => pen.line(Ink::Plain, format_args!("  unknown for {without}: {MAY_BE_HIDDEN}")),
+            _ => pen.line(Ink::Plain, format_args!("  none known on {without}")),
         }
     }
 }

@@ -41,7 +41,36 @@ impl Sought {
 
     /// Whether `text` has the value. A longer number does not count, so `v260` lacks `v26`.
     pub(super) fn is_in(&self, text: &str) -> bool {
-        self.positions(text).next().is_some()
+        // Nearly all texts lack it, and `contains` is several times as fast as a search for the position.
+        text.contains(&self.text) && self.positions(text).next().is_some()
+    }
+
+    /// Whether the value begins in `left` and ends in `right`, once they are joined.
+    pub(super) fn is_across(&self, left: &str, right: &str) -> bool {
+        let tail = self.tail(left);
+        let seam = [tail, self.head(right)].concat();
+        let crosses = |start: usize| start < tail.len() && tail.len() < start + self.text.len();
+        seam.contains(&self.text) && self.positions(&seam).any(crosses)
+    }
+
+    /// Replaces the middle of a long `text` by `…`. What remains is enough for [`Sought::is_across`].
+    pub(super) fn ends_of(&self, text: String) -> String {
+        if text.len() <= MAX_SHOWN + 2 * self.text.len() {
+            return text;
+        }
+        format!("{}…{}", self.head(&text), self.tail(&text))
+    }
+
+    /// The start of `text`, at least as long as the value.
+    fn head<'a>(&self, text: &'a str) -> &'a str {
+        let end = (self.text.len()..text.len()).find(|at| text.is_char_boundary(*at));
+        &text[..end.unwrap_or(text.len())]
+    }
+
+    /// The end of `text`, at least as long as the value.
+    fn tail<'a>(&self, text: &'a str) -> &'a str {
+        let start = (0..=text.len().saturating_sub(self.text.len())).rfind(|at| text.is_char_boundary(*at));
+        &text[start.unwrap_or(0)..]
     }
 
     fn positions(&self, text: &str) -> impl Iterator<Item = usize> {

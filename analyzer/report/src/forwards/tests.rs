@@ -22,6 +22,14 @@ fn depot() -> Trace {
     crate::read::read(&[root().join("values/depot.jsonl")]).unwrap().0
 }
 
+/// The trace of the depot, followed by these lines.
+fn depot_with(lines: &str) -> Trace {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("depot.jsonl");
+    std::fs::write(&file, include_str!("../../tests/follow/values/depot.jsonl").trim().to_owned() + lines).unwrap();
+    crate::read::read(&[file]).unwrap().0
+}
+
 fn recording(records: &[u8], texts: &[u8]) -> Option<Recording> {
     let statements = include_bytes!("../../tests/follow/values/values.statements");
     let program = Program::parse(statements, include_str!("../../tests/follow/values/values.types")).unwrap();
@@ -124,6 +132,27 @@ fn the_copies_are_those_at_the_end_of_the_time() {
 }
 
 #[test]
+fn a_string_that_is_put_together_in_a_map_is_stored_by_its_last_part() {
+    for (value, earlier_steps) in [("part v26", 1), ("part v260 and", 2)] {
+        let history = in_depot(value);
+        assert_eq!(steps(&history)[0], r#"Stored d.shards[Slot{…}].Data["k"]"#, "{value}");
+        assert_eq!(history.steps[0].src.as_deref(), Some("depot.go:38"));
+        assert_eq!(copies(&history), ["d.disk (encoded)", r#"d.shards[{Shard:0 Epoch:2}].Data["k"]"#]);
+        let appends = history.steps.iter().filter(|step| step.src.as_deref() == Some("depot.go:38"));
+        assert_eq!(earlier_steps + appends.count(), 3, "{value}");
+    }
+    assert!(in_depot("part v27").steps.is_empty());
+}
+
+#[test]
+fn only_a_match_that_crosses_the_seam_counts() {
+    let sought = Sought::parse("v26").unwrap();
+    assert!(sought.is_across("éév2", "6éé") && sought.is_across("v", "26"));
+    assert!(!sought.is_across("v2", "60") && !sought.is_across("a", "v260") && !sought.is_across("", ""));
+    assert_eq!(sought.ends_of("é".repeat(100)), "éé…éé");
+}
+
+#[test]
 fn a_ring_that_has_lost_its_start_is_reported() {
     // The ring ends with the records of the test, as if it had been filled once before.
     let window = crate::report::values::log::WINDOW;
@@ -137,6 +166,34 @@ fn a_ring_that_has_lost_its_start_is_reported() {
 }
 
 #[test]
+fn before_the_start_of_the_ring_the_copies_are_those_of_the_events_or_unknown() {
+    let trace = events(LOST_WRITE);
+    let until = 14_000_000_000;
+    let start = 19_000_000_000;
+    let question = Question { sought: &Sought::parse("v26").unwrap(), until, tests: &[] };
+    let of_events = super::events::follow(&Facts::new(&trace, &[]), question, &[]);
+    let mut history = merged(History { gaps: vec![Gap::StartLost(start)], ..History::default() }, of_events, until);
+    assert_eq!(copies(&history), ["entry 1 of its log, applied", r#"data["a"]"#]);
+    assert_eq!(history.unrecorded_start(), Some(start));
+    let incomplete = text(&trace, &history, "v26", None);
+    assert!(incomplete.contains("  unknown for peer 1: there may be a copy") && !incomplete.contains("none"));
+
+    history.gaps = vec![Gap::StartLost(1)];
+    assert_eq!(history.unrecorded_start(), None);
+    history.gaps.clear();
+    assert!(text(&trace, &history, "v26", None).contains("  none known on peer 1\n"));
+}
+
+#[test]
+fn a_recording_that_ends_with_the_asked_time_has_no_gap() {
+    let handler = r#"{"ts":9000000000,"test":"TestDepot","peer":1,"task":"3","kind":"rpc.recv","rpc":1}"#;
+    let trace = depot_with(&format!("\n{}", [handler; 9].join("\n")));
+    let gaps = |until| history(&trace, recording(RECORDS, TEXTS).as_ref(), "v26", until).gaps;
+    assert_eq!(gaps(8_000_000_000), []);
+    assert!(matches!(gaps(9_000_000_000)[..], [Gap::EndLost(_)]));
+}
+
+#[test]
 fn events_follow_a_stored_entry_to_peers_whose_statements_do_not_show_it() {
     // The line that stores 701 appends an entry, which reaches another peer through a socket.
     let appends = r#"
@@ -144,10 +201,7 @@ fn events_follow_a_stored_entry_to_peers_whose_statements_do_not_show_it() {
 {"ts":2001,"test":"TestDepot","peer":0,"task":"2","kind":"log.append","first":2,"entries":[{"digest":"b"}],"src":"depot.go:32"}
 {"ts":2002,"test":"TestDepot","peer":1,"task":"3","kind":"log.append","first":1,"entries":[{"digest":"a"}],"src":"depot.go:9"}
 "#;
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("depot.jsonl");
-    std::fs::write(&file, include_str!("../../tests/follow/values/depot.jsonl").trim().to_owned() + appends).unwrap();
-    let trace = crate::read::read(&[file]).unwrap().0;
+    let trace = depot_with(appends);
     let history = history(&trace, recording(RECORDS, TEXTS).as_ref(), "701", u64::MAX);
     assert_eq!(copies(&history), ["entry 1 of its log", "entry 1 of its log"]);
 }
@@ -219,7 +273,7 @@ fn events_show_how_an_acknowledged_write_is_lost() {
 
     let text = text(&trace, &history(&trace, None, "v26", 15_000_000_000), "v26", None);
     assert!(text.contains("appends entry 1, which has it  (2 times on peers 0 and 1, last at 9 s)"), "{text}");
-    let holders = "  peer 0 (stopped at 15 s): entry 1 of its log, applied; data[\"a\"]\n  none known on peer 1\n";
+    let holders = "  peer 0 (stopped at 15 s): entry 1 of its log, applied; data[\"a\"]\n  unknown for peer 1: ";
     assert!(text.contains(holders), "{text}");
 }
 

@@ -4,7 +4,8 @@ use std::fmt::Write;
 
 use rustc_hash::FxHashSet;
 
-use super::memory::{Entry, Id, Memory, NOTHING, Node, Part, Shape};
+use super::memory::{Entry, Id, Memory, NOTHING, Node};
+use super::types::{Part, Shape};
 use crate::report::values::log::Number;
 
 /// Only a linked structure is nested more deeply.
@@ -89,7 +90,7 @@ impl<'r> Memory<'r> {
             return;
         }
         match &self.nodes[id] {
-            Node::Nothing | Node::Unknown | Node::Scalar { holds: false, .. } => {}
+            Node::Nothing | Node::Unknown | Node::Ends(_) | Node::Scalar { holds: false, .. } => {}
             Node::Scalar { holds: true, .. } | Node::Joined(_) => self.note(walk, "", id),
             Node::Compound { parts, .. } => {
                 for (part, inner) in parts {
@@ -181,25 +182,6 @@ impl<'r> Memory<'r> {
         }
     }
 
-    /// The concatenation of two strings, if one of them has the sought value.
-    pub(super) fn join(&mut self, strings: &[Id]) -> Option<Id> {
-        if !strings.iter().any(|id| self.holds_directly(*id)) {
-            return None;
-        }
-        let mut joined = String::new();
-        for id in strings {
-            match &self.nodes[*id] {
-                Node::Joined(text) => joined += text,
-                Node::Scalar { record, .. } => {
-                    joined += &self.recording.texts.string(self.log.get(*record)?).unwrap_or_else(Into::into);
-                }
-                _ => joined.push('…'),
-            }
-        }
-        self.spend(joined.len());
-        Some(self.add(Node::Joined(joined)))
-    }
-
     /// The value of a record, unless that is only an address or a hash.
     pub(super) fn text(&self, number: Number) -> Option<String> {
         let record = self.log.get(number)?;
@@ -222,7 +204,7 @@ impl<'r> Memory<'r> {
         }
         let node = match self.nodes[id].clone() {
             Node::Nothing | Node::Scalar { .. } | Node::Encoded(_) => return id,
-            node @ (Node::Unknown | Node::Joined(_)) => node,
+            node @ (Node::Unknown | Node::Joined(_) | Node::Ends(_)) => node,
             Node::Compound { mut parts, fingerprint } => {
                 parts.retain(|(part, _)| !matches!(part, Part::Field(name) if !name.starts_with(char::is_uppercase)));
                 for (_, inner) in &mut parts {

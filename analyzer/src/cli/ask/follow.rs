@@ -2,8 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use peerscope_report::executions::{self, files::Probe};
 use peerscope_report::forwards::output::{Answer, Limit};
-use peerscope_report::forwards::{self, Question, Recording, Sought};
+use peerscope_report::forwards::{self, History, Question, Recording, Sought};
 use peerscope_report::report::values::Replay;
 
 use super::lines::find_peers;
@@ -14,8 +15,12 @@ use crate::cli::{Exit, Failure, input, output};
 use crate::facts::Facts;
 use crate::model::{TestId, Trace};
 use crate::read::Problem;
+use crate::report::duration;
 use crate::runner::launcher::detailed;
 use crate::runner::place;
+
+/// How many events after the asked time a replay still records, so that a statement follows the last event that counts.
+const MARGIN: u32 = 100;
 
 const HELP: &str = "\
 In a simulated Go test, it follows the value through variables, maps, slices, structs, longer strings, channels, RPCs and \
@@ -72,11 +77,21 @@ struct Evidence {
     source_root: PathBuf,
 }
 
+impl Evidence {
+    fn follow(self, sought: &Sought, until: u64) -> (Evidence, History) {
+        let question = Question { sought, until, tests: &self.tests };
+        let history = forwards::follow(&Facts::new(&self.trace, &self.problems), self.recording.as_ref(), question);
+        (self, history)
+    }
+}
+
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
-    let evidence = match run::find(&args.common) {
-        Ok(run) => of_run(&run)?,
+    let times = args.time.unwrap_or_default().range;
+    let until = *times.end();
+    let (evidence, history) = match run::find(&args.common) {
+        Ok(run) => follow_in_run(&run, &args.value, until)?,
         // A run that cannot be replayed still has its events.
-        Err(Failure::Input(_)) if args.common.run.exists() => of_files(&args.common)?,
+        Err(Failure::Input(_)) if args.common.run.exists() => of_files(&args.common)?.follow(&args.value, until),
         Err(failure) => return Err(failure),
     };
     let trace = &evidence.trace;
@@ -85,9 +100,6 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     for name in &args.peer {
         peers.extend(find_peers(name, trace)?);
     }
-    let times = args.time.unwrap_or_default().range;
-    let question = Question { sought: &args.value, until: *times.end(), tests: &evidence.tests };
-    let history = forwards::follow(&Facts::new(trace, &evidence.problems), evidence.recording.as_ref(), question);
     let answer = Answer {
         trace,
         sought: &args.value,
@@ -104,8 +116,49 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     })
 }
 
+/// The ring keeps only the last statements of a long run. If the value is older, a replay that stops recording at `until`
+/// has the earlier ones.
+fn follow_in_run(run: &Run, sought: &Sought, until: u64) -> Result<(Evidence, History), Failure> {
+    let (mut evidence, history) = of_run(run)?.follow(sought, until);
+    let Some(start) = history.unrecorded_start() else { return Ok((evidence, history)) };
+    let Some(later) = evidence.trace.events().find(|event| event.ts() > until).map(|event| event.id().0) else {
+        if run.recipe.is_own() {
+            let time = duration::format(start).replace(' ', "");
+            evidence
+                .notes
+                .push(format!("`--time ..{time}`, or an earlier end, replays the run to record earlier statements"));
+        }
+        return Ok((evidence, history));
+    };
+    let probe = Probe { values_until: Some(later.saturating_add(MARGIN)), ..Probe::default() };
+    let recording = match run.current_recordings(&[]).into_iter().find(|it| it.extent.probe == probe) {
+        Some(recording) => recording,
+        None if run.can_replay() => run.record(Some(&probe))?,
+        None => return Ok((evidence, history)),
+    };
+    // A full ring takes over 100 MB.
+    drop(evidence);
+    Ok(of_recording(run, recording)?.follow(sought, until))
+}
+
+fn source_root(run: &Run) -> PathBuf {
+    if run.recipe.is_own() { run.recipe.source_root.clone() } else { ".".into() }
+}
+
+fn of_recording(run: &Run, recording: executions::Recording) -> Result<Evidence, Failure> {
+    let values = Recording::open(&recording.directory).map_err(Failure::Input)?;
+    let opened = run.open(recording)?;
+    Ok(Evidence {
+        trace: opened.trace,
+        problems: Vec::new(),
+        recording: Some(values),
+        tests: opened.tests,
+        notes: opened.notes,
+        source_root: source_root(run),
+    })
+}
+
 fn of_run(run: &Run) -> Result<Evidence, Failure> {
-    let source_root = if run.recipe.is_own() { run.recipe.source_root.clone() } else { ".".into() };
     let mut recordings = run.current_recordings(&[]).into_iter();
     let mut recording = recordings.find(|it| it.extent.counts_all && Replay::is_in(&it.directory));
     let is_go = run.traces().first().is_some_and(|trace| is_of_go(trace));
@@ -113,21 +166,13 @@ fn of_run(run: &Run) -> Result<Evidence, Failure> {
         recording = Some(run.record(None)?);
     }
     if let Some(recording) = recording {
-        let values = Recording::open(&recording.directory).map_err(Failure::Input)?;
-        let opened = run.open(recording)?;
-        return Ok(Evidence {
-            trace: opened.trace,
-            problems: Vec::new(),
-            recording: Some(values),
-            tests: opened.tests,
-            notes: opened.notes,
-            source_root,
-        });
+        return of_recording(run, recording);
     }
     let reading = input::open(&run.traces())?;
     let all = reading.trace.tests();
     let tests = all.ids().filter(|id| run.is_same_test(&all.id(*id).to_string())).collect();
     let notes = Vec::from_iter(run.note_on_test());
+    let source_root = source_root(run);
     Ok(Evidence { trace: reading.trace, problems: reading.problems, recording: None, tests, notes, source_root })
 }
 

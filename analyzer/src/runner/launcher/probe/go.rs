@@ -139,8 +139,10 @@ impl CommandTarget {
         fs::write(prefix.with_extension("counted"), counted)?;
 
         let mut variables = vec![count_steps(prefix, MAX_STEPS)];
-        if !probe.lines.is_empty() {
-            variables.push(values_variable(prefix, &other_functions(&sites, &is_asked)));
+        if let Some(events) = probe.values_until {
+            variables.extend(all_values(prefix, events));
+        } else if !probe.lines.is_empty() {
+            variables.push(values_variable(prefix, u32::MAX, &other_functions(&sites, &is_asked)));
         }
         Ok(variables)
     }
@@ -163,14 +165,19 @@ fn other_functions(sites: &[Site], is_asked: &[bool]) -> Vec<(u32, u32)> {
     ranges
 }
 
-fn values_variable(prefix: &Path, left_out: &[(u32, u32)]) -> (&'static str, String) {
+fn values_variable(prefix: &Path, events: u32, left_out: &[(u32, u32)]) -> (&'static str, String) {
     let left_out = String::from_iter(left_out.iter().map(|(first, last)| format!(",{first},{last}")));
-    ("PEERSCOPE_VALUES", format!("{} {}{left_out}", prefix.display(), u32::MAX))
+    ("PEERSCOPE_VALUES", format!("{} {events}{left_out}", prefix.display()))
 }
 
 fn record_everything(prefix: &Path) -> Variables {
+    [all_values(prefix, u32::MAX), vec![count_all_steps(prefix)]].concat()
+}
+
+/// The variables that record all values, until the trace has this many `events`.
+fn all_values(prefix: &Path, events: u32) -> Variables {
     // Without garbage collection, no two objects have the same address.
-    vec![values_variable(prefix, &[]), count_all_steps(prefix), ("GOGC", "off".into()), ("GOMEMLIMIT", "700MiB".into())]
+    vec![values_variable(prefix, events, &[]), ("GOGC", "off".into()), ("GOMEMLIMIT", "700MiB".into())]
 }
 
 #[cfg(test)]
