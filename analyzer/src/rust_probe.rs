@@ -3,6 +3,7 @@
 //! Every line keeps its number. The result calls `analyzer/scheduler/tools/probe.rs`, and
 //! `docs/design/rust-simulator.md` explains the design. Nothing here touches a file.
 
+mod debug;
 mod edits;
 mod expression;
 mod macros;
@@ -18,6 +19,9 @@ pub(crate) use self::edits::Columns;
 use self::edits::Edits;
 pub(crate) use self::expression::Expression;
 
+/// The crate that the edits call. Without `::` before it, the path works in every edition.
+const RUNTIME: &str = "peerscope_probe";
+
 /// What to record in one file.
 #[derive(Clone, Default)]
 pub(crate) struct Wanted {
@@ -27,6 +31,8 @@ pub(crate) struct Wanted {
     pub(crate) lines: BTreeSet<u32>,
     /// What to evaluate there. If there is none, each line shows its operands.
     pub(crate) expressions: Vec<Expression>,
+    /// Whether its structs and enums get a `Debug`, if they lack one.
+    pub(crate) adds_debug: bool,
     /// If the text is the copy of a lab, the [`places`] of the user's own code. The other code gets no sites.
     pub(crate) own_places: Option<BTreeSet<(u32, Kind)>>,
     pub(crate) fallbacks: Fallbacks,
@@ -38,6 +44,8 @@ pub(crate) struct Fallbacks {
     /// The values that show only the name of their type.
     pub(crate) without_debug: BTreeSet<ValueId>,
     pub(crate) dropped_operands: BTreeSet<ValueId>,
+    /// The offsets at which the types end that get no `Debug`.
+    pub(crate) types: BTreeSet<usize>,
     /// The first lines of the functions that have sites only where the user has asked for values.
     pub(crate) functions: BTreeSet<u32>,
 }
@@ -82,6 +90,8 @@ pub(crate) struct Edited {
     /// An outer one precedes those in it.
     pub(crate) functions: Vec<Function>,
     pub(crate) columns: Columns,
+    /// The offsets in the original at which the types end that have got a `Debug`.
+    pub(crate) types: BTreeSet<usize>,
     /// Whether the arguments of a macro have grown.
     pub(crate) has_edited_macro: bool,
     edits: Edits,
@@ -106,6 +116,11 @@ impl Edited {
     /// The value whose code is at this offset of the edited text.
     pub(crate) fn value_at(&self, offset: usize) -> Option<&ValueId> {
         self.edits.value_at(offset)
+    }
+
+    /// The one of [`Edited::types`] whose `Debug` is at this offset of the edited text.
+    pub(crate) fn type_at(&self, offset: usize) -> Option<usize> {
+        self.edits.origin_of_edit_at(offset).filter(|end| self.types.contains(end))
     }
 
     /// The innermost function at this offset of the edited text.

@@ -4,13 +4,19 @@
 //! The command compiles it with the user's `rustc`, however old that is. Outside a copy of the process, this code neither
 //! allocates nor uses an atomic operation, so it does not change a run.
 
-use std::fmt::{self, Debug, Display, Write};
+use std::fmt::{self, Display, Write};
 use std::ops::Deref;
 use std::{any, mem, panic, thread};
+
+/// For the types to which a copy adds `Debug`.
+pub use std::fmt::{Debug, Formatter, Result as Formatted};
 
 /// Where a value is to be evaluated.
 const NOWHERE: u8 = 0;
 const IN_COPY: u8 = 2;
+
+/// A line has several operands, and the user has not asked for all of a log or a snapshot among them.
+const MAX_OPERAND_BYTES: usize = 200;
 
 extern "C" {
     fn peerscope_probe_step(site: u32);
@@ -43,7 +49,7 @@ pub fn begin(is_plain: bool) -> bool {
         panic::set_hook(Box::new(|info| {
             let text = info.payload().downcast_ref::<&str>().copied();
             let formatted = info.payload().downcast_ref::<String>().map(String::as_str);
-            print(format_args!("<panicked: {}>", text.or(formatted).unwrap_or("?")));
+            print(format_args!("<panicked: {}>", text.or(formatted).unwrap_or("?")), false);
         }));
     }
     place != NOWHERE
@@ -57,7 +63,7 @@ impl Drop for Evaluation {
     }
 }
 
-/// If `T` lacks `Debug`, a call of `show` finds that of [`TypeName`] instead.
+/// If `T` lacks `Debug`, a call of `show` or `as_debug` finds that of [`TypeName`] instead.
 pub struct Value<'a, T: ?Sized> {
     value: &'a T,
     pub type_name: TypeName,
@@ -70,8 +76,12 @@ pub fn value<T: ?Sized>(value: &T) -> Value<'_, T> {
 }
 
 impl<T: ?Sized + Debug> Value<'_, T> {
-    pub fn show(&self) {
-        print(format_args!("{:?}", self.value));
+    pub fn show(&self, is_operand: bool) {
+        print(format_args!("{:?}", self.value), is_operand);
+    }
+
+    pub fn as_debug(&self) -> &dyn Debug {
+        &self.value
     }
 }
 
@@ -84,8 +94,18 @@ impl<T: ?Sized> Deref for Value<'_, T> {
 }
 
 impl TypeName {
-    pub fn show(&self) {
-        print(format_args!("<{}>", self));
+    pub fn show(&self, is_operand: bool) {
+        print(format_args!("{:?}", self), is_operand);
+    }
+
+    pub fn as_debug(&self) -> &dyn Debug {
+        self
+    }
+}
+
+impl Debug for TypeName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "<{}>", self)
     }
 }
 
@@ -102,18 +122,27 @@ impl Display for TypeName {
 
 struct Text {
     is_cut: bool,
+    /// How many more bytes it takes. The scheduler has a limit too.
+    capacity: usize,
 }
 
 impl Write for Text {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        self.is_cut |= !unsafe { peerscope_probe_text(text.as_ptr(), text.len()) };
+        let mut length = text.len().min(self.capacity);
+        while !text.is_char_boundary(length) {
+            length -= 1;
+        }
+        self.capacity -= length;
+        self.is_cut |= length < text.len();
+        self.is_cut |= !unsafe { peerscope_probe_text(text.as_ptr(), length) };
         // The error also ends a value that contains itself.
         if self.is_cut { Err(fmt::Error) } else { Ok(()) }
     }
 }
 
-fn print(arguments: fmt::Arguments<'_>) {
-    let mut text = Text { is_cut: false };
+fn print(arguments: fmt::Arguments<'_>, is_operand: bool) {
+    let capacity = if is_operand { MAX_OPERAND_BYTES } else { usize::MAX };
+    let mut text = Text { is_cut: false, capacity };
     let has_failed = text.write_fmt(arguments).is_err();
     unsafe { peerscope_probe_end_text(text.is_cut || has_failed) }
 }

@@ -91,8 +91,18 @@ impl Edits {
         self.0[..self.0.partition_point(|edit| edit.start <= offset)].last()
     }
 
+    /// The edit whose text has this offset of the result.
+    fn at(&self, offset: usize) -> Option<&Edit> {
+        self.latest(offset).filter(|edit| offset < edit.start + edit.text.len())
+    }
+
     pub(super) fn value_at(&self, offset: usize) -> Option<&ValueId> {
-        self.latest(offset).filter(|edit| offset < edit.start + edit.text.len())?.value.as_ref()
+        self.at(offset)?.value.as_ref()
+    }
+
+    /// Where that edit is in the original.
+    pub(super) fn origin_of_edit_at(&self, offset: usize) -> Option<usize> {
+        Some(self.at(offset)?.replaced.start)
     }
 
     pub(super) fn original_offset(&self, offset: usize) -> usize {

@@ -59,6 +59,30 @@ fn only_code_that_runs_and_can_be_edited_has_sites() {
 }
 
 #[test]
+fn a_stray_semicolon_is_no_statement() {
+    let edited = edit("\nfn f() {\n    ;\n    let a = 1;;\n    struct A {};\n}", &counting(), 0).unwrap();
+    assert_eq!(Vec::from_iter(edited.sites.iter().map(|site| site.line)), [2, 4]);
+    syn::parse_str::<syn::File>(&edited.text).unwrap();
+}
+
+#[test]
+fn only_a_type_that_lacks_debug_gets_it() {
+    let text = "#[derive(Clone, Debug)] struct Derived;
+        #[derive(prost::Message)] struct Generated {}
+        struct Own; impl Debug for Own {}
+        #[cfg(unix)] struct O<'a, T: Copy = u8>(&'a T) where // why
+            T: Eq;
+        fn f() { enum Local {} }";
+    let edited = edit(text, &Wanted { adds_debug: true, ..Wanted::default() }, 0).unwrap();
+    let ends = ["T: Eq;", "Local {}"].map(|end| text.find(end).unwrap() + end.len());
+    assert_eq!(edited.types, BTreeSet::from(ends));
+    assert_eq!(edited.type_at(edited.text.find("for Local").unwrap()), Some(ends[1]));
+    assert_eq!(edited.text.matches("#[cfg(unix)]").count(), 2);
+    assert_eq!(edited.text.lines().count(), text.lines().count());
+    syn::parse_str::<syn::File>(&edited.text).unwrap();
+}
+
+#[test]
 fn operands_are_the_locals_that_exist_before_the_line() {
     for (statement, expected) in [
         ("if a.term > self.state.term && LIMIT > b {}", "a.term self.state.term b"),

@@ -14,10 +14,7 @@ use syn::{Attribute, Block, Expr, FnArg, Signature, Stmt, Type};
 
 use super::edits::Edits;
 use super::operands::{self, bindings};
-use super::{Edited, Expression, Function, Kind, Site, Wanted, macros};
-
-/// Without `::` before it, the path works in every edition.
-const RUNTIME: &str = "peerscope_probe";
+use super::{Edited, Expression, Function, Kind, RUNTIME, Site, Wanted, debug, macros};
 
 pub(super) fn file(text: &str, syntax: &syn::File, wanted: &Wanted, first_site: u32) -> Edited {
     let mut walk = Walk {
@@ -27,6 +24,7 @@ pub(super) fn file(text: &str, syntax: &syn::File, wanted: &Wanted, first_site: 
         edits: Edits::default(),
         sites: Vec::new(),
         functions: Vec::new(),
+        types: BTreeSet::new(),
         taken_lines: BTreeSet::new(),
         has_edited_macro: false,
         owner: None,
@@ -34,9 +32,9 @@ pub(super) fn file(text: &str, syntax: &syn::File, wanted: &Wanted, first_site: 
         scope: Vec::new(),
     };
     walk.visit_file(syntax);
-    let Walk { mut edits, sites, functions, has_edited_macro, .. } = walk;
+    let Walk { mut edits, sites, functions, types, has_edited_macro, .. } = walk;
     let (text, columns) = edits.apply(text);
-    Edited { text, sites, functions, columns, has_edited_macro, edits }
+    Edited { text, sites, functions, columns, types, has_edited_macro, edits }
 }
 
 struct Walk<'a> {
@@ -46,6 +44,7 @@ struct Walk<'a> {
     edits: Edits,
     sites: Vec<Site>,
     functions: Vec<Function>,
+    types: BTreeSet<usize>,
     /// A line has the count of the first thing that begins on it.
     taken_lines: BTreeSet<u32>,
     has_edited_macro: bool,
@@ -91,6 +90,11 @@ fn bytes(node: &dyn Spanned) -> Range<usize> {
 /// The offset of a block's first statement, which is after its inner attributes.
 fn inside(block: &Block) -> usize {
     block.stmts.first().map_or(block.brace_token.span.close().byte_range().start, |first| bytes(first).start)
+}
+
+/// Whether it is a stray `;`. Its expression has no place in the text.
+fn is_empty(statement: &Stmt) -> bool {
+    matches!(statement, Stmt::Expr(Expr::Verbatim(tokens), _) if tokens.is_empty())
 }
 
 fn after(block: &Block) -> usize {
@@ -158,10 +162,11 @@ impl Walk<'_> {
             return None;
         };
         self.edits.insert(offset, format!("{{ if {RUNTIME}::question({number}) {{ "));
+        let is_operand = self.wanted.expressions.is_empty();
         for Expression { name, code, is_plain, .. } in values {
             let id = (line, name);
             let part = if self.wanted.fallbacks.without_debug.contains(&id) { ".type_name" } else { "" };
-            let show = format!("{RUNTIME}::value(&({code})){part}.show();");
+            let show = format!("{RUNTIME}::value(&({code})){part}.show({is_operand});");
             let text = format!("if {RUNTIME}::begin({is_plain}) {{ let _peerscope = {RUNTIME}::Evaluation; {show} }} ");
             self.edits.insert_value(offset, text, id);
         }
@@ -290,6 +295,15 @@ impl Walk<'_> {
         self.wanted.expressions.iter().any(|expression| names.iter().any(|name| expression.mentions(name)))
     }
 
+    fn add_debug(&mut self, item: &syn::Item) {
+        let Some(code) = debug::implementation(item, self.text) else { return };
+        let end = bytes(item).end;
+        if !self.wanted.fallbacks.types.contains(&end) {
+            self.edits.insert(end, format!(" {}{code}", self.start_of(item).conditions));
+            self.types.insert(end);
+        }
+    }
+
     fn function(&mut self, signature: &Signature, body: &Block) {
         let name = match &self.owner {
             Some(owner) => format!("{owner}::{}", signature.ident),
@@ -338,6 +352,9 @@ impl Visit<'_> for Walk<'_> {
         visit::visit_item(self, item);
         self.owner = outer_owner;
         self.function = outer_function;
+        if self.wanted.adds_debug {
+            self.add_debug(item);
+        }
     }
 
     fn visit_item_fn(&mut self, function: &syn::ItemFn) {
@@ -362,6 +379,7 @@ impl Visit<'_> for Walk<'_> {
 
     fn visit_stmt(&mut self, statement: &Stmt) {
         match statement {
+            _ if is_empty(statement) => {}
             Stmt::Item(item) => self.visit_item(item),
             Stmt::Expr(expression, _) => self.statement(expression),
             Stmt::Macro(call) => {

@@ -13,6 +13,7 @@ fn failed_project(edition: &str) -> Project {
     let project = Project::new(&[
         ("Cargo.toml", manifest.as_bytes()),
         ("src/lib.rs", LIBRARY.as_bytes()),
+        ("src/constant.rs", b"pub const fn one() -> u32 { 1 }"),
         ("src/unused.rs", b"fn unused() {}"),
         ("tests/test.rs", include_bytes!("questions/test.rs")),
     ]);
@@ -91,7 +92,7 @@ fn the_counts_are_the_same_in_other_editions() {
 #[test]
 fn a_line_shows_its_operands_and_its_outcome() {
     let project = failed_project("2021");
-    let lines = ["condition", "second", "arm", "otherwise", "late", "careless"].map(line).join(" ");
+    let lines = ["condition", "second", "arm", "otherwise", "late", "careless", "long"].map(line).join(" ");
     let expected = [
         "false entry.value=1",
         r#"false self.data={} entry.key="k""#,
@@ -104,8 +105,10 @@ fn a_line_shows_its_operands_and_its_outcome() {
         "late=<Vec<Opaque>>",
         "careless=Careless(8)",
         "careless=<would block>",
+        &format!("long=\"{}…", "é".repeat(99)),
     ];
     assert_eq!(rows(&answer(project.run(&format!("peerscope print run {lines} --format json")))), expected);
+    project.run("peerscope print run constant.rs:1").expect(2, &["no recorded statement", "it is a `const fn`"]);
 }
 
 #[test]
@@ -117,7 +120,7 @@ fn no_expression_changes_the_run() {
     let cases = [
         ("guard.log[0].value", "<panicked: index out of bounds: the len is 0 but the index is 0>"),
         ("guard.log.pop()", "None"),
-        ("guard", "<MutexGuard<'_, Store>>"),
+        ("guard", "Store { data: {}, log: [] }"),
         ("store.lock().is_ok()", "<would block>"),
         ("HashMap::from([(1, 2)])", "{1: 2}"),
         ("std::time::Instant::now().elapsed()", "0ns"),
@@ -139,6 +142,9 @@ fn no_expression_changes_the_run() {
     assert_eq!(before["task"].to_string().trim_matches('"'), first["task"].to_string());
 
     assert_eq!(rows(&self::answer(print("rounds", "round last"))), ["round=0 last=0", "round=0 last=1"]);
+    let node = "Node { roles: [Follower, Leader { next: [Opaque] }], shy: shy, callback: <Box<dyn Fn()>> }";
+    let shapes = self::answer(print("shapes", "'node.lock().unwrap()' 'Pair(&1, Opaque)'"));
+    assert_eq!(rows(&shapes), [format!("node.lock().unwrap()={node} Pair(&1, Opaque)=Pair(1, Opaque)")]);
     print("locked", "guard.logg").expect(2, &["error[E0609]: no field `logg`", "a field with a similar name exists"]);
     print("locked", "'guard.log)'").expect(2, &["invalid expression `guard.log)`"]);
 }

@@ -3,6 +3,8 @@
 #![forbid(unsafe_code)]
 #![deny(warnings)]
 
+pub mod constant;
+
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, mpsc};
@@ -95,6 +97,45 @@ pub fn inferred() -> usize {
     late.len()
 }
 
+pub enum Role {
+    Follower,
+    Leader { next: Vec<Opaque> },
+}
+
+pub struct Pair<'a, T: Copy = u8>(pub &'a T, pub Opaque)
+where
+    T: Eq;
+
+/// Its `Debug` is where Peerscope does not look for one.
+pub struct Shy;
+
+macro_rules! show {
+    ($name:ty) => {
+        impl std::fmt::Debug for $name {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str("shy")
+            }
+        }
+    };
+}
+
+show!(Shy);
+
+pub struct Node {
+    pub roles: [Role; 2],
+    pub shy: Shy,
+    pub callback: Box<dyn Fn()>,
+}
+
+#[allow(redundant_semicolons)]
+pub fn shapes() {
+    let roles = [Role::Follower, Role::Leader { next: vec![Opaque] }];; // 1
+    let node = Mutex::new(Node { roles, shy: Shy, callback: Box::new(|| ()) });
+    std::hint::black_box(&node); // 1 shapes
+    let long = "é".repeat(150);
+    drop(long); // 1 long
+}
+
 pub fn work() -> String {
     let store = Arc::new(Mutex::new(Store::default()));
     let (send, receive) = mpsc::channel();
@@ -119,6 +160,7 @@ pub fn work() -> String {
         let _guard = is_held.then(|| careless.0.lock());
         std::hint::black_box(&careless); // careless
     }
+    shapes();
     // Its order shows whether anything has drawn hash keys.
     format!("{:?}", (0..20).map(|key| (key, ())).collect::<HashMap<_, _>>().keys())
 }

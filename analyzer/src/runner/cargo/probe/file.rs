@@ -63,9 +63,11 @@ impl File {
     /// Makes [`File::edited`] again, with sites that are numbered from `first_site`. Returns how many it has.
     pub(super) fn edit(&mut self, first_site: u32) -> u32 {
         self.edited = None;
-        if self.is_wanted() {
+        if self.is_wanted() || self.wanted.adds_debug {
             match rust_probe::edit(&self.text, &self.wanted, first_site) {
                 Ok(edited) => self.edited = Some(edited),
+                // Nothing is missing from the answer but the fields of its types.
+                Err(_) if !self.is_wanted() => {}
                 Err(error) => self.failure = Some(format!("Peerscope cannot parse it as a module ({error})")),
             }
         }
@@ -74,6 +76,10 @@ impl File {
 
     pub(super) fn has_sites(&self) -> bool {
         self.edited.as_ref().is_some_and(|edited| !edited.sites.is_empty())
+    }
+
+    pub(super) fn has_added_debug(&self) -> bool {
+        self.edited.as_ref().is_some_and(|edited| !edited.types.is_empty())
     }
 
     /// Stops counting the lines of a function. Returns false if that changes nothing.
@@ -89,6 +95,7 @@ impl File {
 
     /// Leaves all of it as it is.
     pub(super) fn leave(&mut self, error: &str) {
+        self.wanted.adds_debug = false;
         self.failure = Some(format!("Peerscope's edited copy does not compile ({error})"));
     }
 

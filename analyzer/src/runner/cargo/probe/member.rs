@@ -26,6 +26,12 @@ impl<'r> Member<'r> {
                 files.extend(File::read(name, &recipe.workspace, source, wanted)?);
             }
         }
+        // An operand keeps the name of its type, because a whole `Raft` would fill each row.
+        let has_expression = |file: &File| !file.wanted.lines.is_empty() && !file.wanted.expressions.is_empty();
+        let adds_debug = files.iter().any(has_expression);
+        for file in &mut files {
+            file.wanted.adds_debug = adds_debug;
+        }
         Ok(Member { recipe, files })
     }
 
@@ -46,7 +52,7 @@ impl<'r> Member<'r> {
         loop {
             attempts += 1;
             self.files.iter_mut().fold(first_site, |next, file| next + file.edit(next));
-            let is_edited = self.files.iter().any(File::has_sites);
+            let is_edited = self.files.iter().any(|file| file.has_sites() || file.has_added_debug());
             if is_edited {
                 self.write(&copy)?;
             }
@@ -65,6 +71,7 @@ impl<'r> Member<'r> {
             }
             let may_compile = attempts < MAX_ATTEMPTS && self.fall_back(&errors)?;
             if !may_compile {
+                self.leave_all_types();
                 self.files.iter_mut().filter(|file| file.has_sites()).for_each(|file| file.leave(&first.headline()));
             }
         }
@@ -90,7 +97,10 @@ impl<'r> Member<'r> {
 
     /// Takes back the smallest edits that may have caused these errors. Returns false if it has found none.
     fn fall_back(&mut self, errors: &[Diagnostic]) -> Result<bool, Error> {
-        if self.fall_back_in_values(errors)? || self.leave_functions(errors) {
+        if self.leave_types(errors) || self.fall_back_in_values(errors)? {
+            return Ok(true);
+        }
+        if self.leave_functions(errors) || self.leave_all_types() {
             return Ok(true);
         }
         Ok(self.drop_all_values(&errors[0])? || self.leave_file(&errors[0]))
@@ -100,6 +110,27 @@ impl<'r> Member<'r> {
     fn places(&self, error: &Diagnostic) -> Vec<(usize, usize)> {
         let index_of = |name: &str| self.files.iter().position(|file| file.name == name);
         error.places().into_iter().filter_map(|span| Some((index_of(&span.file_name)?, span.byte_start))).collect()
+    }
+
+    /// Takes back the `Debug` of each type at which there is an error. It may have one in another file, for example.
+    fn leave_types(&mut self, errors: &[Diagnostic]) -> bool {
+        let mut has_found = false;
+        for (index, offset) in Vec::from_iter(errors.iter().flat_map(|error| self.places(error))) {
+            let file = &mut self.files[index];
+            if let Some(end) = file.edited.as_ref().and_then(|edited| edited.type_at(offset)) {
+                has_found |= file.wanted.fallbacks.types.insert(end);
+            }
+        }
+        has_found
+    }
+
+    /// An added `Debug` can also cause an error elsewhere, such as in a crate that implements a trait for all that has it.
+    fn leave_all_types(&mut self) -> bool {
+        let has_found = self.files.iter().any(File::has_added_debug);
+        for file in &mut self.files {
+            file.wanted.adds_debug = false;
+        }
+        has_found
     }
 
     fn value_of(&self, error: &Diagnostic) -> Option<(usize, ValueId)> {

@@ -39,6 +39,7 @@ impl RustTarget {
         let build = || Probed::build(&self.suite, self.suite.units[group[0]].binary, &wanted);
         let probed = self.session().options.observer.phase("compiling the edited copy", build)?;
         check_files(probe, &probed)?;
+        check_lines(probe, &probed)?;
         let place = Place::new(Some(directory), Path::new("")).map_err(Error::Other)?;
         let mut copies_always = false;
         loop {
@@ -68,5 +69,16 @@ fn check_files(probe: &Probe, probed: &Probed) -> Result<(), Error> {
             file.display()
         ))),
         None => Ok(()),
+    }
+}
+
+/// Fails if lines were asked for, but nothing is recorded. They would seem never to have run.
+fn check_lines(probe: &Probe, probed: &Probed) -> Result<(), Error> {
+    match probe.lines.first() {
+        Some((file, line)) if probed.sites.is_empty() => {
+            let notes = String::from_iter(probed.notes.iter().map(|note| format!("; {note}")));
+            Err(Error::Other(format!("no recorded statement begins on line {line} of {}{notes}", file.display())))
+        }
+        _ => Ok(()),
     }
 }

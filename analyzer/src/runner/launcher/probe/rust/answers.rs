@@ -120,6 +120,8 @@ impl Answers<'_> {
     fn add_value(&mut self, text: String, ending: Ending) {
         let mark = match ending {
             Ending::Whole => "",
+            // An operand is cut sooner, and naming it as an expression shows more.
+            Ending::Cut if text.len() < MAX_VALUE_BYTES => "…",
             Ending::Cut => {
                 self.notes.insert(format!("values are truncated after {MAX_VALUE_BYTES} bytes; print a part of them"));
                 "…"
