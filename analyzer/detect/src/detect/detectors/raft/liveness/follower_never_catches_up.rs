@@ -87,6 +87,18 @@ fn log_end(facts: &Facts<'_>, leader: &Sender, round: &Round) -> Option<u64> {
     last.max(round.leader_commit.get().filter(|commit| last.is_none() || commit.checked_sub(1) != last))
 }
 
+/// Whether the request offers the follower nothing: it records no entries, and the follower already has the leader's
+/// whole log and the request's commit index.
+fn offers_nothing(facts: &Facts<'_>, leader: &Sender, round: &Round) -> bool {
+    let Some((end, term)) = facts.logs().at(leader.peer, round.sent).and_then(|log| log.end()) else { return false };
+    let is_empty = number(facts.trace().event(round.sent), "count").is_none_or(|count| count == 0);
+    let has_log = end == 0 || stalls::entry_term(facts, round.to, round.replied, end) == Some(term);
+    let commit = round.leader_commit.get().unwrap_or(0).min(end);
+    let records_commits = facts.trace().may_have_field(Kind::Commit, "index");
+    let lacks_commit = records_commits && facts.rounds().commit_at(round.to, round.replied) < commit;
+    is_empty && has_log && !lacks_commit
+}
+
 /// Collects the stalls of a link. Returns the last reply after which the follower may have caught up.
 fn scan<'r>(
     facts: &Facts<'_>,
@@ -111,6 +123,8 @@ fn scan<'r>(
             (Request::Heartbeat, _) if matched.is_some() && log_end(facts, leader, round) > matched => true,
             (Request::Heartbeat, _) => continue,
             (Request::Snapshot, Reply::Rejected) => true,
+            // Some followers leave `success` false in every reply to a heartbeat.
+            (_, Reply::Rejected) if offers_nothing(facts, leader, round) => continue,
             (_, Reply::Rejected) => {
                 // A follower that restarted may have to receive its log again.
                 let current = facts.trace().event(round.replied).incarnation();

@@ -171,6 +171,30 @@ fn an_idle_cluster_is_not_stalled() {
 }
 
 #[test]
+fn a_follower_that_has_caught_up_may_reject_heartbeats() {
+    expect(DETECTOR.name, &[], |run| {
+        run.elect(0, 1..=4);
+        run.store(1, 1..=4);
+        run.append(1, 0, 4, true);
+        run.commit(0, 4);
+        run.commit(1, 4);
+        run.append(20, 0, 0, false);
+    });
+}
+
+#[test]
+fn rejected_heartbeats_count_while_the_follower_lacks_an_entry_or_the_commit_index() {
+    for (stored, committed) in [(3, 0), (4, 4)] {
+        expect(DETECTOR.name, &["error", "where its log matches"], |run| {
+            run.elect(0, 1..=4);
+            run.store(1, 1..=stored);
+            run.commit(0, committed);
+            run.append(20, 0, 0, false);
+        });
+    }
+}
+
+#[test]
 fn the_follower_ignores_the_snapshot() {
     expect(DETECTOR.name, &["error", "without installing it"], |run| {
         run.elect(0, 1..=4);
