@@ -236,7 +236,8 @@ func (d *detailer) ifStatement(n *ast.IfStmt, start token.Pos) {
 		// The step of another `if` needs a block to stand in.
 		d.Insert(n.Else.Pos(), "{")
 		d.block([]ast.Stmt{n.Else}, guard{Statement: s.id})
-		d.Insert(n.Else.End(), "}")
+		// A wrap closes before anything that is inserted after the whole statement, which must run in both branches.
+		d.Wrap(n.Else, "", "}")
 	}
 }
 

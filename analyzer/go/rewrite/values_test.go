@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -51,6 +52,32 @@ func TestValuesOfAllKindsOfStatementsCompile(t *testing.T) {
 		if detailed == 0 {
 			t.Errorf("%s has no detailed file", dir)
 		}
+	}
+}
+
+// Inside the block that is added around an else branch, a hook would not run after the other branch.
+func TestValuesKeepAHookAfterAnIfOutsideItsElse(t *testing.T) {
+	dir, out := filepath.Join(t.TempDir(), "lab"), t.TempDir()
+	if err := exec.Command("cp", "-r", "testdata/lab", dir).Run(); err != nil {
+		t.Fatal(err)
+	}
+	source, _ := os.ReadFile(dir + "/raft/raft.go")
+	const restore = "if len(disk.ReadRaftState()) > 0 { d.Decode(&rf.log) } else { rf.term = 0 }"
+	edited := strings.Replace(string(source), "d.Decode(&rf.log)", restore, 1)
+	if err := os.WriteFile(dir+"/raft/raft.go", []byte(edited), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := prepare(dir, dir, out, "../rt", options{simulated: true, detailed: true}); err != nil {
+		t.Fatal(err)
+	}
+	rewritten, err := os.ReadFile(filepath.Join(out, "_src/raft/raft.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, after, _ := strings.Cut(string(rewritten), ";_ps.BindRaft(")
+	after, _, _ = strings.Cut(after, "\n")
+	if !strings.HasSuffix(before, "}}") || !strings.HasSuffix(after, ")") {
+		t.Errorf("the hook is inside the else branch:\n%s", rewritten)
 	}
 }
 

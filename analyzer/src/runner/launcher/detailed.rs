@@ -267,7 +267,7 @@ impl CommandTarget {
                 Some(_) if matches!(end, End::TookTooLong(_)) => {
                     Err(format!("the replay was stopped after {} s, before the failure", TIME_LIMIT.as_secs()))
                 }
-                Some(difference) => Err(format!("the replay differed: {difference}")),
+                Some(difference) => Err(format!("with all statements recorded, the replay differed: {difference}")),
                 None => Ok(file),
             }
         };
