@@ -140,7 +140,9 @@ func withLeaves(fields Fields, v reflect.Value, depth int, isCommand bool) Field
 				fields = push(push(fields, interface{}(name)), interface{}(field.Type().Name()))
 			}
 			if !isCommand || !field.IsZero() {
+				first := len(fields)
 				fields = withLeaves(fields, field, depth+1, isCommand)
+				qualifyClashes(fields, first, v.Type(), i)
 			}
 		case isCommand && field.CanInt() && constantNames.get(hashString(name)+uint64(field.Int())) != "":
 			value = constantNames.get(hashString(name) + uint64(field.Int()))
@@ -154,6 +156,23 @@ func withLeaves(fields Fields, v reflect.Value, depth int, isCommand bool) Field
 		}
 	}
 	return fields
+}
+
+// qualifyClashes renames leaves whose names would be ambiguous, such as Seq to Args.Seq. The leaves start at position
+// first, and belong to the field of outer with the index holder.
+func qualifyClashes(fields Fields, first int, outer reflect.Type, holder int) {
+	for leaf := first; leaf < len(fields); leaf += 2 {
+		name, clashes := fields[leaf].(string), false
+		for earlier := 0; earlier < first; earlier += 2 {
+			clashes = clashes || fields[earlier] == fields[leaf]
+		}
+		for later := holder + 1; later < outer.NumField(); later++ {
+			clashes = clashes || outer.Field(later).Name == name
+		}
+		if clashes {
+			fields[leaf] = outer.Field(holder).Name + "." + name
+		}
+	}
 }
 
 // withSizes adds the number of elements of an encoded value, or of each exported field of a struct.
