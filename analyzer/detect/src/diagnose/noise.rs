@@ -9,7 +9,6 @@ use rustc_hash::FxHashSet;
 use super::{Family, Raised, TASK_PANICKED};
 use crate::course;
 use crate::diagnose::finding::{Object, Severity, TEST_FAILED};
-use crate::facts::trace::failures::is_failed_assertion;
 use crate::facts::{Facts, WaitOn};
 use crate::model::{EventId, Source};
 
@@ -70,9 +69,9 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
 /// goroutine has skipped the rest of its work, and the test that waits for it has too. Such a wait shows no second bug.
 fn waits_for_failed_helpers(facts: &Facts<'_>) -> FxHashSet<EventId> {
     let trace = facts.trace();
-    let events = facts.failures().iter().map(|failure| trace.event(failure.event));
-    let ended =
-        events.filter(|it| is_failed_assertion(*it) && it.task().is_some_and(|it| trace.lifetime(it).end.is_some()));
+    let aborted = facts.failures().iter().filter(|failure| failure.is_before_abort(trace));
+    let assertions = aborted.map(|failure| trace.event(failure.event));
+    let ended = assertions.filter(|it| it.task().is_some_and(|it| trace.lifetime(it).end.is_some()));
     let tests: FxHashSet<_> = ended.map(|assertion| assertion.test()).collect();
     let tasks = trace.tasks().ids().filter(|_| !tests.is_empty());
     let waits = tasks.filter_map(|task| Some(facts.wait_graph().chain(task).first()?.wait));

@@ -16,7 +16,6 @@ use super::proof;
 use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
 use crate::diagnose::finding::{Class, Finding, Object, Severity};
-use crate::facts::trace::failures::is_failed_assertion;
 use crate::model::{Event, EventId};
 
 /// How directly a finding explains a failure, best first.
@@ -99,7 +98,9 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
         return ["kill", "leak"].iter().any(|word| failure.message.contains(word)).then_some(Fit::Hazard);
     }
     // The test went on after its assertion, so a task that waits for a signal may have been left behind only later.
-    if suspect.blocks() && suspect.family == "signaling" && is_failed_assertion(failure.event) && !failure.is_lab {
+    let is_before_abort =
+        || facts.failures().iter().any(|it| it.event == failure.event.id() && it.is_before_abort(facts.trace()));
+    if suspect.blocks() && suspect.family == "signaling" && !failure.is_lab && is_before_abort() {
         return None;
     }
     if let Some(fit) = blocked(failure, suspect) {

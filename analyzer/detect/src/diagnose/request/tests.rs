@@ -106,6 +106,22 @@ fn of_several_open_calls_the_oldest_is_followed() {
 }
 
 #[test]
+fn calls_after_a_failed_subtest_are_not_followed() {
+    let mut run = Run::new();
+    run.event(7, "task.begin", r#""name":"t/first""#);
+    run.call(7, "get", "");
+    run.rpc(7, "Get", 0, "OK");
+    run.event(7, "op.return", r#""client":7,"outcome":"ok","result":"early""#);
+    run.event(7, "log", r#""topic":"test","level":"error","msg":"wrong value""#);
+    run.get("late");
+    run.event(1, "test.end", r#""name":"t","verdict":"fail","why":"wrong value""#);
+    let trace = trace_from_jsonl(&run.lines.join("\n"));
+    let facts = Facts::new(&trace, &[]);
+    let request = at(&facts, facts.failures()[0].event).unwrap();
+    assert_eq!(trace.event(request.end.unwrap()).field("result"), Some("early"));
+}
+
+#[test]
 fn a_wrong_result_names_the_write_that_it_lacks() {
     let mut run = Run::new();
     ["a", "b", "c"].into_iter().for_each(|value| run.append(value, "OK"));

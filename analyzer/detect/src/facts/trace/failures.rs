@@ -18,9 +18,18 @@ pub struct Failure<'t> {
     /// Empty for a run without named tests.
     pub(crate) name: Cow<'t, str>,
     pub message: &'t str,
-    /// The panic of the test's own task, which precedes any clean-up, or an assertion that failed before a panic.
-    /// Without one, the `test.end`.
+    /// The panic of the test's own task, which precedes any clean-up, or an assertion that failed before a panic
+    /// or in a subtest. Without one, the `test.end`.
     pub event: EventId,
+    /// The full name of the Go subtest whose assertion `event` is, if the test then ran on to its verdict.
+    pub subtest: Option<Cow<'t, str>>,
+}
+
+impl Failure<'_> {
+    /// Whether it is at an assertion after which the test panicked or was stopped, and so never reached a verdict itself.
+    pub(crate) fn is_before_abort(&self, trace: &Trace) -> bool {
+        self.subtest.is_none() && is_failed_assertion(trace.event(self.event))
+    }
 }
 
 /// All failed tests, in the trace's order.
@@ -31,6 +40,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     let mut failures = Vec::new();
     let (mut with_verdict, mut failed_programs) = (FxHashSet::default(), FxHashSet::default());
     let assertions = LazyCell::new(|| assertions_before_panics(trace));
+    let first_assertions = LazyCell::new(|| first_assertions(trace));
     for end in trace.events_of(&[Kind::TestEnd, Kind::ProcessEnd]) {
         match end.body() {
             Body::TestEnd(body) => {
@@ -44,11 +54,22 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
                 let panic =
                     panic.filter(|it| it.test() == end.test() && why.is_none_or(|why| why.contains(message(*it))));
                 let name = end.test().map(|test| trace.tests().name(test)).or(body.name.map(Cow::from));
-                let assertion = assertions.get(&end.test()).filter(|it| it.id() < end.id() && it.src() == end.src());
+                let is_reported = |assertion: &Event<'_>| assertion.id() < end.id() && assertion.src() == end.src();
+                let mut event = panic.or(assertions.get(&end.test()).copied().filter(is_reported));
+                let mut subtest = None;
+                // The verdict comes only after all later subtests, which have nothing to do with the failure.
+                if event.is_none()
+                    && let Some(assertion) = first_assertions.get(&end.test()).copied().filter(is_reported)
+                    && let Some(name) = body.name.and_then(|test| subtest_of(assertion, test))
+                {
+                    event = Some(assertion);
+                    subtest = Some(name);
+                }
                 failures.push(Failure {
                     name: name.unwrap_or_default(),
                     message: panic.map(message).or(body.why).unwrap_or_default(),
-                    event: panic.or(assertion.copied()).unwrap_or(end).id(),
+                    event: event.unwrap_or(end).id(),
+                    subtest,
                 });
             }
             Body::ProcessEnd(body) if body.how == Some("exit 101") => drop(failed_programs.insert(end.source())),
@@ -62,7 +83,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
             && first.test().is_some_and(|test| trace.tests().name(test) == name)
             && let Some(event) = last_panic(trace, task, EventId(u32::MAX))
         {
-            failures.push(Failure { name, message: message(trace.event(event)), event });
+            failures.push(Failure { name, message: message(trace.event(event)), event, subtest: None });
         }
     }
     if failures.is_empty() {
@@ -73,6 +94,21 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     }
     failures.sort_by_key(|failure| failure.event);
     failures
+}
+
+/// Returns the name of the task of `event`, if that runs a subtest of `test`.
+fn subtest_of<'t>(event: Event<'t>, test: &str) -> Option<Cow<'t, str>> {
+    let name = event.trace().tasks().name(event.task()?);
+    name.strip_prefix(test)?.starts_with('/').then_some(name)
+}
+
+/// Returns the first failed assertion of each test.
+fn first_assertions(trace: &Trace) -> FxHashMap<Option<TestId>, Event<'_>> {
+    let mut first = FxHashMap::default();
+    for assertion in trace.events_of(&[Kind::Log]).filter(|log| is_failed_assertion(*log)) {
+        first.entry(assertion.test()).or_insert(assertion);
+    }
+    first
 }
 
 /// Returns the first failed assertion of each test that went on and then panicked, as one does that uses a nil result.
@@ -94,7 +130,7 @@ fn failed_without_verdict(trace: &Trace) -> Option<Failure<'_>> {
     trace.sources().iter().find(|source| source.header.stopped().is_some())?;
     let assertion = trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log))?;
     let name = assertion.test().map(|test| trace.tests().name(test));
-    Some(Failure { name: name.unwrap_or_default(), message: message(assertion), event: assertion.id() })
+    Some(Failure { name: name.unwrap_or_default(), message: message(assertion), event: assertion.id(), subtest: None })
 }
 
 /// Whether a `log` event is an error that a test has reported without a panic, as with Go's `t.Error`.
@@ -113,5 +149,5 @@ fn timed_out(trace: &Trace) -> Option<Failure<'_>> {
     })?;
     let event = EventId(trace.len().checked_sub(1)? as u32);
     let name = trace.event(event).test().map(|test| trace.tests().name(test));
-    Some(Failure { name: name.unwrap_or_default(), message, event })
+    Some(Failure { name: name.unwrap_or_default(), message, event, subtest: None })
 }

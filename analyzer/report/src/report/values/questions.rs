@@ -213,9 +213,11 @@ impl Replay {
             .zip(subject(facts, report))
             .ok_or("the run has no failure; ask about a line")?;
         let (event, moment) = (facts.trace().event(event), log.after_events(event.0 + 1));
-        let asserted = event.src().filter(|_| event.kind() == Some(Kind::TestEnd));
+        let ends_subtest = facts.failures().iter().any(|it| it.event == event.id() && it.subtest.is_some());
+        let is_verdict = ends_subtest || event.kind() == Some(Kind::TestEnd);
+        let asserted = if is_verdict { event.src() } else { None };
         // A run that was stopped ends at an event like any other.
-        let is_telling = !is_symptom || !facts.panics().is_empty() || event.kind() == Some(Kind::TestEnd);
+        let is_telling = !is_symptom || !facts.panics().is_empty() || is_verdict;
         let step = asserted.and_then(|src| self.last_step_at(src, moment));
         // A failure without a message is reported at the test's first line. The test's last statement is what failed.
         let step = step.map(|step| log.last_step(step).unwrap_or(step));

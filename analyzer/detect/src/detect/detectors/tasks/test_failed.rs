@@ -100,7 +100,10 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
             finding.deed = last;
             finding.witness(last, "the test's last recorded step");
         }
-        None => finding.witness(failure.event, "the test fails"),
+        None => match &failure.subtest {
+            Some(subtest) => finding.witness(failure.event, format!("subtest `{subtest}` fails")),
+            None => finding.witness(failure.event, "the test fails"),
+        },
     }
     finding.witnesses.sort_by_key(|witness| witness.event);
     finding.suffers.push((Object::Panic(failure.event), failure.event));
@@ -207,6 +210,26 @@ mod tests {
             error test-failed: test `t` failed: no result
               t.go:5 the test fails"#,
         );
+    }
+
+    #[test]
+    fn a_test_fails_where_its_first_subtest_does() {
+        let trace = crate::testing::trace_from_jsonl(
+            r#"{"ts":1,"test":"t","task":1,"kind":"task.begin","name":"t"}
+            {"ts":2,"test":"t","task":2,"kind":"task.begin","name":"t/a"}
+            {"ts":3,"test":"t","task":2,"kind":"log","topic":"test","level":"error","msg":"one","src":"t.go:5"}
+            {"ts":4,"test":"t","task":3,"kind":"task.begin","name":"t/b"}
+            {"ts":5,"test":"t","task":3,"kind":"log","topic":"test","level":"error","msg":"two","src":"t.go:5"}
+            {"ts":6,"test":"t","task":1,"kind":"test.end","name":"t","verdict":"fail","why":"one","src":"t.go:5"}"#,
+        );
+        let facts = super::Facts::new(&trace, &[]);
+        let outcome = super::run(&facts, &Default::default());
+        let [finding] = &outcome.findings[..] else { panic!("expected one finding") };
+        let [witness] = &finding.witnesses[..] else { panic!("expected one witness") };
+        assert_eq!(finding.title, "test `t` failed: one");
+        assert_eq!(witness.event.0, 2);
+        assert_eq!(witness.text, "subtest `t/a` fails");
+        assert!(!facts.failures()[0].is_before_abort(&trace));
     }
 
     #[test]
