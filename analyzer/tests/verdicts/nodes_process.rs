@@ -82,6 +82,8 @@ fn a_crash_releases_the_locks_of_c_and_reports_what_it_cannot_do() {
     project.expect(&run("kill", "KeepsItsPath"), 0, "^1 passed");
     project.expect(&run("kill", "CannotCopyLock"), 2, "cannot simulate: the disk of a node .*file too large");
     project.expect(&run("kill", "StaticInC"), 1, "already open\n^not checked: a restart of the C code");
+    project.expect(&run("kill", "ComparesItsPath"), 1, "the node has moved\na restart with the same n.Dir");
+    project.expect(&run("kill", "FailsAfterCInPool"), 1, "a file is missing\nworks in an empty directory");
     project.expect(&run("fuse", "WritesInC"), 0, "^not checked: crashes during a call of C code");
     project.expect(&run("kill", "SleepsInC"), 2, "cannot simulate: C code of a node sleeps");
 }

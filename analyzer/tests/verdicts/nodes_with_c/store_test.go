@@ -148,6 +148,23 @@ func TestLocksByPath(t *testing.T) {
 	require(len(paths) > 1, "the node has not restarted")
 }
 
+func TestComparesItsPath(t *testing.T) {
+	var paths []string
+	nodes.Scenario(t, killed(func(n *nodes.Node) {
+		LockPath(n.Dir + "/lock")
+		paths = append(paths, n.Dir)
+		require(n.Dir == paths[0], "the node has moved")
+	}))
+}
+
+func TestFailsAfterCInPool(t *testing.T) {
+	compute := inPool(t, func(_, _ string) { Compute() })
+	nodes.Scenario(t, killed(func(*nodes.Node) {
+		compute("", "")
+		require(false, "a file is missing")
+	}))
+}
+
 // TestCannotCopyLock allows no file of the size of the locked one, once that exists.
 func TestCannotCopyLock(t *testing.T) {
 	const size = 1 << 36
