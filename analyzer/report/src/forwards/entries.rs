@@ -216,11 +216,10 @@ impl<'a, 't> Entries<'a, 't> {
         copies
     }
 
-    /// `has_steps` is whether any event has the value.
-    pub(super) fn gaps(&self, has_steps: bool) -> Vec<Gap> {
+    pub(super) fn gaps(&self) -> Vec<Gap> {
         if self.surplus > 0 {
             vec![Gap::TooManyEntries(self.surplus)]
-        } else if has_steps && self.targets.is_empty() && !self.facts.logs().is_empty() {
+        } else if self.targets.is_empty() && !self.facts.logs().is_empty() {
             vec![Gap::UnknownEntry]
         } else {
             Vec::new()

@@ -144,7 +144,7 @@ pub(super) fn follow(facts: &Facts<'_>, question: Question<'_>, known: &[Step]) 
     }
     let mut copies = scan.entries.copies();
     copies.extend(scan.places.into_iter().map(|((peer, place), text)| Holding { peer, place, text: Some(text) }));
-    let gaps = scan.entries.gaps(!scan.steps.is_empty());
+    let gaps = scan.entries.gaps();
     History { steps: scan.steps, end, copies, gaps, ..History::default() }
 }
 

@@ -294,6 +294,7 @@ fn no_loss_is_claimed_that_the_events_do_not_show() {
     assert_eq!(steps(&followed), ["Requested", "Stored data", "Completed"]);
     assert!(followed.copies.is_empty());
     assert_eq!(followed.gaps, [Gap::OnlyEvents, Gap::UnknownEntry]);
+    assert_eq!(history(&trace, None, "unseen", u64::MAX).gaps, [Gap::OnlyEvents, Gap::UnknownEntry]);
     assert_eq!(steps(&history(&trace, None, "q", u64::MAX)), ["Appended entry 1"]);
 }
 
