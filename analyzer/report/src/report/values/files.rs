@@ -4,7 +4,7 @@
 //! `values.texts`.
 
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
 use std::path::Path;
 
 use super::log::{self, Log, RECORD_BYTES, WINDOW};
@@ -33,7 +33,9 @@ pub(crate) fn load(directory: &Path) -> Result<Log, String> {
     };
     let read = |name: &str| read(&directory.join(name), MAX_BYTES).map_err(|error| blame(name, error.to_string()));
     let program = Program::parse(&read(STATEMENTS)?, &String::from_utf8_lossy(&read(TYPES)?));
-    Log::parse(program.map_err(|why| blame(STATEMENTS, why))?, &read(RECORDS)?).map_err(|why| blame(RECORDS, why))
+    let program = program.map_err(|why| blame(STATEMENTS, why))?;
+    let records = File::open(directory.join(RECORDS)).map_err(|error| blame(RECORDS, error.to_string()))?;
+    Log::parse(program, BufReader::with_capacity(1 << 16, records)).map_err(|why| blame(RECORDS, why))
 }
 
 /// The first and last statement of the package that has the line `src`, in the rewriter's table.

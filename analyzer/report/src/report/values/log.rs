@@ -3,6 +3,7 @@
 //! A step is one execution of a statement. Its record is followed by one for each value that it read or wrote. The file is
 //! a ring, so the log may begin in the middle of the run. `docs/design/values.md` has the layout of a record.
 
+use std::io::{self, Read};
 use std::iter::successors;
 use std::ops::Range;
 
@@ -162,13 +163,25 @@ pub(crate) fn count(header: &[u8]) -> Result<u32, String> {
     }
 }
 
+fn unreadable(error: io::Error) -> String {
+    if error.kind() == io::ErrorKind::UnexpectedEof { "it is cut off".into() } else { error.to_string() }
+}
+
 impl Log {
-    pub(crate) fn parse(program: Program, bytes: &[u8]) -> Result<Log, String> {
-        let count = count(bytes)? as usize;
+    pub(crate) fn parse(program: Program, mut file: impl Read) -> Result<Log, String> {
+        let mut bytes = [0; RECORD_BYTES];
+        file.read_exact(&mut bytes).map_err(unreadable)?;
+        let count = count(&bytes)? as usize;
         let kept = count.min(WINDOW);
-        let ring = bytes.get(RECORD_BYTES..(kept + 1) * RECORD_BYTES).ok_or("it is cut off")?;
-        let record = |index: usize| words(&ring[index % WINDOW * RECORD_BYTES..][..RECORD_BYTES]);
-        let (records, first) = ((count - kept..count).map(record).collect(), (count - kept + 1) as Number);
+        // A full ring has 100 MB, so it is not held in memory twice.
+        let mut records = Vec::with_capacity(kept);
+        for _ in 0..kept {
+            file.read_exact(&mut bytes).map_err(unreadable)?;
+            records.push(words(&bytes));
+        }
+        let overwritten = count - kept;
+        records.rotate_left(overwritten % WINDOW);
+        let first = (overwritten + 1) as Number;
         let mut log = Log { program, records, first, next: vec![0; kept], ..Log::default() };
         (first..log.end()).for_each(|number| log.index(number));
         Ok(log)

@@ -87,7 +87,7 @@ proptest! {
         records.truncate(length);
         let statements = include_bytes!("../../../tests/replay/values/values.statements");
         let program = Program::parse(statements, include_str!("../../../tests/replay/values/values.types")).unwrap();
-        if let Ok(log) = Log::parse(program, &records) {
+        if let Ok(log) = Log::parse(program, &records[..]) {
             let (trace, replay) = (sample().0, Replay { log, directory: root() });
             prop_assert!(ask(&trace, &replay, &Question::Failure).is_ok_and(|story| story.len() <= PLACES));
             (0..100).for_each(|id| _ = replay.writer(&trace, StepId(id), 0));
