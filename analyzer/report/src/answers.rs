@@ -1,21 +1,23 @@
 //! Turns the executions of lines into log events, so that filters, rules, tables and the viewer need nothing new.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use peerscope_format::value::Value;
 use peerscope_format::wire::{Context, EventHead, ImageBuilder};
+use rustc_hash::FxHashMap;
 
 use crate::executions::{Contexts, Execution, Operand, Who};
 use crate::facts::Facts;
-use crate::model::{TestId, Trace};
+use crate::model::{Event, TestId, Trace};
 use crate::read;
-use crate::words::filter::{self, Matcher, Query};
+use crate::words::filter::{self, Fields, Matcher, Query};
 use crate::words::names;
 
 /// The topic of those events.
 pub const TOPIC: &str = "print";
+/// If a line both reads and assigns `x`, the name of the new value begins with this.
+const NEW: &str = "new.";
 
 /// Executions, each with its peer.
 pub struct Answers<'t> {
@@ -57,7 +59,7 @@ impl Execution {
         let mut arguments = Vec::new();
         for value in &self.values {
             let is_also_read = value.is_write && self.values.iter().any(|it| !it.is_write && it.name == value.name);
-            let name = if is_also_read { format!("new.{}", value.name) } else { value.name.clone() };
+            let name = if is_also_read { format!("{NEW}{}", value.name) } else { value.name.clone() };
             let name = field_name(&name);
             arguments.push((name, typed(&value.text)));
         }
@@ -103,52 +105,35 @@ impl<'t> Answers<'t> {
         Answers { trace, rows }
     }
 
-    /// Turns a filter that is written like a condition of the program into the words of a [`Query`].
-    pub fn with_field_names(&self, filter: &str) -> String {
-        let names = BTreeSet::from_iter(self.values().map(|value| value.name.as_str()));
-        let mut names = Vec::from_iter(names);
-        // One expression can be a part of another.
-        names.sort_by_key(|name| Reverse(name.len()));
-        let mut filter = filter.replace(" && ", " ");
-        for relation in ["==", "!=", "<=", ">=", "<", ">"] {
-            filter = filter.replace(&format!(" {relation} "), relation);
-        }
-        for name in names {
-            let field = field_name(name);
-            for relation in ["=", "!=", "<", ">"] {
-                filter = filter.replace(&format!("{name}{relation}"), &format!("{field}{relation}"));
-                filter = filter.replace(&format!("{relation}{name}"), &format!("{relation}{field}"));
+    /// Parses a filter in which each value of the rows is a field, as the program spells it.
+    pub fn parse(&self, filter: &str) -> Result<Query, String> {
+        let mut fields = Fields::new();
+        for name in BTreeSet::from_iter(self.values().map(|value| &value.name)) {
+            for expression in [name.clone(), format!("{NEW}{name}")] {
+                let field = field_name(&expression);
+                fields.insert(expression, field);
             }
         }
-        filter
+        Query::parse_with_expressions(filter, &fields)
     }
 
-    /// Applies the words of `filter` that say whether two values of a row are equal, and returns the other words. In a
-    /// [`Query`], the right side of `==` is always a constant.
-    pub fn keep_by_equality(&mut self, filter: &str) -> String {
-        let fields = BTreeSet::from_iter(self.values().map(|value| field_name(&value.name)));
-        let mut others = Vec::new();
-        for word in filter::split_words(filter) {
-            let sides = word.split_once("==").or_else(|| word.split_once("!="));
-            let Some((left, right)) = sides.filter(|(left, right)| fields.contains(*left) && fields.contains(*right))
-            else {
-                others.push(word);
-                continue;
-            };
-            self.rows.retain(|(execution, _)| {
-                let text =
-                    |field: &str| execution.values.iter().find(|it| field_name(&it.name) == field).map(|it| &it.text);
-                text(left).zip(text(right)).is_some_and(|(left, right)| (left == right) == word.contains("=="))
-            });
+    /// What the user must know about the rows that `query` selects.
+    pub fn caveats(&self, query: &Query) -> Vec<String> {
+        let mut caveats = Vec::new();
+        let shortened = BTreeSet::from_iter(self.values().filter(|it| it.text.contains('…')).map(|it| &it.name));
+        for name in shortened {
+            if query.compares(&field_name(name)) || query.compares(&field_name(&format!("{NEW}{name}"))) {
+                caveats.push(format!(
+                    "--where compares `{name}` as it is shown, with its `…`; name it after the line to compare more"
+                ));
+            }
         }
-        others.join(" ")
-    }
-
-    /// A value that `filter` names, and that is not whole in some row.
-    pub fn shortened_in(&self, filter: &str) -> Option<&str> {
-        let is_named = |name: &str| filter.split(['=', '!', '<', '>', ' ', '-']).any(|word| word == field_name(name));
-        let shortened = BTreeSet::from_iter(self.values().filter(|it| it.text.contains('…')).map(|it| &*it.name));
-        shortened.into_iter().find(|name| is_named(name))
+        if query.has_term() {
+            caveats.push(
+                "a row has the last recorded term, which can lag inside a handler; print the field to be sure".into(),
+            );
+        }
+        caveats
     }
 
     fn values(&self) -> impl Iterator<Item = &Operand> {
@@ -160,11 +145,11 @@ impl<'t> Answers<'t> {
         if query.is_empty() || self.rows.is_empty() {
             return Ok(None);
         }
-        let mut builder = self.builder()?;
+        let mut copy = TraceCopy::new(self.trace)?;
         for (execution, who) in &self.rows {
-            self.add(&mut builder, execution.moment.ts, who, "log", &execution.fields())?;
+            copy.add_row(execution.moment.ts, who, execution)?;
         }
-        let (own, problems) = read::from_images([(TOPIC.into(), builder.finish())]);
+        let (own, problems) = read::from_images([(TOPIC.into(), copy.builder.finish())]);
         let facts = Facts::new(&own, &problems);
         let mut matcher = Matcher::new(query, &facts, None);
         let mut events = own.events();
@@ -174,37 +159,71 @@ impl<'t> Answers<'t> {
 
     /// Writes the trace of the replay, with the rows among its events.
     pub fn write_trace(&self, out: &mut impl Write) -> io::Result<()> {
-        let mut builder = self.builder()?;
+        let mut copy = TraceCopy::new(self.trace)?;
         let mut rows = self.rows.iter().peekable();
         for event in self.trace.events() {
             while let Some((execution, who)) = rows.next_if(|row| row.0.moment.events <= event.id().0) {
-                self.add(&mut builder, execution.moment.ts.min(event.ts()), who, "log", &execution.fields())?;
+                copy.add_row(execution.moment.ts.min(event.ts()), who, execution)?;
             }
-            let fields = Vec::from_iter(event.record().fields().map(|(name, _, value)| (name, value.to_value())));
-            builder.simulated(event.sim());
-            self.add(&mut builder, event.ts(), &Who::of(event), event.kind_name(), &fields)?;
+            copy.add_event(event)?;
         }
         for (execution, who) in rows {
-            self.add(&mut builder, execution.moment.ts, who, "log", &execution.fields())?;
+            copy.add_row(execution.moment.ts, who, execution)?;
         }
-        builder.finish().write_to(out)
+        copy.builder.finish().write_to(out)
+    }
+}
+
+/// A new trace, with rows and with events of `trace`.
+struct TraceCopy<'t> {
+    trace: &'t Trace,
+    /// It begins with the string table of the first file of `trace`.
+    builder: ImageBuilder,
+    /// The builder's numbers for the layouts of `trace`.
+    shapes: FxHashMap<u32, u32>,
+    /// The same for the tasks of its peers.
+    writers: FxHashMap<Who, (u32, Option<u64>)>,
+}
+
+impl<'t> TraceCopy<'t> {
+    fn new(trace: &'t Trace) -> io::Result<TraceCopy<'t>> {
+        let source = trace.sources().first().ok_or_else(|| io::Error::other("the replay has no trace"))?;
+        let builder = ImageBuilder::with_strings(source.header.clone(), source.strings().clone());
+        Ok(TraceCopy { trace, builder, shapes: FxHashMap::default(), writers: FxHashMap::default() })
     }
 
-    fn builder(&self) -> io::Result<ImageBuilder> {
-        let source = self.trace.sources().first().ok_or_else(|| io::Error::other("the replay has no trace"))?;
-        Ok(ImageBuilder::new(source.header.clone()))
+    fn add_row(&mut self, ts: u64, who: &Who, execution: &Execution) -> io::Result<()> {
+        self.encode(ts, who, "log", &execution.fields())
     }
 
-    fn add(&self, to: &mut ImageBuilder, ts: u64, who: &Who, kind: &str, fields: &[(&str, Value)]) -> io::Result<()> {
-        let trace = self.trace;
-        let context = Context {
-            test: who.test.map(|test| trace.tests().id(test).into()),
-            cluster: who.cluster.map(|cluster| trace.clusters().id(cluster).into()),
-            peer: who.peer.map(|peer| trace.peers().id(peer).into()),
-            incarnation: who.peer.map(|_| who.incarnation.into()),
-            task: who.task.map(|task| trace.tasks().id(task).into()),
-        };
-        let written = to.event(&EventHead { ts, context, term: who.term }, kind, fields);
+    fn add_event(&mut self, event: Event<'t>) -> io::Result<()> {
+        let who = Who::of(event);
+        let record = event.record();
+        self.builder.simulated(event.sim());
+        // The bytes of another file refer to another string table.
+        if event.source().0 != 0 {
+            let fields = Vec::from_iter(record.fields().map(|(name, _, value)| (name, value.to_value())));
+            return self.encode(event.ts(), &who, event.kind_name(), &fields);
+        }
+        let shape = *self.shapes.entry(event.shape_row()).or_insert_with(|| self.builder.shape(record.shape()));
+        let writer = *self.writers.entry(who).or_insert_with(|| self.builder.writer(&context(self.trace, &who)));
+        let written =
+            record.encoded().and_then(|bytes| self.builder.push_as(event.ts(), writer, who.term, shape, bytes));
         written.map(drop).map_err(|corrupt| io::Error::other(corrupt.0))
+    }
+
+    fn encode(&mut self, ts: u64, who: &Who, kind: &str, fields: &[(&str, Value)]) -> io::Result<()> {
+        let head = EventHead { ts, context: context(self.trace, who), term: who.term };
+        self.builder.event(&head, kind, fields).map(drop).map_err(|corrupt| io::Error::other(corrupt.0))
+    }
+}
+
+fn context(trace: &Trace, who: &Who) -> Context {
+    Context {
+        test: who.test.map(|test| trace.tests().id(test).into()),
+        cluster: who.cluster.map(|cluster| trace.clusters().id(cluster).into()),
+        peer: who.peer.map(|peer| trace.peers().id(peer).into()),
+        incarnation: who.peer.map(|_| who.incarnation.into()),
+        task: who.task.map(|task| trace.tasks().id(task).into()),
     }
 }

@@ -23,15 +23,11 @@ impl Where {
         if let Some(option) = self.queries.iter().find(|it| it.strip_prefix("--").is_some_and(is_option)) {
             return Err(Failure::Usage(format!("`--where` needs a filter, but found the option `{option}`")));
         }
-        Where::parse(&self.text())
+        Query::parse(&self.text()).map(Query::with_log_text).map_err(Failure::Input)
     }
 
     pub(crate) fn text(&self) -> String {
         self.queries.join(" ")
-    }
-
-    pub(crate) fn parse(text: &str) -> Result<Query, Failure> {
-        Query::parse(text).map(Query::with_log_text).map_err(Failure::Input)
     }
 }
 

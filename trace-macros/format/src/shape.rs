@@ -158,6 +158,20 @@ impl<'a> Record<'a> {
         &self.shape.shape.kind
     }
 
+    /// Its layout.
+    #[doc(hidden, alias = "internal")]
+    pub fn shape(&self) -> &'a Shape {
+        &self.shape.shape
+    }
+
+    /// Its fields as they are stored. They refer to the string table of its file.
+    #[doc(hidden, alias = "internal")]
+    pub fn encoded(&self) -> Result<&'a [u8], Corrupt> {
+        let mut cursor = Cursor::new(self.payload);
+        self.shape.skip(&mut cursor, self.strings)?;
+        Ok(&self.payload[..cursor.position()])
+    }
+
     /// All fields in the order in which they were written.
     pub fn fields(&self) -> impl Iterator<Item = (&'a str, Slot, ValueRef<'a>)> + use<'a> {
         let Record { shape, payload, strings } = *self;

@@ -7,7 +7,7 @@ use super::files::Moment;
 use crate::model::{ClusterId, Event, EventId, PeerId, TaskId, TestId, Trace};
 
 /// Whose line it is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, Hash, PartialEq, Eq)]
 pub struct Who {
     /// The test that was running.
     pub test: Option<TestId>,

@@ -5,7 +5,7 @@ use std::fs;
 use super::files::{self, Printed, Step, Writer};
 use super::*;
 use crate::answers::{Answers, TOPIC};
-use crate::model::Trace;
+use crate::model::{Event, Trace};
 use crate::read;
 use crate::words::filter::Query;
 
@@ -86,13 +86,22 @@ fn rows_are_filtered_as_events_and_keep_their_place_in_the_trace() {
     let directory = written(&[], &[printed(1, "{k}"), printed(2, "k2"), printed(3, "{k}")]);
     let executions = Recording::open(directory.path()).unwrap().printed().unwrap().all;
     let mut answers = Answers::new(&trace, executions, &Vec::from_iter(trace.tests().ids()));
-    assert_eq!(answers.keep_matching(&Query::parse("op.key=={k} term:2").unwrap()).unwrap(), None);
+    assert!(answers.caveats(&answers.parse("op.key == k2").unwrap()).is_empty());
+    let query = answers.parse("op.key == {k} && term:2").unwrap();
+    assert!(answers.caveats(&query)[0].contains("can lag"));
+    assert_eq!(answers.keep_matching(&query).unwrap(), None);
 
     let path = directory.path().join("merged.pscope");
     answers.write_trace(&mut fs::File::create(&path).unwrap()).unwrap();
     let (merged, _) = read::read(&[path]).unwrap();
     let topics = Vec::from_iter(merged.events().filter_map(|event| event.topic()));
     assert_eq!(topics, ["log", "log", "log", TOPIC, "log"]);
+    let describe = |event: Event<'_>| {
+        let fields = Vec::from_iter(event.record().fields().map(|(name, _, value)| (name, value.to_value())));
+        format!("{} {} {fields:?}", event.ts(), Who::of(event).describe(event.trace()))
+    };
+    let copied = merged.events().filter(|event| event.topic() != Some(TOPIC));
+    assert_eq!(Vec::from_iter(copied.map(describe)), Vec::from_iter(trace.events().map(describe)));
     assert!(answers.keep_matching(&Query::parse("key==1").unwrap()).unwrap().unwrap().contains("op.key"));
 }
 

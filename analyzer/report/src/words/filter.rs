@@ -1,6 +1,7 @@
 //! The filter language of `--where`, the viewer and rules.
 
 mod condition;
+mod expressions;
 mod hints;
 mod matcher;
 mod parse;
@@ -11,6 +12,7 @@ mod texts;
 use std::fmt;
 
 use self::condition::Condition;
+pub(crate) use self::expressions::Fields;
 pub use self::hints::hints;
 pub use self::matcher::Matcher;
 pub(crate) use self::parse::split_words;
@@ -47,6 +49,21 @@ impl Query {
     /// Parses the filter of a rule, in which a comparison never matches as text. `txn=1` would match `txn=12`.
     pub(crate) fn parse_strictly(text: &str) -> Result<Query, String> {
         Ok(Query { words: parse::words(text, true)?, has_log_text: true })
+    }
+
+    /// Parses a filter whose comparisons may name these expressions of a program, and have spaces.
+    pub(crate) fn parse_with_expressions(text: &str, fields: &Fields) -> Result<Query, String> {
+        Ok(Query { words: expressions::words(text, fields)?, has_log_text: true })
+    }
+
+    /// Whether a comparison reads the field `name`.
+    pub(crate) fn compares(&self, name: &str) -> bool {
+        self.words.iter().any(|word| matches!(&word.condition, Condition::Field(it, _) if it.reads(name)))
+    }
+
+    /// Whether it selects by the term of an event.
+    pub(crate) fn has_term(&self) -> bool {
+        self.words.iter().any(|word| matches!(word.condition, Condition::Term(_)))
     }
 
     /// Lets plain words also match the description that `peerscope log` prints.

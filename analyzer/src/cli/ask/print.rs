@@ -1,6 +1,6 @@
 //! `peerscope print`: lists every execution of some lines, as if they had had a print.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -70,8 +70,8 @@ pub(in crate::cli) struct Args {
 /// What is printed.
 struct Answer<'a> {
     trace: &'a Trace,
-    /// The text of each asked line, by its `file:line`.
-    lines: BTreeMap<String, String>,
+    /// The `file:line` and the text of each asked line, in the order of the source.
+    lines: Vec<(String, String)>,
     rows: Vec<&'a (Execution, Who)>,
     total: usize,
     matched: usize,
@@ -83,9 +83,6 @@ struct Answer<'a> {
 }
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
-    if args.filter.text().contains(" || ") {
-        return Err(Failure::Usage("--where has no `||`; separate the values of one field with commas".into()));
-    }
     let run = run::find(&args.common)?;
     let probe = parse(&args.words, &run)?;
     let (recording, executions) = executions(&run, &probe)?;
@@ -98,20 +95,10 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let total = answers.rows.len();
     let times = args.time.unwrap_or_default();
     answers.rows.retain(|(execution, _)| times.range.contains(&execution.moment.ts));
-    let filter = answers.with_field_names(&args.filter.text());
-    if let Some(name) = answers.shortened_in(&filter) {
-        warnings.push(format!(
-            "--where compares `{name}` as it is shown, with its `…`; name it after the line to compare more"
-        ));
-    }
-    let query = Where::parse(&answers.keep_by_equality(&filter))?;
+    let query = answers.parse(&args.filter.text()).map_err(Failure::Usage)?;
+    warnings.extend(answers.caveats(&query));
     let mut hints = Vec::from_iter(answers.keep_matching(&query).map_err(Failure::at(&run.folder))?);
 
-    if filter.contains("term:") {
-        hints.push(
-            "a row has the last recorded term, which can lag inside a handler; print the field to be sure".into(),
-        );
-    }
     let shows_nothing = |(execution, _): &(Execution, Who)| execution.values.is_empty();
     if !answers.rows.is_empty() && answers.rows.iter().all(shows_nothing) {
         hints.push("to see a value here, such as a struct or a map, name it after the line".into());
@@ -227,16 +214,16 @@ fn quote(
     run: &Run,
     recording: &Recording,
     answers: &Answers<'_>,
-) -> Result<BTreeMap<String, String>, Failure> {
+) -> Result<Vec<(String, String)>, Failure> {
     let in_rows = answers.rows.iter().filter_map(|(execution, _)| Some(split(&execution.src)?.0));
     let in_table = recording.sites().filter_map(|(_, site)| Some(split(&site.src)?.0));
     let files = BTreeSet::from_iter(in_rows.chain(in_table));
-    let mut lines = BTreeMap::new();
+    let mut lines = Vec::new();
     for (path, line) in &probe.lines {
         let spelled = files.iter().find(|file| run.sources.locate(file).as_ref() == Some(path));
         let file = spelled.copied().or_else(|| path.file_name()?.to_str()).unwrap_or_default();
         let text = source_lines(path)?.get(*line as usize - 1).map(|text| text.trim().to_owned());
-        lines.insert(format!("{file}:{line}"), text.unwrap_or_default());
+        lines.push((format!("{file}:{line}"), text.unwrap_or_default()));
     }
     Ok(lines)
 }
@@ -308,7 +295,7 @@ impl Answer<'_> {
         let row = |(execution, who): &(Execution, Who)| {
             json!({
                 "src": execution.src,
-                "source": self.lines.get(&execution.src),
+                "source": self.lines.iter().find(|(src, _)| *src == execution.src).map(|(_, text)| text),
                 "ts": execution.moment.ts,
                 "task": who.task.map(|_| execution.moment.task),
                 "cluster": who.cluster.map(|cluster| trace.clusters().name(cluster)),

@@ -26,6 +26,12 @@ pub struct Source {
 }
 
 impl Source {
+    /// The texts that the encoded fields of its events refer to.
+    #[doc(hidden, alias = "internal")]
+    pub fn strings(&self) -> &Strings {
+        &self.strings
+    }
+
     /// Whether the Go runtime recorded it. All processes of a Go run are instrumented alike.
     #[doc(hidden, alias = "internal")]
     pub fn is_go(&self) -> bool {

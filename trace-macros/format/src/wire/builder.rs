@@ -11,6 +11,7 @@ use super::{
 };
 use crate::header::TraceHeader;
 use crate::shape::{Encoding, Field, Shape};
+use crate::table::Strings;
 use crate::value::{MAX_DEPTH, Term, Value};
 use crate::varint::put_u64;
 
@@ -74,12 +75,20 @@ impl ImageBuilder {
         }
     }
 
+    /// Begins a trace with the string table of another, so that [`Self::push`] accepts the encoded values of that one.
+    #[doc(hidden, alias = "internal")]
+    pub fn with_strings(header: TraceHeader, strings: Strings) -> Self {
+        let mut builder = ImageBuilder::new(header);
+        builder.image.tables.strings = strings;
+        builder
+    }
+
     /// The id of `text` in the string table.
     pub fn text(&mut self, text: &str) -> u32 {
         if let Some(&id) = self.texts.get(text) {
             return id;
         }
-        let id = self.texts.len() as u32;
+        let id = self.image.tables.strings.len() as u32;
         self.texts.insert(text.into(), id);
         self.define(Definition::Text(id, text.into()));
         id

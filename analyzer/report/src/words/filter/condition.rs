@@ -63,6 +63,10 @@ pub(super) enum Test {
     Number([Ordering; 2], Scalar<'static>),
     /// The same for another field.
     Field([Ordering; 2], String),
+    /// Another field has the same value.
+    SameAs(String),
+    /// Another field has a different value.
+    OtherThan(String),
 }
 
 impl Condition {
@@ -155,6 +159,13 @@ fn is_same(one: &str, other: &str) -> bool {
 }
 
 impl Comparison {
+    pub(super) fn reads(&self, name: &str) -> bool {
+        match &self.test {
+            Test::Field(_, other) | Test::SameAs(other) | Test::OtherThan(other) if other == name => true,
+            _ => self.field == name,
+        }
+    }
+
     /// An event without the field fails every comparison.
     fn holds<'t>(&self, facts: &Facts<'t>, event: Event<'t>, value: Option<Scalar<'_>>) -> bool {
         let Some(value) = value else { return false };
@@ -169,6 +180,8 @@ impl Comparison {
             Test::NoneOf(all) => !all.iter().any(equals),
             Test::Number(by, number) => relates(by, number),
             Test::Field(by, name) => field::get(facts, event, name).is_some_and(|other| relates(by, &other)),
+            Test::SameAs(name) => field::get(facts, event, name).is_some_and(|other| other == value),
+            Test::OtherThan(name) => field::get(facts, event, name).is_some_and(|other| other != value),
         }
     }
 

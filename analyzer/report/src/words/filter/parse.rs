@@ -8,6 +8,9 @@ use super::condition::{Comparison, Condition, KEYS, Test};
 use crate::report::duration;
 use crate::words::field::{Scalar, is_name};
 
+/// One that begins with another comes first.
+pub(super) const OPERATORS: [&str; 7] = ["==", "!=", "<=", ">=", "=", "<", ">"];
+
 /// With `is_strict`, comparisons do not also match as text.
 pub(super) fn words(text: &str, is_strict: bool) -> Result<Vec<Word>, String> {
     let mut words = Vec::new();
@@ -87,11 +90,15 @@ fn range(text: &str) -> Option<RangeInclusive<u64>> {
 /// Also returns the operator.
 fn comparison(word: &str) -> Option<(&'static str, Comparison)> {
     let (field, rest) = word.split_at(word.find(['=', '!', '<', '>'])?);
-    let operator = ["==", "!=", "<=", ">=", "=", "<", ">"].into_iter().find(|it| rest.starts_with(it))?;
+    let operator = OPERATORS.into_iter().find(|it| rest.starts_with(it))?;
     let value = &rest[operator.len()..];
     if !is_name(field) || value.is_empty() {
         return None;
     }
+    Some((operator, Comparison { field: field.into(), test: test(operator, value)? }))
+}
+
+pub(super) fn test(operator: &str, value: &str) -> Option<Test> {
     let values = || list(value).map(|it| Scalar::of_text(it.to_owned())).collect();
     let ordered = |by| match duration::parse(value).map_or_else(|| Scalar::of_text(value.to_owned()), Scalar::Natural) {
         number if number.number().is_some() => Some(Test::Number(by, number)),
@@ -105,5 +112,5 @@ fn comparison(word: &str) -> Option<(&'static str, Comparison)> {
         "!=" => Test::NoneOf(values()),
         _ => Test::AnyOf(values()),
     };
-    Some((operator, Comparison { field: field.into(), test }))
+    Some(test)
 }
