@@ -197,19 +197,22 @@ pub fn describe(event: Event<'_>) -> String {
 
 /// As [`describe`], which has `names` of constants in place of their numbers.
 pub(crate) fn describe_with(event: Event<'_>, names: bool) -> String {
-    if let Body::Log(body) = event.body()
+    let body = event.body();
+    if let Body::Log(body) = body
         && let Some(msg) = body.msg
     {
         let text = without_colors(template::render(msg, body.args));
         return if names && event.topic() == Some("rpc") { constants::in_message(text, body.args) } else { text };
     }
     // The other fields of an injection only identify it to the search.
-    if let Body::Fault(fault) = event.body()
+    if let Body::Fault(fault) = body
         && let (Some(what), Some(detail), Some(_)) = (fault.what, fault.detail, event.field::<u64>("rule"))
     {
         return format!("fault what={what} detail=\"{detail}\"");
     }
-    let mut text = event.kind_name().to_owned();
+    // A filter describes every event of a trace, and growing this string would be a large part of that work.
+    let mut text = String::with_capacity(128);
+    text.push_str(event.kind_name());
     // A `term` event has no fields of its own, so show the term from its context.
     if let (Some(Kind::TermChange), Some(term)) = (event.kind(), event.term()) {
         text.push_str(&format!(" {term}"));
@@ -221,9 +224,9 @@ pub(crate) fn describe_with(event: Event<'_>, names: bool) -> String {
         match value {
             ValueRef::Null if absent => {}
             ValueRef::Text(value) if value.is_empty() || value.contains(' ') => {
-                text.push_str(&format!(" {name}=\"{value}\""));
+                text.extend([" ", name, "=\"", value, "\""]);
             }
-            _ if names => text.push_str(&format!(" {name}={named}")),
+            _ if names => text.extend([" ", name, "=", &named]),
             value => text.push_str(&format!(" {name}={value}")),
         }
     }

@@ -14,17 +14,18 @@ use peerscope_format::vocabulary::Body;
 /// What happened, in one line without its subject: "votes for peer 1 in term 2".
 pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
     let event = facts.trace().event(event);
-    let text = raft_text(event)
-        .or_else(|| message_text(facts, event))
-        .or_else(|| task_text(event))
-        .or_else(|| lock_text(facts, event))
+    let body = event.body();
+    let text = raft_text(event, &body)
+        .or_else(|| message_text(facts, event, &body))
+        .or_else(|| task_text(event, &body))
+        .or_else(|| lock_text(facts, event, &body))
         .or_else(|| object_text(event))
         .or_else(|| operation_text(event))
         .or_else(|| test_text(event));
-    let restored = if event.restored() { " (restored from disk)" } else { "" };
     // Other kinds are described as in `peerscope log`.
     let text = text.unwrap_or_else(|| describe(event));
-    format!("{}{restored}", safe(&text, MAX_TEXT))
+    let restored = if event.restored() { " (restored from disk)" } else { "" };
+    safe(&text, MAX_TEXT) + restored
 }
 
 /// Appends the fields that the program has named itself to the `text` of `event`, unless that shows them already.
@@ -46,8 +47,8 @@ fn in_term(event: Event<'_>) -> String {
     event.term().map_or_else(String::new, |term| format!(" in term {term}"))
 }
 
-fn raft_text(event: Event<'_>) -> Option<String> {
-    Some(match event.body() {
+fn raft_text(event: Event<'_>, body: &Body<'_>) -> Option<String> {
+    Some(match *body {
         Body::Role(body) => format!("becomes {}{}", name(body.role?), in_term(event)),
         Body::TermChange(_) => format!("moves to term {}", event.term()?),
         Body::Vote(body) if body.candidate.is_none() && !event.restored() => {
@@ -95,22 +96,21 @@ fn how(text: Option<&str>) -> String {
     text.map_or_else(String::new, |text| format!(" ({})", name(text)))
 }
 
-fn message_text(facts: &Facts<'_>, event: Event<'_>) -> Option<String> {
-    let body = event.body();
+fn message_text(facts: &Facts<'_>, event: Event<'_>, body: &Body<'_>) -> Option<String> {
     let method = |own: Option<&str>| match own {
         Some(own) => name(own),
         None => names::rpc_of(event).map_or_else(|| "a message".into(), |rpc| names::method(facts, rpc)),
     };
     // An event may omit fields that other events of its RPC have.
-    let rpc = names::rpc_of(event).map(|rpc| facts.rpcs().get(rpc));
+    let rpc = || names::rpc_of(event).map(|rpc| facts.rpcs().get(rpc));
     let peer = |known: Option<PeerId>, own: Option<Id<'_>>| match (own, known) {
         (None, Some(known)) => names::peer(event.trace(), known),
         _ => named_peer(event, own),
     };
-    let caller = |own| peer(rpc.and_then(|rpc| rpc.caller), own);
-    let callee = |own| peer(rpc.and_then(|rpc| rpc.callee), own);
+    let caller = |own| peer(rpc().and_then(|rpc| rpc.caller), own);
+    let callee = |own| peer(rpc().and_then(|rpc| rpc.callee), own);
     let in_term = |term: Option<_>| term.map_or_else(String::new, |term| format!(", term {term}"));
-    Some(match body {
+    Some(match *body {
         Body::RpcSend(body) => {
             format!("sends a request to {}: {}{}", callee(body.to), method(body.method), in_term(body.msg_term))
         }
@@ -157,8 +157,8 @@ fn verdict<T: std::fmt::Display>(
     if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) }
 }
 
-fn task_text(event: Event<'_>) -> Option<String> {
-    Some(match event.body() {
+fn task_text(event: Event<'_>, body: &Body<'_>) -> Option<String> {
+    Some(match *body {
         Body::TaskSpawn(body) => format!("spawns {}", named_task(event, body.child)),
         Body::TaskBegin(_) => "begins".into(),
         Body::TaskEnd(body) => format!("ends{}", body.how.map_or_else(String::new, |how| format!(": {how}"))),
@@ -183,15 +183,14 @@ fn after(ns: Option<u64>) -> String {
     ns.map_or_else(String::new, |ns| format!(" {}", duration::format(ns)))
 }
 
-fn lock_text(facts: &Facts<'_>, event: Event<'_>) -> Option<String> {
-    let body = event.body();
+fn lock_text(facts: &Facts<'_>, event: Event<'_>, body: &Body<'_>) -> Option<String> {
     let lock = || lock_of(event).map_or_else(|| "a lock".into(), |lock| names::lock(facts, lock));
     let mode = |mode: Option<&str>| match mode {
         None | Some("exclusive") => String::new(),
         Some("shared") => " for reading".into(),
         Some(other) => format!(" ({})", name(other)),
     };
-    Some(match body {
+    Some(match *body {
         Body::LockNew(_) => format!("creates {}", lock()),
         Body::LockWait(body) => format!("waits for {}{}", lock(), mode(body.mode)),
         Body::LockAcquire(body) => match body.outcome {

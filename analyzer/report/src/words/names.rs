@@ -22,6 +22,10 @@ pub const MAX_TEXT: usize = 400;
 
 /// Makes text from a trace safe to display: escaped, on one line, and at most `limit` characters long.
 pub fn safe(text: &str, limit: usize) -> String {
+    let is_plain = text.len() <= limit && text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+    if is_plain {
+        return text.to_owned();
+    }
     // Truncate first to avoid escaping text that is not shown, and again afterwards because escaping adds characters.
     clip(&escape(&clip(text, limit)), limit).into_owned()
 }
