@@ -27,10 +27,12 @@
 //! `peerscope stuck` on the dump shows the blocked send at `main.go:5`. Importers only translate: the JSON Lines reader
 //! normalizes and validates their output like any other trace.
 
+mod clocks;
 mod format;
 #[doc(hidden)]
 pub mod go;
 mod jepsen;
+mod origin;
 mod output;
 mod prefix;
 mod print;
@@ -42,6 +44,8 @@ mod test_support;
 mod time;
 
 pub use format::Format;
+#[doc(hidden, alias = "internal")]
+pub use origin::Origin;
 pub use output::Summary;
 #[doc(hidden)]
 pub use print::rust_tests::parse_panic;
@@ -55,6 +59,7 @@ pub const FORMATS: &[Format] = &[
     // Go's tools.
     go::TEST_JSON,
     // Servers and histories.
+    clocks::FORMAT,
     jepsen::LOG,
     jepsen::FORMAT,
     server::etcd_trace::FORMAT,
@@ -64,15 +69,21 @@ pub const FORMATS: &[Format] = &[
     // Print logs.
     go::DUMP,
     go::RACE,
-    with_go_reports(print::tracing_json::FORMAT),
+    with_go_reports(print::structured::TRACING_JSON),
+    with_go_reports(print::structured::JSON),
+    with_go_reports(print::structured::PAIRS),
     with_go_reports(print::env_logger::FORMAT),
-    with_go_reports(print::tracing_text::FORMAT),
+    with_go_reports(print::console::FORMAT),
     with_go_reports(print::dslogs::FORMAT),
     with_go_reports(print::go_log::FORMAT),
     PLAIN,
 ];
 
 const PLAIN: Format = with_go_reports(print::FORMAT);
+
+/// The name of the format whose files must be read together: see [`Origin::other_clock_logs`].
+#[doc(hidden, alias = "internal")]
+pub const VECTOR_CLOCKS: &str = clocks::FORMAT.name;
 
 /// A goroutine dump or a race report can follow any amount of logging.
 const fn with_go_reports(print_log: Format) -> Format {
@@ -84,9 +95,17 @@ pub const HEAD: usize = 64 << 10;
 
 /// Returns the format of a file that starts with `head`. Text in no known format is accepted if a rule matches it.
 pub fn detect(head: &[u8], rules: &[Rule]) -> Option<&'static Format> {
-    let head = String::from_utf8_lossy(&head[..head.len().min(HEAD)]);
-    let head = reader::strip_escapes(head.trim_start_matches('\u{feff}'));
-    let head = if head.contains('\n') { head } else { head.replace('\r', "\n").into() };
+    let head = reader::lines_of(&head[..head.len().min(HEAD)]);
     let matched = || head.lines().any(|line| rules.iter().any(|rule| rule.is_match(line)));
     FORMATS.iter().find(|format| (format.recognizes)(&head)).or_else(|| matched().then_some(&PLAIN))
+}
+
+/// The format of a file that is neither a trace nor recognized by [`detect`], if it is still a log: its lines begin
+/// with peers, or it is text that is named after a node.
+#[doc(hidden, alias = "internal")]
+pub fn detect_bare_log(head: &[u8], origin: &Origin) -> Option<&'static Format> {
+    let head = reader::lines_of(head);
+    // A damaged trace must stay an error.
+    let is_text = !head.contains('\0') && !head.trim_start().starts_with("{\"") && !head.contains("\"peerscope\"");
+    (is_text && (origin.is_node() || print::authors::are_named_in(&head))).then_some(&PLAIN)
 }

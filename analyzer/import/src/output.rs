@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use crate::origin::Origin;
 use crate::rules::Rule;
 use crate::time;
 
@@ -43,6 +44,9 @@ struct Tally {
 /// The destination of a parser.
 pub(crate) struct Output {
     pub(crate) rules: Vec<Rule>,
+    pub(crate) origin: Origin,
+    /// The first lines of the file, the last of which may be truncated.
+    pub(crate) preview: String,
     /// The program's exit status, if the lines so far show that it ended. A later timestamp clears it.
     pub(crate) exit: Option<u8>,
     /// How the run was stopped from outside. Its exit status then does not show that it was complete.
@@ -53,7 +57,8 @@ pub(crate) struct Output {
     bytes: Vec<u8>,
     /// `None` once it is written.
     header: Option<Value>,
-    origin: Option<u64>,
+    /// The time that `ts` counts from.
+    zero: Option<u64>,
     ts: u64,
     summary: Summary,
     skipped: Vec<Tally>,
@@ -63,12 +68,14 @@ impl Output {
     pub(crate) fn new(format: &str, rules: &[Rule]) -> Self {
         Self {
             rules: rules.to_vec(),
+            origin: Origin::default(),
+            preview: String::new(),
             exit: None,
             interruption: None,
             held: None,
             bytes: Vec::new(),
             header: Some(json!({"peerscope": 1, "unit": "ns", "meta": {"imported": format}})),
-            origin: None,
+            zero: None,
             ts: 0,
             summary: Summary::default(),
             skipped: Vec::new(),
@@ -82,9 +89,9 @@ impl Output {
 
     /// Sets the time of the following events, in nanoseconds since the Unix epoch or since the program started.
     pub(crate) fn set_time(&mut self, nanos: u64) {
-        let origin = self.origin.unwrap_or_else(|| self.start_clock(nanos));
-        self.origin = Some(origin);
-        self.ts = nanos.saturating_sub(origin);
+        let zero = self.zero.unwrap_or_else(|| self.start_clock(nanos));
+        self.zero = Some(zero);
+        self.ts = nanos.saturating_sub(zero);
         self.exit = None;
     }
 
@@ -184,10 +191,10 @@ impl Output {
         if let Some(status) = self.exit.take_if(|_| at_end && self.interruption.is_none()) {
             self.event(json!({"kind": "process.end", "how": format!("exit {status}")}));
         }
-        let ready = at_end || self.origin.is_some() || self.bytes.len() > MAX_UNTIMED;
+        let ready = at_end || self.zero.is_some() || self.bytes.len() > MAX_UNTIMED;
         if let Some(mut header) = self.header.take_if(|_| ready) {
-            if let Some(origin) = self.origin.filter(|&origin| time::is_date(origin)) {
-                header["start"] = time::rfc3339(origin).into();
+            if let Some(zero) = self.zero.filter(|&zero| time::is_date(zero)) {
+                header["start"] = time::rfc3339(zero).into();
             }
             write_line(buffer, &header);
         }

@@ -18,3 +18,12 @@ static PREFIX: LazyLock<Regex> = LazyLock::new(|| {
 pub(crate) fn strip(line: &str) -> &str {
     PREFIX.find(line).map_or(line, |prefix| &line[prefix.end()..])
 }
+
+/// The name of the container that printed a line, as in `raft-1  | ready`. Compose numbers each name.
+pub(crate) fn service(line: &str) -> Option<&str> {
+    let name = line.split_once(" |")?.0.trim_end();
+    let is_name = name.chars().all(|c| c.is_ascii_alphanumeric() || "_.@-".contains(c));
+    let is_numbered =
+        name.starts_with(|c: char| c.is_ascii_alphabetic()) && name.ends_with(|c: char| c.is_ascii_digit());
+    (is_name && is_numbered).then_some(name)
+}

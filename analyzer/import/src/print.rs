@@ -4,25 +4,31 @@
 //! event, unless a user-defined rule or its structured fields give it another kind. A peer or term that is only guessed
 //! from the text is put on `log` events alone.
 
+pub(crate) mod authors;
+pub(crate) mod console;
 pub(crate) mod dslogs;
 pub(crate) mod env_logger;
-mod fields;
+pub(crate) mod fields;
 pub(crate) mod go_log;
 mod guess;
 mod harness;
+mod memory;
 pub(crate) mod rust_tests;
+pub(crate) mod structured;
 #[cfg(test)]
 mod tests;
-pub(crate) mod tracing_json;
-pub(crate) mod tracing_text;
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
+use self::authors::{Authors, Basis};
 use self::harness::Harness;
+use self::memory::Memory;
 use self::rust_tests::RustTests;
 use crate::format::{Format, Parser};
+use crate::origin::Origin;
 use crate::output::Output;
 use crate::{prefix, time};
 
@@ -62,27 +68,20 @@ struct Record<'a> {
 
 impl<'a> Record<'a> {
     fn parse(line: &'a str) -> Self {
-        [tracing_json::parse, env_logger::parse, tracing_text::parse, dslogs::parse, go_log::parse]
+        let mut record = [structured::parse, env_logger::parse, console::parse, dslogs::parse, go_log::parse]
             .iter()
             .find_map(|parse| parse(line))
-            .unwrap_or_else(|| Record { message: line.into(), ..Record::default() })
+            .unwrap_or_else(|| Record { message: line.into(), ..Record::default() });
+        if record.topic.is_none() {
+            record.topic = record.fields.get("topic").and_then(Value::as_str).map(str::to_owned);
+        }
+        record
     }
+}
 
-    fn is_list_item(&self) -> bool {
-        self.is_continuation && self.message.starts_with(|c: char| c.is_ascii_digit())
-    }
-
-    fn to_log_event(&self) -> Fields {
-        let mut event = fields::scope(self);
-        event.insert("kind".into(), "log".into());
-        // `msg` is a template.
-        event.insert("msg".into(), self.message.replace('{', "{{").replace('}', "}}").into());
-        set_default(&mut event, "peer", guess::peer(&self.message).filter(|_| !self.is_list_item()));
-        // Detectors trust `term` on any event, and a printed term may be that of a message or an entry.
-        set_default(&mut event, "guessed_term", guess::term(&self.message));
-        set_default(&mut event, "args", (!self.fields.is_empty()).then(|| self.fields.clone()));
-        event
-    }
+/// The `msg` of a `log` event that is printed as `text`.
+pub(crate) fn template(text: &str) -> String {
+    text.replace('{', "{{").replace('}', "}}")
 }
 
 fn set_default(event: &mut Fields, name: &str, value: Option<impl Into<Value>>) {
@@ -91,8 +90,21 @@ fn set_default(event: &mut Fields, name: &str, value: Option<impl Into<Value>>) 
     }
 }
 
+/// The standard name of a level. slog writes those in between as `INFO+2`.
 fn level(word: &str) -> Option<&'static str> {
-    ["error", "warn", "info", "debug", "trace"].into_iter().find(|level| level.eq_ignore_ascii_case(word))
+    const LEVELS: [(&str, &[&str]); 5] = [
+        ("error", &["error", "erro", "err", "fatal", "fata", "ftl", "panic", "pani", "pnc", "dpanic", "critical"]),
+        ("warn", &["warn", "warning", "wrn"]),
+        ("info", &["info", "inf", "notice"]),
+        ("debug", &["debug", "debu", "dbg"]),
+        ("trace", &["trace", "trac", "trc"]),
+    ];
+    let name = match word.split_once(['+', '-']) {
+        Some((name, offset)) if offset.parse::<u8>().is_ok() => name,
+        _ => word,
+    };
+    let (level, _) = LEVELS.iter().find(|(_, names)| names.iter().any(|known| known.eq_ignore_ascii_case(name)))?;
+    Some(level)
 }
 
 /// Splits off the first word.
@@ -141,6 +153,12 @@ pub(crate) struct PrintLog {
     text_lines: u64,
     structured_lines: u64,
     has_events: bool,
+    /// `None` before the first line.
+    authors: Option<Authors>,
+    memory: Memory,
+    /// What the peers of lines were guessed from.
+    bases: BTreeSet<Basis>,
+    has_guessed_terms: bool,
 }
 
 impl PrintLog {
@@ -188,22 +206,94 @@ impl PrintLog {
                 events.push(event);
             }
         }
-        if events.is_empty() {
-            events = fields::events(record, out);
-            self.structured_lines += u64::from(!events.is_empty());
+        let peer = self.authors.as_ref().and_then(|authors| authors.named(record));
+        let is_structured = events.is_empty();
+        if is_structured {
+            events = fields::events(record, peer.is_some(), out);
         }
         for event in &mut events {
             for (name, value) in fields::scope(record) {
                 event.entry(name).or_insert(value);
             }
-            if event.get("kind").is_some_and(|kind| kind == "log") {
-                *event = record.to_log_event().into_iter().chain(std::mem::take(event)).collect();
+            if event["kind"] != "log" {
+                set_default(event, "peer", peer.cloned());
+            }
+        }
+        if is_structured {
+            if !record.fields.contains_key("kind") {
+                events.retain(|event| self.memory.is_change(event));
+            }
+            self.structured_lines += u64::from(!events.is_empty());
+        }
+        for event in &mut events {
+            if event["kind"] == "log" {
+                *event = self.log_event(line, record, std::mem::take(event));
             } else {
                 (self.has_events, out.exit) = (true, None);
                 set_default(event, "text", Some(&*record.message));
             }
         }
         events
+    }
+
+    /// Completes a `log` event. What a rule has put into `event` is not guessed.
+    fn log_event(&mut self, line: &str, record: &Record<'_>, mut event: Fields) -> Fields {
+        for (name, value) in fields::scope(record) {
+            event.entry(name).or_insert(value);
+        }
+        event.insert("kind".into(), "log".into());
+        set_default(&mut event, "msg", Some(template(&record.message)));
+        set_default(&mut event, "args", (!record.fields.is_empty()).then(|| record.fields.clone()));
+        if !event.contains_key("peer")
+            && let Some(author) = self.authors.as_ref().and_then(|authors| authors.of(line, record))
+        {
+            event.insert("peer".into(), author.peer);
+            set_default(&mut event, "cluster", author.group);
+            self.bases.insert(author.basis);
+        }
+        // Detectors trust `term` on any event, and a printed term may be that of a message or an entry.
+        let term = fields::term(record).or_else(|| guess::term(&record.message));
+        self.has_guessed_terms |= term.is_some() && !event.contains_key("term");
+        set_default(&mut event, "guessed_term", term);
+        event
+    }
+
+    /// Surveys the start of the file.
+    fn survey(&self, out: &Output) -> Authors {
+        if !self.embedded {
+            return Authors::new(&out.preview, &out.origin);
+        }
+        let records = out.preview.lines().filter_map(|line| structured::object(prefix::strip(line)));
+        let printed: String = records.filter_map(|record| record.get("Output").map(fields::text)).collect();
+        Authors::new(&printed, &Origin::default())
+    }
+
+    /// One line on what was guessed and what was not checked, with the remedy for both.
+    fn guesses(&self) -> Option<String> {
+        let bases = self.bases.iter().map(|basis| match basis {
+            Basis::File => "file names",
+            Basis::Prefix => "container names",
+            Basis::Field => "fields",
+            Basis::Text => "the start of each line",
+        });
+        let mut guessed = Vec::new();
+        if !self.bases.is_empty() {
+            guessed.push(format!("peers from {}", Vec::from_iter(bases).join(" and ")));
+        }
+        if self.has_guessed_terms {
+            guessed.push("terms from the text".to_owned());
+        }
+        let guessed = guessed.join(", and ");
+        let is_unchecked = self.text_lines > 0 && !self.has_events;
+        let (what, purpose) = match (guessed.is_empty(), is_unchecked) {
+            (true, false) => return None,
+            (true, true) => ("no detector checks plain log lines".to_owned(), "check them"),
+            (false, false) => (format!("guessed {guessed}"), "correct that"),
+            (false, true) => {
+                (format!("guessed {guessed}; no detector checks plain log lines"), "correct or check them")
+            }
+        };
+        Some(format!("{what}; to {purpose}, add a [[rule]] with a `pattern` to peerscope.toml"))
     }
 }
 
@@ -227,11 +317,15 @@ impl Parser for PrintLog {
         if let Some(time) = record.time.filter(|_| !self.embedded) {
             self.advance(time, out);
         }
-        if record.level.is_none() && tracing_json::resembles(line) {
+        if record.level.is_none() && structured::is_damaged(line) {
             out.lose("invalid JSON log record; kept as text");
+        }
+        if self.authors.is_none() {
+            self.authors = Some(self.survey(out));
         }
         // Between two tests, the peers of both print under the same ids.
         let is_between_tests = self.harness.is_between_tests() && !self.rust_tests.is_in_test();
+        self.memory.enter(self.test.as_deref(), is_between_tests);
         let mut events = if is_between_tests { Vec::new() } else { self.events(line, &record, out) };
         if self.rust_tests.is_ambiguous() {
             let count = events.len();
@@ -243,9 +337,10 @@ impl Parser for PrintLog {
         }
         if events.is_empty() {
             self.text_lines += 1;
-            events.push(record.to_log_event());
+            events.push(self.log_event(line, &record, Fields::new()));
         }
         for mut event in events {
+            self.memory.carry_term(&mut event);
             set_default(&mut event, "test", self.test.as_deref());
             set_default(&mut event, "level", record.level);
             // The analyzer reports the topic `panic` as a panic.
@@ -269,8 +364,8 @@ impl Parser for PrintLog {
         if self.structured_lines > 0 {
             out.note(format!("structured fields describe events in {} of {} lines", self.structured_lines, out.line()));
         }
-        if self.text_lines > 0 && !self.has_events {
-            out.gap("plain log lines are not checked; map them to events with `[[rule]]` tables in peerscope.toml");
+        if let Some(guesses) = self.guesses() {
+            out.note(guesses);
         }
     }
 }

@@ -4,18 +4,24 @@
 //! `Read` and `BufRead`.
 
 use std::borrow::Cow;
-use std::io::{self, BufRead, Read};
+use std::io::{self, BufRead, Chain, Cursor, Read};
 
 use crate::format::{Format, Parser};
+use crate::origin::Origin;
 use crate::output::{Output, Summary};
 use crate::rules::Rule;
 
 /// Longer lines are skipped and reported.
 pub const MAX_LINE: usize = 8 << 20;
 
+/// How much of a file a parser can survey before its first line.
+const PREVIEW: u64 = 256 << 10;
+
 /// Reads a foreign file as a JSON Lines trace. Each event has its original line number in the field `line`.
 pub struct Reader<R> {
-    input: R,
+    /// The preview, and the rest.
+    input: Chain<Cursor<Vec<u8>>, R>,
+    has_preview: bool,
     /// `None` after the end of the input.
     parser: Option<Box<dyn Parser>>,
     output: Output,
@@ -28,7 +34,24 @@ impl<R: BufRead> Reader<R> {
     /// Starts to convert `input`. Invalid UTF-8 is replaced.
     pub fn new(format: &Format, input: R, rules: &[Rule]) -> Self {
         let (parser, output) = (Some((format.parser)()), Output::new(format.name, rules));
-        Self { input, parser, output, line: Vec::new(), buffer: Vec::new(), consumed: 0 }
+        let input = Cursor::new(Vec::new()).chain(input);
+        Self { input, has_preview: false, parser, output, line: Vec::new(), buffer: Vec::new(), consumed: 0 }
+    }
+
+    /// Tells the parser where the file comes from.
+    #[doc(hidden, alias = "internal")]
+    #[must_use]
+    pub fn with_origin(mut self, origin: Origin) -> Self {
+        self.output.origin = origin;
+        self
+    }
+
+    fn read_preview(&mut self) -> io::Result<()> {
+        let (preview, rest) = self.input.get_mut();
+        rest.take(PREVIEW).read_to_end(preview.get_mut())?;
+        self.output.preview = lines_of(preview.get_ref());
+        self.has_preview = true;
+        Ok(())
     }
 
     /// Returns the summary, which is complete once everything has been read.
@@ -39,6 +62,9 @@ impl<R: BufRead> Reader<R> {
 
 impl<R: BufRead> BufRead for Reader<R> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
+        if !self.has_preview {
+            self.read_preview()?;
+        }
         while self.consumed == self.buffer.len()
             && let Some(parser) = &mut self.parser
         {
@@ -79,6 +105,13 @@ impl<R: BufRead> Read for Reader<R> {
         self.consume(length);
         Ok(length)
     }
+}
+
+/// Decodes the start of a file to lines that end with line feeds and have no colors.
+pub(crate) fn lines_of(head: &[u8]) -> String {
+    let head = String::from_utf8_lossy(head);
+    let head = strip_escapes(head.trim_start_matches('\u{feff}'));
+    if head.contains('\n') { head.into_owned() } else { head.replace('\r', "\n") }
 }
 
 /// Removes ANSI control sequences, such as colors.

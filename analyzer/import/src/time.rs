@@ -27,6 +27,37 @@ pub(crate) fn seconds(text: &str) -> Option<(u64, &str)> {
     Some((whole.checked_mul(SECOND)?.checked_add(fraction)?, rest))
 }
 
+/// Parses a time that is only a number. Its size shows whether it counts seconds or a fraction of them since 1970.
+pub(crate) fn number(text: &str) -> Option<u64> {
+    if text.contains(['e', 'E']) {
+        // zap's console encoder writes `1.7e+09`. A float has no more precision than microseconds here.
+        let value: f64 = text.parse().ok()?;
+        return number(&format!("{value:.6}"));
+    }
+    let (whole, rest) = digits(text, text.bytes().take_while(u8::is_ascii_digit).count())?;
+    let (fraction, rest) = fraction(rest);
+    let unit = match whole.checked_ilog10().unwrap_or(0) {
+        0..=10 => SECOND,
+        11..=13 => 1_000_000,
+        14..=16 => 1000,
+        _ => 1,
+    };
+    whole.checked_mul(unit)?.checked_add(fraction / (SECOND / unit)).filter(|_| rest.is_empty())
+}
+
+/// Parses `3:04PM`, which zerolog's console writes, into nanoseconds since midnight.
+pub(crate) fn kitchen(text: &str) -> Option<(u64, &str)> {
+    let (hour, rest) = digits(text, text.bytes().take(2).take_while(u8::is_ascii_digit).count())?;
+    let (minute, rest) = digits(rest.strip_prefix(':')?, 2)?;
+    let (half, rest) = rest.split_at_checked(2)?;
+    let hour = match half {
+        "AM" => hour % 12,
+        "PM" => hour % 12 + 12,
+        _ => return None,
+    };
+    Some(((hour * 60 + minute) * 60 * SECOND, rest))
+}
+
 /// Formats nanoseconds since the Unix epoch.
 pub(crate) fn rfc3339(nanos: u64) -> String {
     let (days, second) = (nanos / DAY, nanos % DAY / SECOND);

@@ -194,3 +194,45 @@ fn lines_before_a_banner_add_no_peers() {
     let out = run("check", &["10:00:00 S0 starts\nTest (3A): election ...\n10:00:01 S0 leads\n"]).out;
     assert!(out.contains(" 1 peer,"), "{out}");
 }
+
+#[test]
+fn the_files_of_nodes_are_peers_and_one_line_says_so() {
+    let folder = Folder::new();
+    let one = folder.file("node1.log", "2026/01/01 10:00:00 node 2 has joined\n");
+    let two = folder.file("node2.log", "ready\n");
+    let run = peerscope(&["log", "--peer", "1", &one, &two]);
+    assert!(run.out.contains("node 2 has joined") && !run.out.contains("ready"), "{}", run.out);
+    assert!(run.err.lines().count() == 1 && run.err.contains("guessed peers from file names"), "{}", run.err);
+    assert_eq!(peerscope(&["check", "--strict", &one, &two]).status, 3, "nothing was checked");
+}
+
+#[test]
+fn the_complete_log_of_a_lab_gives_the_name_duration_and_first_failure() {
+    let log = "Test: one writer (4B) ...\n000010 LEAD S0 leads\n--- FAIL: TestOne4B (6.83s)\n    a_test.go:40: no x\n    \
+               a_test.go:90: failure\nFAIL\tlab\t6.9s\n";
+    let check = run("check", &[log]);
+    assert!(check.out.contains("test-failed at a_test.go:40") && check.out.contains("`TestOne4B` failed"), "{}", check.out);
+    assert!(!check.out.contains("unexpected") && check.err.contains("no detector checks plain log lines"));
+    let table = run("export --table tests", &[log]).out;
+    assert!(table.contains("TestOne4B") && table.contains("6830000000"), "{table}");
+}
+
+#[test]
+fn fields_are_printed_once_and_reach_filters() {
+    for text in [
+        r#"{"ts":1,"kind":"log","msg":"decided","args":{"txn":7}}"#,
+        r#"{"ts":1,"kind":"log","msg":"decided txn={txn}","args":{"txn":7}}"#,
+        r#"{"time":"2026-01-01T10:00:00Z","level":"INFO","msg":"decided","txn":7}"#,
+        "time=2026-01-01T10:00:00Z level=INFO msg=decided txn=7",
+    ] {
+        let out = run("log --where txn>6", &[text]).out;
+        assert!(out.ends_with(" decided txn=7\n"), "{text}: {out}");
+    }
+}
+
+#[test]
+fn vector_clocks_order_the_lines_of_several_files() {
+    let out = run("log", &["b {\"a\":2, \"b\":1}\npong\n", "a {\"a\":1}\nup\na {\"a\":2}\nping\n"]).out;
+    let places = ["ping", "msg.send", "msg.recv", "pong"].map(|text| out.find(text));
+    assert!(places[0].is_some() && places.is_sorted(), "{out}");
+}

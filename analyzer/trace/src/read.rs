@@ -43,7 +43,7 @@ pub use self::listing::{RunFiles, list_runs};
 pub use self::of_test::{OfTest, Own};
 pub use self::outline::Outline;
 pub use self::outline::outline_of_images;
-pub use self::problem::{Error, Problem, ProblemKind};
+pub use self::problem::{Error, Problem, ProblemKind, is_end_of_server_log};
 pub use self::progress::{Progress, Stage};
 use self::scan::Scan;
 pub use self::slots::slots;
@@ -137,8 +137,9 @@ pub fn open_with(
     let mut scan = Scan::new();
     let mut unusable: Vec<Error> = Vec::new();
     let mut files = Vec::new();
+    let all: Vec<PathBuf> = inputs.iter().map(|input| input.path.clone()).collect();
     for (input, size) in inputs.into_iter().zip(sizes) {
-        match import::import(&input.path, rules, progress) {
+        match import::import(&input.path, &all, rules, progress) {
             _ if progress.is_stopped() => return Err(stopped()),
             Ok(file) => files.push((input, file)),
             Err(error) if input.by_folder => unusable.push(error),
@@ -150,14 +151,12 @@ pub fn open_with(
     let has_trace = files.iter().any(|(input, file)| input.by_folder && !file.is_foreign);
     files.retain(|(Input { path, by_folder }, file)| {
         let is_captured_output = has_trace && *by_folder && file.is_foreign;
-        match is_captured_output {
-            true => {
-                notes.push(format!("{}: skipped a log next to traces; pass it by name to include it", path.display()))
-            }
-            false => notes.extend(file.notes.iter().map(|note| format!("{}: {note}", path.display()))),
+        if is_captured_output {
+            notes.push(format!("{}: skipped a log next to traces; pass it by name to include it", path.display()));
         }
         !is_captured_output
     });
+    notes.extend(import::notes(files.iter().map(|(input, file)| (input.path.as_path(), file))));
     notes.extend(clusters::separate(files.iter_mut().map(|(_, file)| file)));
     let starts: Vec<_> = files.iter().map(|(_, file)| clocks::moment(&file.image.header)).collect();
     let offsets = parts::offsets(&Vec::from_iter(files.iter().map(|(_, file)| &file.image)));
@@ -218,7 +217,7 @@ pub fn image(path: &Path) -> Result<(Image, Vec<wire::Problem>), Error> {
 /// As [`image`].
 #[doc(hidden)]
 pub fn image_with(path: &Path, rules: &[Rule]) -> Result<(Image, Vec<wire::Problem>, Vec<String>), Error> {
-    import::import(path, rules, &Progress::new()).map(|file| (file.image, file.problems, file.notes))
+    import::import(path, &[], rules, &Progress::new()).map(|file| (file.image, file.problems, file.notes))
 }
 
 /// Builds a trace from files that are already in memory. Each image comes with its file name.

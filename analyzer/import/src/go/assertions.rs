@@ -19,8 +19,17 @@ pub(crate) fn message(line: &str) -> Option<(&str, &str)> {
     Some((stack::location(src)?, text))
 }
 
-/// Whether a message is known to report a failure, and so outranks what the test logs afterwards.
-pub(crate) fn is_failure(message: &str) -> bool {
+/// Whether a message reports a failure, and so outranks what the test logs afterwards. The output of `t.Error` looks like
+/// that of `t.Log`, so only Go's convention of `got X, want Y` tells them apart.
+pub(crate) fn reads_as_failure(message: &str) -> bool {
+    let has = |known: &[&str]| {
+        message.split(|c: char| !c.is_alphabetic()).any(|word| known.iter().any(|it| it.eq_ignore_ascii_case(word)))
+    };
+    is_failure(message) || has(&["got"]) && has(&["want", "wanted", "expected"])
+}
+
+/// Whether a message is a failure that testify reports.
+fn is_failure(message: &str) -> bool {
     [PANIC, "assertion failed: "].iter().chain(&MOCKS).any(|start| message.starts_with(start))
 }
 

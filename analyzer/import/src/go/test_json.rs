@@ -156,7 +156,7 @@ impl Package {
         if let Some(test) = test.filter(|test| !test.is_message_final)
             && let Some((src, message)) = assertions::message(line).filter(|(_, message)| !message.is_empty())
         {
-            test.is_message_final = self.is_error || assertions::is_failure(message);
+            test.is_message_final = self.is_error || assertions::reads_as_failure(message);
             test.message = Some((src.into(), message.into()));
         }
         if !["=== ", "--- PASS", "--- SKIP", "--- FAIL"].iter().any(|start| line.trim_start().starts_with(start)) {

@@ -27,10 +27,7 @@ pub(super) fn parse(line: &str) -> Option<Record<'_>> {
     } else if !is_peer(first) {
         return None;
     }
-    let level = match topic {
-        Some("ERRO") => Some("error"),
-        other => other.and_then(super::level),
-    };
+    let level = topic.and_then(super::level);
     let topic = topic.map(str::to_ascii_lowercase);
     Some(Record { time: Some(ticks * TICK), level, topic, message: message.trim_start().into(), ..Record::default() })
 }

@@ -5,14 +5,12 @@
 use peerscope_format::vocabulary::Kind;
 use serde_json::Value;
 
-use super::{Fields, Record, set_default};
+use super::{Fields, Record, authors, set_default};
 use crate::output::Output;
 use crate::rules::scalar;
 
-/// Names for the peer that logs. `peer` comes late because next to `node` it means the remote one.
-const PEER: &[&str] = &["me", "node_id", "node", "raft_id", "server_id", "peer", "peer_id"];
-const CLUSTER: &[&str] = &["cluster", "cluster_id", "group_id", "gid", "shard", "shard_id", "region_id"];
-const TERM: &[&str] = &["current_term", "term"];
+const CLUSTER: &[&str] = &["cluster", "clusterid", "groupid", "gid", "shard", "shardid", "regionid"];
+const TERM: &[&str] = &["currentterm", "term"];
 const ROLES: &[&str] = &["follower", "candidate", "precandidate", "leader", "learner"];
 
 /// Parses the `key=value` pairs that end `text`. Values may contain spaces inside quotes or brackets.
@@ -29,7 +27,9 @@ pub(super) fn trailing(text: &str) -> Fields {
         }
         c == ' ' && depth == 0 && !quoted
     });
-    let is_name = |name: &str| !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || "_.".contains(c));
+    let is_name = |name: &str| {
+        !name.is_empty() && !name.starts_with('-') && name.chars().all(|c| c.is_alphanumeric() || "_.-".contains(c))
+    };
     let mut fields = Fields::new();
     for word in words {
         match word.split_once('=') {
@@ -45,45 +45,76 @@ pub(super) fn trailing(text: &str) -> Fields {
     fields
 }
 
-fn find<'a>(fields: &'a Fields, names: &[&str]) -> Option<&'a Value> {
-    // The h2 crate, and so every gRPC program, has spans with `peer=Client` or `peer=Server`.
-    let is_side = |name: &str, value: &Value| name == "peer" && (value == "Client" || value == "Server");
-    let mut values = names.iter().filter_map(|&name| fields.get(name).filter(|value| !is_side(name, value)));
-    values.find(|value| value.is_string() || value.is_number())
+/// A value as it is printed: a string has no quotes.
+pub(crate) fn text(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// The fields that identify the peer that logged a line.
+/// The text of a line: its `message`, and then its `fields` as `key=value`.
+pub(crate) fn after_message(message: &str, fields: &Fields) -> String {
+    let mut line = message.to_owned();
+    for (name, value) in fields {
+        if !line.is_empty() {
+            line.push(' ');
+        }
+        line.push_str(&format!("{name}={}", text(value)));
+    }
+    line
+}
+
+/// Whether `name` spells `plain`, which has only small letters. `node_id`, `nodeID` and `node.id` all spell `nodeid`.
+pub(crate) fn is_named(name: &str, plain: &str) -> bool {
+    let letters = name.bytes().filter(|byte| !matches!(byte, b'_' | b'-' | b'.'));
+    letters.map(|byte| byte.to_ascii_lowercase()).eq(plain.bytes())
+}
+
+/// The first of the fields `names`, in any spelling, that is a string or a number.
+pub(super) fn find<'a>(fields: &'a Fields, names: &[&str]) -> Option<&'a Value> {
+    let is_usable = |name: &str, value: &Value| {
+        // The h2 crate, and so every gRPC program, has spans with `peer=Client` or `peer=Server`.
+        let is_side = name == "peer" && (value == "Client" || value == "Server");
+        !is_side && (value.is_string() || value.is_number())
+    };
+    let named = |plain| fields.iter().find(|(name, value)| is_named(name, plain) && is_usable(name, value));
+    names.iter().find_map(|plain| named(plain)).map(|(_, value)| value)
+}
+
+/// The fields that tell the peer that logged a line from others with its id.
 pub(super) fn scope(record: &Record<'_>) -> Fields {
     let mut scope = Fields::new();
-    for (field, names) in [("peer", PEER), ("cluster", CLUSTER), ("inc", &["inc"]), ("test", &["test"])] {
+    for (field, names) in [("cluster", CLUSTER), ("inc", &["inc"]), ("test", &["test"])] {
         let value = names.iter().find_map(|name| find(&record.context, &[name]).or(find(&record.fields, &[name])));
         set_default(&mut scope, field, value.cloned());
     }
     scope
 }
 
+/// The term in a line's fields, or else in its spans.
+pub(super) fn term(record: &Record<'_>) -> Option<u64> {
+    text(find(&record.fields, TERM).or_else(|| find(&record.context, TERM))?).parse().ok()
+}
+
 /// The events that a line's own fields describe. A span's role or term may be out of date, and is not used.
-pub(super) fn events(record: &Record<'_>, out: &mut Output) -> Vec<Fields> {
+pub(super) fn events(record: &Record<'_>, has_peer: bool, out: &mut Output) -> Vec<Fields> {
     let fields = &record.fields;
-    let has_peer = || scope(record).contains_key("peer");
     if let Some(kind) = fields.get("kind").and_then(Value::as_str).and_then(Kind::from_name)
-        && (kind.name().contains('.') || kind == Kind::Invariant || has_peer())
+        && (kind.name().contains('.') || kind == Kind::Invariant || has_peer)
     {
         return vec![fields.clone()];
     }
-    let role = find(fields, &["new_role", "new_state", "role", "state"]).and_then(Value::as_str).and_then(|role| {
+    let role = find(fields, &["newrole", "newstate", "role", "state"]).and_then(Value::as_str).and_then(|role| {
         ROLES.iter().find(|known| known.eq_ignore_ascii_case(role.trim())).map(|&known| Value::from(known))
     });
-    let vote = find(fields, &["voted_for"]).map(|vote| vote.as_str().map_or_else(|| vote.clone(), scalar));
-    let Some(term) = find(fields, TERM).filter(|_| has_peer()) else {
-        let has =
-            |names: &[&str]| names.iter().any(|&name| fields.contains_key(name) || record.context.contains_key(name));
-        if (role.is_some() || vote.is_some()) && has(PEER) && TERM.iter().any(|&name| fields.contains_key(name)) {
+    let vote = fields.get("voted_for").filter(|vote| vote.is_string() || vote.is_number());
+    let vote = vote.map(|vote| vote.as_str().map_or_else(|| vote.clone(), scalar));
+    let (Some(term), true) = (find(fields, TERM), has_peer) else {
+        let has_term = fields.keys().any(|name| TERM.iter().any(|plain| is_named(name, plain)));
+        if (role.is_some() || vote.is_some()) && has_term && (has_peer || authors::has_invalid_key(record)) {
             out.lose("invalid peer or term of a role or vote; expected a number or a string");
         }
         return Vec::new();
     };
-    if role.is_none() && find(fields, &["new_role", "role"]).is_some() {
+    if role.is_none() && find(fields, &["newrole", "role"]).is_some() {
         out.lose(&format!("invalid `role`; expected one of {}", ROLES.join(", ")));
     }
     [("role", "role", role), ("vote", "for", vote.filter(|vote| vote != "None"))]

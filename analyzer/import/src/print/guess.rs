@@ -1,10 +1,13 @@
-//! Guesses which peer (server) and Raft term a free-form log message is about, as in `[Server 1] term=2`. The guesses
-//! are only for display.
+//! Guesses which peer (server) wrote a free-form log message, and in which Raft term, as in `[Server 1] term=2`. The
+//! guesses are only for display.
+//!
+//! A message names its author first. A peer that follows any prose, as in `sending entries to S1`, is only mentioned.
 
 const PEER_LABELS: &[&str] = &[
     "s",
     "n",
     "server",
+    "srv",
     "node",
     "peer",
     "raft",
@@ -12,36 +15,84 @@ const PEER_LABELS: &[&str] = &[
     "me",
     "id",
     "replica",
+    "member",
+    "process",
     "leader",
     "follower",
     "candidate",
     "kv",
     "kvserver",
-    "node_id",
+    "raftnode",
+    "raftserver",
     "nodeid",
-    "raft_id",
+    "raftid",
+    "serverid",
+    "peerid",
 ];
+const GROUP_LABELS: &[&str] = &["g", "gid", "group"];
+const OWN_TERM_LABELS: &[&str] = &["currentterm", "curterm", "currterm", "myterm"];
+const TERM_LABELS: &[&str] = &["t", "term"];
+/// Words that make a term that of something else than the peer.
+const OTHER_TERMS: &[&str] =
+    &["args", "reply", "req", "resp", "log", "entry", "last", "prev", "included", "old", "stale"];
+/// Authors that are not peers.
+const OTHER_AUTHORS: &[&str] = &["client", "clerk", "ck", "tester"];
+/// What makes the following peer the other end of a message.
+const DIRECTIONS: &[&str] = &["to", "from", "for", "by", "with"];
+const ARROWS: &[&str] = &["->", "<-", "=>", "→", "←"];
 
-/// Yields each number in `text` with the word before it, and the text between the two.
-fn numbers(text: &str) -> impl Iterator<Item = (&str, &str, u64)> {
-    let mut rest = text;
+/// How many numbers of a message are searched for its author.
+const MAX_NUMBERS: usize = 8;
+
+/// A number in a message.
+struct Number<'a> {
+    /// The text before the label.
+    before: &'a str,
+    /// The word before the number.
+    label: &'a str,
+    /// The text between the label and the number.
+    separator: &'a str,
+    value: u64,
+    after: &'a str,
+}
+
+impl Number<'_> {
+    fn is_labeled(&self, labels: &[&str]) -> bool {
+        is_one_of(self.label, labels)
+    }
+}
+
+fn is_one_of(word: &str, known: &[&str]) -> bool {
+    known.iter().any(|known| super::fields::is_named(word, known))
+}
+
+/// Yields the whole numbers in `text`, except for those in times, addresses and hashes.
+fn numbers(text: &str) -> impl Iterator<Item = Number<'_>> {
+    let mut end = 0;
     let runs = std::iter::from_fn(move || {
-        let (before, digits) = rest.split_at(rest.find(|c: char| c.is_ascii_digit())?);
-        let (digits, after) = digits.split_at(digits.bytes().take_while(u8::is_ascii_digit).count());
-        rest = after;
-        Some((before, digits, after))
+        let previous = end;
+        let start = previous + text[previous..].find(|c: char| c.is_ascii_digit())?;
+        end = start + text[start..].bytes().take_while(u8::is_ascii_digit).count();
+        Some((previous, start, end))
     });
-    runs.filter_map(move |(before, digits, after)| {
-        let continues = matches!(after.as_bytes(), [b'.' | b'/', b'0'..=b'9', ..] | [b'a'..=b'z', ..]);
-        let (words, separator) = before.split_at(before.trim_end_matches(|c| " :=[({<#-_".contains(c)).len());
+    runs.filter_map(move |(previous, start, end)| {
+        let between = &text[previous..start];
+        let after = &text[end..];
+        let words = between.trim_end_matches(|c| " :=[({<#-_".contains(c));
+        let separator = &between[words.len()..];
         // In `node.id=1` and `partition.id=1`, the first word says what the number is.
         let words = words.strip_suffix(".id").unwrap_or(words);
-        let start = words.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '_').len();
-        Some((
-            &words[start..],
-            separator,
-            digits.parse().ok().filter(|_| !continues && !is_in_hash(text, text.len() - after.len()))?,
-        ))
+        let label_start = words.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '_').len();
+
+        let continues = matches!(after.as_bytes(), [b'.' | b'/', b'0'..=b'9', ..] | [b'a'..=b'z', ..]);
+        let is_negative = separator.len() > 1 && separator.ends_with('-');
+        let starts_time = matches!(after.as_bytes(), [b':', b'0'..=b'5', b'0'..=b'9', b':', b'0'..=b'5', ..]);
+        let follows_date = between == "T" && matches!(text.as_bytes()[..previous], [.., b'0'..=b'9', b'0'..=b'9']);
+        if continues || is_negative || starts_time || follows_date || is_in_hash(text, end) {
+            return None;
+        }
+        let value = text[start..end].parse().ok()?;
+        Some(Number { before: &text[..previous + label_start], label: &words[label_start..], separator, value, after })
     })
 }
 
@@ -53,22 +104,115 @@ fn is_in_hash(text: &str, at: usize) -> bool {
     before.chain(text[at..].bytes().take_while(is_base64)).nth(MIN_LENGTH - 1).is_some()
 }
 
-/// The first small number that is labeled as a peer or starts the message. Large ones are client ids or ports.
-pub(super) fn peer(message: &str) -> Option<u64> {
-    let start = message.trim_start_matches(['[', '(', '{', '<']).as_bytes();
-    let starts_with_number = matches!(start, [b'0'..=b'9', next, ..] if b" :])}>".contains(next));
-    let (_, (_, _, peer)) = numbers(message).take(3).enumerate().find(|&(index, (label, separator, _))| {
-        PEER_LABELS.iter().any(|known| known.eq_ignore_ascii_case(label))
-            || matches!((label, separator), ("L" | "F" | "C", "["))
-            || index == 0 && starts_with_number
-    })?;
-    (peer < 100).then_some(peer)
+/// The peer that a message begins with.
+pub(super) struct Subject<'a> {
+    /// Such as `S` or `node`.
+    pub(super) label: &'a str,
+    pub(super) id: u64,
+    /// Its Raft group, as in `G100 S1`.
+    pub(super) group: Option<u64>,
 }
 
-/// The first number that is labeled as a term.
+/// The first number that is labeled as a peer, if only tags precede it. `me=1` counts anywhere.
+pub(super) fn subject(message: &str) -> Option<Subject<'_>> {
+    let first: Vec<Number<'_>> = numbers(message).take(MAX_NUMBERS).collect();
+    let is_peer = |number: &Number<'_>| {
+        number.is_labeled(PEER_LABELS) || matches!((number.label, number.separator), ("L" | "F" | "C", "["))
+    };
+    let at = match first.iter().position(|number| number.label == "me" && number.separator.contains([':', '='])) {
+        Some(at) => at,
+        None => first.iter().position(is_peer).filter(|&at| has_only_tags(first[at].before))?,
+    };
+    let group =
+        first.iter().take(at + 2).find(|number| number.is_labeled(GROUP_LABELS) && has_only_tags(number.before));
+    Some(Subject { label: first[at].label, id: first[at].value, group: group.map(|group| group.value) })
+}
+
+/// The number that starts a message, as in `[1] starts an election`.
+pub(super) fn leading_number(message: &str) -> Option<u64> {
+    let start = message.trim_start_matches(['[', '(', '{', '<']);
+    let (digits, after) = start.split_at(start.bytes().take_while(u8::is_ascii_digit).count());
+    let is_whole = matches!(after.as_bytes(), [b' ' | b']' | b')' | b'}' | b'>', ..] | [b':', b' ', ..]);
+    if is_whole && digits.len() <= 2 { digits.parse().ok() } else { None }
+}
+
+/// Whether a source location is in a test or the labs' tester, whose lines are about peers but not by them.
+pub(super) fn is_test_code(location: &str) -> bool {
+    let file = location.rsplit('/').next().unwrap_or(location);
+    file.contains("_test.go") || file.starts_with("config.go")
+}
+
+/// Whether `text` has only what loggers put before a message: levels, topics, locations and words in brackets.
+fn has_only_tags(text: &str) -> bool {
+    if ARROWS.iter().any(|arrow| text.contains(arrow)) {
+        return false;
+    }
+    let is_in_word = |c: char| c.is_alphanumeric() || "_./".contains(c);
+    let last_closing = text.rfind([']', ')', '}', '>']);
+    let mut depth = 0_usize;
+    let mut end = 0;
+    for piece in text.split_inclusive(|c| !is_in_word(c)) {
+        let word = piece.trim_end_matches(|c| !is_in_word(c));
+        let after = &text[end + word.len()..];
+        let name = word.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.');
+        if is_one_of(name, DIRECTIONS) || is_one_of(name, OTHER_AUTHORS) || is_test_code(word) {
+            return false;
+        }
+        let is_in_brackets = depth > 0 && last_closing.is_some_and(|closing| closing >= end);
+        let is_known = [PEER_LABELS, GROUP_LABELS, TERM_LABELS, OWN_TERM_LABELS].iter().any(|it| is_one_of(name, it));
+        let is_prose = name.chars().any(|c| c.is_lowercase() || c.is_alphabetic() && !c.is_ascii());
+        let is_set_off = [":", " | ", " - "].iter().any(|mark| after.starts_with(mark));
+        let is_path = name.contains(['.', '/']);
+        if is_prose && !(is_in_brackets || is_known || is_set_off || is_path || super::level(name).is_some()) {
+            return false;
+        }
+        match piece.chars().last() {
+            Some('[' | '(' | '{' | '<') => depth += 1,
+            Some(']' | ')' | '}' | '>') => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        end += piece.len();
+    }
+    true
+}
+
+/// The term of the message's author: the one that is called current, or else the first.
 pub(super) fn term(message: &str) -> Option<u64> {
-    let labels = ["t", "term", "currentterm", "current_term", "curterm"];
-    numbers(message)
-        .find(|(label, ..)| labels.iter().any(|known| known.eq_ignore_ascii_case(label)))
-        .map(|found| found.2)
+    let mut first = None;
+    for number in numbers(message).take(8 * MAX_NUMBERS) {
+        if number.is_labeled(OWN_TERM_LABELS) {
+            return Some(new_value(&number));
+        }
+        if first.is_none() && number.is_labeled(TERM_LABELS) && !is_other_term(&number) {
+            first = Some(new_value(&number));
+        }
+    }
+    first
+}
+
+fn is_other_term(number: &Number<'_>) -> bool {
+    const MAX_SHORT: u64 = 99_999;
+    let owner = number.before.trim_end_matches([' ', '.']).rsplit(|c: char| !c.is_alphabetic()).next();
+    // Go prints a message or an entry as `{Index:3 Term:1}`.
+    let is_in_struct =
+        number.label == "Term" && number.separator == ":" && number.before.rfind('{') > number.before.rfind('}');
+    let is_time = number.label.len() == 1 && number.value > MAX_SHORT;
+    is_in_struct || is_time || owner.is_some_and(|owner| is_one_of(owner, OTHER_TERMS))
+}
+
+/// The second number of `term 1 -> 2` and `from term 1 to term 2`, or else the only one.
+fn new_value(number: &Number<'_>) -> u64 {
+    let changed = || {
+        let rest = ["->", "=>", "→", "to "].iter().find_map(|arrow| number.after.trim_start().strip_prefix(arrow))?;
+        let rest = rest.trim_start();
+        let labeled = rest.strip_prefix("term ");
+        // In `sends term 3 to 1` and `T3 -> 1`, the second number is a peer.
+        let is_change = labeled.is_some()
+            || number.before.ends_with("from ")
+            || !number.after.contains("to ") && number.label.len() > 1;
+        let new =
+            numbers(labeled.unwrap_or(rest)).next().filter(|new| new.before.is_empty() && new.label.is_empty())?;
+        (is_change && new.value > number.value).then_some(new.value)
+    };
+    changed().unwrap_or(number.value)
 }

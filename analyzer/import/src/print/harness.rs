@@ -57,6 +57,13 @@ fn marker(line: &str) -> Option<Marker<'_>> {
     })
 }
 
+/// How long a test took, from `--- FAIL: TestA (6.83s)`, `... Passed --  4.8  3` or `... Passed --  time  4.8s`.
+fn seconds(line: &str) -> Option<f64> {
+    let mut words = line.split_whitespace().skip(3);
+    let number = words.find(|word| word.starts_with(|c: char| c == '(' || c.is_ascii_digit()))?;
+    number.trim_matches(['(', ')', 's']).parse().ok().filter(|seconds: &f64| seconds.is_finite() && *seconds >= 0.0)
+}
+
 pub(super) fn is_marker(line: &str) -> bool {
     marker(line).is_some()
 }
@@ -118,6 +125,8 @@ pub(super) struct Harness {
     /// The names of the tests that have failed, and of their parents.
     failed_names: HashSet<String>,
     is_in_summary: bool,
+    /// Whether the tester of a lab has printed a banner. It logs nothing but failures.
+    is_lab: bool,
 }
 
 impl Harness {
@@ -135,6 +144,7 @@ impl Harness {
         match marker {
             Some(Marker::Run(_)) => self.is_in_summary = false,
             Some(Marker::Summary(_)) => self.is_in_summary = true,
+            Some(Marker::Banner(_)) => self.is_lab = true,
             Some(Marker::End(name, "fail")) if self.is_in_summary && self.failed_names.contains(name) => return true,
             _ => {}
         }
@@ -179,13 +189,13 @@ impl Harness {
                 self.begin(name, State::InBanner, test, out);
             }
             Some(Marker::BannerPassed) if self.state == State::InBanner => {
-                self.end(test.clone(), None, "pass", out);
+                self.end(test.clone(), None, "pass", seconds(line), out);
                 self.state = State::BetweenTests;
             }
             Some(Marker::End(name, verdict)) => {
                 let scope = if self.runs.0.contains_key(name) { Some(self.runs.scope(name)) } else { test.clone() };
                 let next = if self.state == State::Idle { State::Idle } else { State::BetweenTests };
-                self.end(scope, Some(name), verdict, out);
+                self.end(scope, Some(name), verdict, seconds(line), out);
                 self.state = next;
             }
             Some(Marker::SuiteEnd(false)) if !self.failed => {
@@ -193,11 +203,11 @@ impl Harness {
                 let text = text.unwrap_or_else(|| line.replace('\t', " "));
                 let scope = test.clone().filter(|_| !self.is_between_tests());
                 self.reasons.insert(scope.clone(), Reason { text, is_final: true });
-                self.end(scope, None, "fail", out);
+                self.end(scope, None, "fail", None, out);
             }
             Some(Marker::Summary(name)) if !self.failed_names.contains(name) => {
                 self.reasons.clear();
-                self.end(None, Some(name), "fail", out);
+                self.end(None, Some(name), "fail", seconds(line), out);
             }
             Some(Marker::SuiteEnd(true) | Marker::Summary(_)) => {}
             _ => return false,
@@ -214,6 +224,9 @@ impl Harness {
     fn flush(&mut self, out: &mut Output) {
         match self.pending.take() {
             Some((mut event, Some(reason))) => {
+                if let Some(src) = location(word(&reason.text).0) {
+                    event["src"] = src.into();
+                }
                 event["why"] = reason.text.into();
                 out.event(event);
             }
@@ -223,7 +236,8 @@ impl Harness {
     }
 
     fn note_reason(&mut self, line: &str, is_assertion: bool, test: &Option<String>) {
-        let is_final = assertions::message(line).is_some_and(|(_, text)| assertions::is_failure(text));
+        let is_final =
+            assertions::message(line).is_some_and(|(_, text)| self.is_lab || assertions::reads_as_failure(text));
         let reason = Reason { text: line.trim().to_owned(), is_final };
         // A panic ends the test, whatever it has reported before.
         let replaces = |known: &Reason| !known.is_final || !is_assertion;
@@ -238,9 +252,20 @@ impl Harness {
         (*test, self.state) = (Some(self.runs.begin(name, out)), state);
     }
 
-    fn end(&mut self, scope: Option<String>, name: Option<&str>, verdict: &str, out: &mut Output) {
+    fn end(
+        &mut self,
+        scope: Option<String>,
+        name: Option<&str>,
+        verdict: &str,
+        seconds: Option<f64>,
+        out: &mut Output,
+    ) {
         let name = name.or(scope.as_deref());
-        let event = json!({"kind": "test.end", "test": scope, "name": name, "verdict": verdict, "line": out.line()});
+        let mut event =
+            json!({"kind": "test.end", "test": scope, "name": name, "verdict": verdict, "line": out.line()});
+        if let Some(seconds) = seconds {
+            event["seconds"] = seconds.into();
+        }
         let reason = self.reasons.remove(&scope);
         self.state = State::Idle;
         if verdict != "fail" {

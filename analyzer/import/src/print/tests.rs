@@ -1,9 +1,12 @@
 //! Tests of the importers for plain-text logs, and of the user-defined rules that map log lines to events.
 
+mod authors;
+mod structured;
+
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::{FORMAT, guess};
+use super::FORMAT;
 use crate::rules::{Rule, RuleBudget, RuleError};
 use crate::test_support::{import, import_with};
 use crate::{MAX_LINE, detect, time};
@@ -46,7 +49,7 @@ proptest! {
             let (events, summary) = import(format, &line);
             let names = ["kind", "peer", "term", "guessed_term", "msg"];
             prop_assert_eq!(columns(&events, &names), json!([["log", peer, null, term, template]]));
-            prop_assert_eq!(summary.gaps.len(), 1);
+            prop_assert!(summary.gaps.is_empty() && summary.notes[0].starts_with("guessed peers"));
             let (events, summary) = import_with(format, &line, &rules);
             prop_assert_eq!(columns(&events, &names), json!([["role", peer, term, null, null]]));
             prop_assert!(summary.gaps.is_empty() && summary.notes[0].ends_with("matched 1 line"));
@@ -93,10 +96,10 @@ fn guesses_follow_common_conventions() {
         "[1] prevLogTerm 7, currentTerm: 2",
         "node.id=1 term=2",
     ] {
-        assert_eq!((guess::peer(text), guess::term(text)), (Some(1), Some(2)), "{text}");
+        assert_eq!(columns(&import(&FORMAT, text).0, &["peer", "guessed_term"]), json!([[1, 2]]), "{text}");
     }
     for text in ["entries 3", "S2831172116 failed", "server 10.0.0.1", "10.0.0.1 connected", "moved partition.id=3"] {
-        assert_eq!(guess::peer(text), None, "{text}");
+        assert_eq!(import(&FORMAT, text).0[0]["peer"], Value::Null, "{text}");
     }
 }
 
@@ -257,5 +260,18 @@ fn lines_before_the_first_timestamp_take_its_time() {
         let times: Vec<_> = events.iter().map(|event| event["ts"].as_u64().unwrap()).collect();
         assert!(times.len() > 2 && times.is_sorted());
         assert_eq!(times[times.len() - 1] - times[0], 2_000_000_000);
+    }
+}
+
+#[test]
+fn a_failed_test_has_its_go_name_its_duration_and_its_first_failure() {
+    for (start, messages, why) in [
+        ("Test: a (4B) ...", "    a.go:4: no x\n    a.go:9: failure", "a.go:4: no x"),
+        ("", "    a.go:1: seed 7\n    a.go:4: got 1, want 2\n    a.go:9: cleaning up", "a.go:4: got 1, want 2"),
+        ("", "    a.go:1: seed 7\n    a.go:4: no x", "a.go:4: no x"),
+    ] {
+        let mut events = import(&FORMAT, &format!("{start}\n--- FAIL: TestA4B (6.83s)\n{messages}\n")).0;
+        events.retain(|event| event["kind"] == "test.end");
+        assert_eq!(columns(&events, &["name", "seconds", "src", "why"]), json!([["TestA4B", 6.83, "a.go:4", why]]));
     }
 }

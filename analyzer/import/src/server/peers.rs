@@ -53,11 +53,16 @@ impl Peers {
         }
     }
 
-    /// Keeps a line that names no peer.
+    /// Keeps a line that names no peer. In a file that is named after a node, it belongs to the only peer so far.
     pub(super) fn log(&mut self, line: &Line<'_>, out: &mut Output) {
         self.advance(line.time, out);
-        if !line.text.is_empty() {
-            out.event(json!({"kind": "log", "msg": line.text}));
+        if line.text.is_empty() {
+            return;
+        }
+        let has_one_author = out.origin.is_node() && self.peers.len() == 1;
+        match self.peers.values_mut().next() {
+            Some(peer) if has_one_author => peer.log(line, out),
+            _ => out.event(json!({"kind": "log", "msg": line.text})),
         }
     }
 

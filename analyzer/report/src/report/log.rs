@@ -195,6 +195,33 @@ pub fn describe(event: Event<'_>) -> String {
     describe_with(event, true)
 }
 
+/// As [`describe`], followed by the arguments of a log line that its message does not show.
+fn describe_with_arguments(event: Event<'_>) -> String {
+    let mut text = describe(event);
+    let Body::Log(line) = event.body() else { return text };
+    let (Some(msg), Some(arguments)) = (line.msg, line.args) else { return text };
+    // An imported line has its fields in its text. Those of a service's step are for detectors.
+    let is_imported = event.trace().source(event.source()).header.meta("imported").is_some();
+    if is_imported && text.contains('=') || event.topic() == Some("service") {
+        return text;
+    }
+    for (name, value) in arguments.iter() {
+        if text.len() > 4 * MAX_TEXT {
+            break;
+        }
+        if ['}', ':'].iter().any(|end| msg.contains(&format!("{{{name}{end}"))) {
+            continue;
+        }
+        let separator = if text.is_empty() { "" } else { " " };
+        let pair = match value {
+            ValueRef::Text(value) if value.is_empty() || value.contains(' ') => format!("{separator}{name}=\"{value}\""),
+            _ => format!("{separator}{name}={value}"),
+        };
+        text.push_str(&without_colors(pair));
+    }
+    text
+}
+
 /// As [`describe`], which has `names` of constants in place of their numbers.
 pub(crate) fn describe_with(event: Event<'_>, names: bool) -> String {
     let body = event.body();
@@ -353,7 +380,7 @@ impl Page {
             let ink = event.peer().map_or(Ink::Plain, |peer| Ink::Peer(self.colour(trace, peer)));
             let (peer, task) = (heads.peer(event), heads.task(event));
             pen.put(ink, format_args!("{peer:<peer_width$} {term:<4} {task:<task_width$} "))?;
-            pen.put(ink, clip(&describe(event), MAX_TEXT))?;
+            pen.put(ink, clip(&describe_with_arguments(event), MAX_TEXT))?;
             if let Some(send) = guesses.send_of(event.id()) {
                 pen.put(Ink::Faint, format_args!("  (inferred: sent at #{})", send.0))?;
             }
@@ -408,7 +435,7 @@ impl Page {
             // What belongs to no peer (the test, the network) is a line across all columns.
             let (mark, width) = if place.is_some() { ("", width) } else { ("-- ", available.max(MIN_COLUMN) - 3) };
             // Escape first, so that wrapping counts the characters that are shown.
-            let text = escape(clip(&describe(event), MAX_TEXT).as_ref()).into_owned();
+            let text = escape(clip(&describe_with_arguments(event), MAX_TEXT).as_ref()).into_owned();
             for (number, line) in cells(&text, width).into_iter().enumerate() {
                 let (id, stamp) =
                     if number == 0 { (self.marks.of(event), options.stamp(event)) } else { Default::default() };

@@ -38,8 +38,8 @@ table! {
     verdict: Text = test.verdict,
     /// The failure message
     reason: Text = test.reason.filter(|reason| !reason.is_empty()),
-    /// From `event` to the end of the test
-    duration_ns: Nanos = elapsed(trace, test.first, test.end),
+    /// From `event` to the end of the test, or the duration that an imported log reports
+    duration_ns: Nanos = test.reported_ns.or(elapsed(trace, test.first, test.end)),
     /// The `test.end`
     end_event: Event = test.end,
 }
@@ -52,6 +52,7 @@ struct Test<'t> {
     verdict: Option<&'t str>,
     reason: Option<&'t str>,
     end: Option<EventId>,
+    reported_ns: Option<u64>,
 }
 
 fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
@@ -74,8 +75,13 @@ fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
         match event.body() {
             Body::TestBegin(begin) => rows.extend(open.insert(key, new(event.test(), event.id(), begin.name))),
             Body::TestEnd(end) => {
-                let test =
+                let mut test =
                     open.remove(&key).unwrap_or_else(|| new(event.test(), first.unwrap_or(event.id()), end.name));
+                // The verdict in a log knows more than the banner and the timestamps before it.
+                if trace.source(event.source()).header.meta("imported").is_some() {
+                    test.name = end.name.map(Id::Text).or(test.name);
+                    test.reported_ns = event.field("seconds").map(|seconds: f64| (seconds * 1e9).round() as u64);
+                }
                 rows.push(Test { verdict: end.verdict, reason: end.why, end: Some(event.id()), ..test });
             }
             _ => {}

@@ -30,9 +30,12 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
 
 /// Appends the fields that the program has named itself to the `text` of `event`, unless that shows them already.
 pub fn with_own_fields(text: String, event: Event<'_>) -> String {
+    let is_imported = event.trace().source(event.source()).header.meta("imported").is_some();
     let template = match event.body() {
         _ if event.kind().is_none() => return text,
         Body::Fault(_) => return text,
+        // Its text has the program's fields already, and the others are the importer's.
+        Body::Log(_) if is_imported => return text,
         Body::Log(line) => line.msg.unwrap_or_default(),
         _ => "",
     };

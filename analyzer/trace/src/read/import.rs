@@ -4,12 +4,12 @@
 //! converts.
 
 use std::collections::BTreeSet;
-use std::io::BufReader;
-use std::path::Path;
+use std::io::{BufRead, BufReader, Read, Seek};
+use std::path::{Path, PathBuf};
 
 use peerscope_format::json;
 use peerscope_format::wire::{Image, Problem, ProblemKind};
-use peerscope_import::{FORMATS, Reader, Rule};
+use peerscope_import::{FORMATS, Format, Origin, Reader, Rule, VECTOR_CLOCKS};
 
 use super::Error;
 use super::content::{MARK, Opened};
@@ -25,44 +25,103 @@ pub(super) struct Imported {
     pub(super) cluster_ids: BTreeSet<String>,
 }
 
-/// Reads one file; `progress` counts its bytes.
-pub(super) fn import(path: &Path, rules: &[Rule], progress: &Progress) -> Result<Imported, Error> {
-    let imported = Opened::new(path).and_then(|opened| read(opened, rules, progress));
+/// Reads the file at `path`, which is one of `all` files of a run; `progress` counts its bytes.
+pub(super) fn import(path: &Path, all: &[PathBuf], rules: &[Rule], progress: &Progress) -> Result<Imported, Error> {
+    let imported = Opened::new(path).and_then(|opened| read(opened, path, all, rules, progress));
     imported.map_err(|detail| Error { path: path.to_owned(), detail })
 }
 
-fn read(opened: Opened, rules: &[Rule], progress: &Progress) -> Result<Imported, String> {
+fn read(opened: Opened, path: &Path, all: &[PathBuf], rules: &[Rule], progress: &Progress) -> Result<Imported, String> {
     let Opened { content, head, is_truncated } = opened;
     let mut file = Watched { inner: content, progress };
-    let buffered = |file| BufReader::with_capacity(1 << 20, file);
-    let problem = |kind, detail| Problem { kind, offset: 0, detail };
-    let (mut notes, mut cluster_ids, mut is_foreign) = (Vec::new(), BTreeSet::new(), false);
-    let (image, mut problems) = if head.is_empty() {
+    let native = |(image, problems)| Imported {
+        image,
+        problems,
+        notes: Vec::new(),
+        is_foreign: false,
+        cluster_ids: BTreeSet::new(),
+    };
+    let mut imported = if head.is_empty() {
         return Err("is empty; expected a trace file".into());
     } else if head.starts_with(MARK) {
-        Image::read(&mut file).map_err(|error| format!("invalid .pscope file: {error}"))?
+        native(Image::read(&mut file).map_err(|error| format!("invalid .pscope file: {error}"))?)
     } else if !json::is_trace(&head)
         && let Some(format) = peerscope_import::detect(&head, rules)
     {
-        let mut reader = Reader::new(format, buffered(file), rules);
-        let (image, mut problems) =
-            json::read(&mut reader).map_err(|error| format!("{}: {error}", format.description))?;
-        let summary = reader.finish();
-        problems.extend(summary.gaps.into_iter().map(|gap| problem(ProblemKind::Unexpected, gap)));
-        (notes, cluster_ids, is_foreign) = (summary.notes, BTreeSet::from_iter(summary.cluster_ids), true);
-        (image, problems)
+        let mut origin = Origin::new(path, all);
+        if format.name == VECTOR_CLOCKS {
+            origin.other_clock_logs = all.iter().filter(|other| *other != path).filter_map(|it| clock_log(it)).collect();
+        }
+        convert(format, buffered(file), origin, rules)?
     } else {
-        // Events may start after any amount of other output.
-        json::read(&mut buffered(file)).map_err(|error| unknown_format(&head, &error.to_string()))?
+        // Events may start after any amount of other output, so only a file without any is a bare log.
+        match json::read(&mut buffered(&mut file)) {
+            Ok(read) => native(read),
+            Err(error) => {
+                let origin = Origin::new(path, all);
+                let format = peerscope_import::detect_bare_log(&head, &origin);
+                let format = format.ok_or_else(|| unknown_format(&head, &error.to_string()))?;
+                file.rewind().map_err(|error| format!("cannot be read: {error}"))?;
+                convert(format, buffered(file), origin, rules)?
+            }
+        }
     };
     if is_truncated {
-        problems.push(problem(ProblemKind::Truncated, "the gzip stream is truncated".into()));
+        imported.problems.push(problem(ProblemKind::Truncated, "the gzip stream is truncated".into()));
     }
-    let dropped = problems.iter().find(|problem| problem.kind == ProblemKind::Corrupt || is_foreign);
-    match dropped.filter(|_| image.chunks.is_empty() && !head.starts_with(MARK)) {
+    let dropped = imported.problems.iter().find(|problem| problem.kind == ProblemKind::Corrupt || imported.is_foreign);
+    match dropped.filter(|_| imported.image.chunks.is_empty() && !head.starts_with(MARK)) {
         Some(problem) => Err(format!("contains no usable event: {}", problem.detail)),
-        None => Ok(Imported { image, problems, notes, is_foreign, cluster_ids }),
+        None => Ok(imported),
     }
+}
+
+fn buffered(file: impl Read) -> impl BufRead {
+    BufReader::with_capacity(1 << 20, file)
+}
+
+fn problem(kind: ProblemKind, detail: String) -> Problem {
+    Problem { kind, offset: 0, detail }
+}
+
+fn convert(format: &Format, input: impl BufRead, origin: Origin, rules: &[Rule]) -> Result<Imported, String> {
+    let mut reader = Reader::new(format, input, rules).with_origin(origin);
+    let (image, mut problems) = json::read(&mut reader).map_err(|error| format!("{}: {error}", format.description))?;
+    let summary = reader.finish();
+    problems.extend(summary.gaps.into_iter().map(|gap| problem(ProblemKind::Unexpected, gap)));
+    Ok(Imported { image, problems, notes: summary.notes, is_foreign: true, cluster_ids: summary.cluster_ids })
+}
+
+/// The text of the file at `path`, if it is a log with vector clocks. Its errors are reported when it is imported.
+fn clock_log(path: &Path) -> Option<String> {
+    /// As much as the importer reads.
+    const MAX_TEXT: u64 = 128 << 20;
+    // A pipe can be read only once.
+    if !path.is_file() {
+        return None;
+    }
+    let Opened { content, head, .. } = Opened::new(path).ok()?;
+    if peerscope_import::detect(&head, &[])?.name != VECTOR_CLOCKS {
+        return None;
+    }
+    let mut bytes = Vec::new();
+    content.take(MAX_TEXT).read_to_end(&mut bytes).ok()?;
+    Some(peerscope_import::strip_escapes(&String::from_utf8_lossy(&bytes)).into_owned())
+}
+
+/// The notes of `files`, each after the names of the files that have it.
+pub(super) fn notes<'a>(files: impl Iterator<Item = (&'a Path, &'a Imported)>) -> Vec<String> {
+    let mut notes: Vec<(&str, Vec<String>)> = Vec::new();
+    for (path, file) in files {
+        for note in &file.notes {
+            let name = path.display().to_string();
+            match notes.iter_mut().find(|(known, _)| known == note) {
+                Some((_, names)) => names.push(name),
+                None => notes.push((note, vec![name])),
+            }
+        }
+    }
+    notes.iter().map(|(note, names)| format!("{}: {note}", super::runs::enumerate(names))).collect()
 }
 
 fn unknown_format(head: &[u8], json_error: &str) -> String {

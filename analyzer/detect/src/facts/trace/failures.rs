@@ -53,7 +53,11 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
                 let why = body.why.filter(|why| panic.is_none() || *why != "it panicked");
                 let panic =
                     panic.filter(|it| it.test() == end.test() && why.is_none_or(|why| why.contains(message(*it))));
-                let name = end.test().map(|test| trace.tests().name(test)).or(body.name.map(Cow::from));
+                let mut name = end.test().map(|test| trace.tests().name(test)).or(body.name.map(Cow::from));
+                // In the log of a lab, a test begins with a banner. Only its verdict has the name that `go test -run` takes.
+                if trace.source(end.source()).header.meta("imported").is_some() {
+                    name = body.name.map(Cow::from).or(name);
+                }
                 let is_reported = |assertion: &Event<'_>| assertion.id() < end.id() && assertion.src() == end.src();
                 let mut event = panic.or(assertions.get(&end.test()).copied().filter(is_reported));
                 let mut subtest = None;

@@ -1,0 +1,319 @@
+//! Decides which peer wrote each line of a log.
+//!
+//! One line cannot tell: `peer=2` and `node 2 ...` may name its author, or the node that it talks to. So the start of the
+//! file is surveyed for the convention that its lines follow. A line that does not follow it has no peer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::fields::{self, text};
+use super::{Record, guess, harness, rust_tests};
+use crate::origin::Origin;
+use crate::prefix;
+
+/// How likely a field is to name the peer that logs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Trust {
+    /// On any line.
+    Certain,
+    /// If half of the lines have it. Otherwise it is like `msg="node joined" node=2`.
+    Likely,
+    /// If nearly all lines have it, as they do when it is bound to the logger.
+    Doubtful,
+}
+
+struct Key {
+    trust: Trust,
+    name: &'static str,
+    /// Whether it names the peer of an event, such as a role change, even if it is rare.
+    makes_events: bool,
+}
+
+const fn key(name: &'static str, trust: Trust, makes_events: bool) -> Key {
+    Key { trust, name, makes_events }
+}
+
+/// The first that a line has is its peer. `peer` comes late because next to `node` it means the remote one.
+const KEYS: &[Key] = &[
+    key("me", Trust::Certain, true),
+    key("self", Trust::Certain, false),
+    key("localid", Trust::Certain, false),
+    key("nodeid", Trust::Likely, true),
+    key("node", Trust::Likely, true),
+    key("raftid", Trust::Likely, true),
+    key("serverid", Trust::Likely, true),
+    key("replicaid", Trust::Likely, false),
+    key("server", Trust::Doubtful, false),
+    key("replica", Trust::Doubtful, false),
+    key("peer", Trust::Doubtful, true),
+    key("peerid", Trust::Doubtful, true),
+    key("id", Trust::Doubtful, false),
+];
+
+/// A doubtful name with more values than this counts requests or rounds.
+const MAX_PEERS: usize = 32;
+/// Larger numbers in a text are the ids of clients, unless the file calls its peers by their ports.
+const MAX_SMALL_ID: u64 = 99;
+
+/// What the peer of a line was guessed from.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Basis {
+    File,
+    Prefix,
+    Field,
+    Text,
+}
+
+/// The peer that wrote a line.
+pub(super) struct Author {
+    pub(super) peer: Value,
+    pub(super) group: Option<u64>,
+    pub(super) basis: Basis,
+}
+
+/// The conventions of one file.
+#[derive(Default)]
+pub(super) struct Authors {
+    /// The peer of all lines.
+    file: Option<Value>,
+    /// Whether each line starts with the name of its container.
+    has_services: bool,
+    /// The keys that name the author of a line.
+    own_keys: BTreeSet<&'static str>,
+    /// The keys that are known to name another peer.
+    remote_keys: BTreeSet<&'static str>,
+    texts: Texts,
+}
+
+/// How the messages of a file name their authors.
+#[derive(Default)]
+struct Texts {
+    /// So few messages begin with a peer that those only mention it.
+    are_anonymous: bool,
+    /// The label that nearly all use. Where they begin with `Node 1`, `peer 2 is down` is not by peer 2.
+    label: Option<String>,
+    has_ports: bool,
+    has_leading_numbers: bool,
+    /// Whether the author of `[1] leader 2 is alive` is 1. Otherwise that is a term or a task.
+    prefers_leading_numbers: bool,
+    has_several_authors: bool,
+}
+
+fn is_most(part: usize, whole: usize) -> bool {
+    part > 0 && 2 * part >= whole
+}
+
+fn is_nearly_all(part: usize, whole: usize) -> bool {
+    part > 0 && 5 * part >= 4 * whole
+}
+
+fn tally<T: Ord>(items: impl Iterator<Item = T>) -> BTreeMap<T, usize> {
+    let mut counts = BTreeMap::new();
+    for item in items {
+        *counts.entry(item).or_default() += 1;
+    }
+    counts
+}
+
+/// The value of `key` in the spans of a line, or else in its own fields.
+fn value<'a>(record: &'a Record<'_>, key: &Key) -> Option<&'a Value> {
+    fields::find(&record.context, &[key.name]).or_else(|| fields::find(&record.fields, &[key.name]))
+}
+
+/// Whether a line has a field for its peer that is neither a string nor a number.
+pub(super) fn has_invalid_key(record: &Record<'_>) -> bool {
+    let is_key = |name: &str| KEYS.iter().any(|key| key.makes_events && fields::is_named(name, key.name));
+    record
+        .fields
+        .iter()
+        .chain(&record.context)
+        .any(|(name, value)| is_key(name) && !value.is_string() && !value.is_number())
+}
+
+/// Whether enough of the lines of a text begin with a peer for it to be a log.
+pub(super) fn are_named_in(head: &str) -> bool {
+    let lines = || head.lines().map(str::trim).filter(|line| !line.is_empty());
+    let named = lines().filter(|line| guess::subject(line).is_some()).count();
+    named >= 2 && 5 * named >= lines().count()
+}
+
+impl Authors {
+    /// Surveys `head`, the first lines of a file.
+    pub(super) fn new(head: &str, origin: &Origin) -> Self {
+        let lines: Vec<&str> = head.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+        let is_marker = |line: &str| harness::is_marker(line) || rust_tests::is_marker(line);
+        let (markers, printed): (Vec<&str>, Vec<&str>) = lines.iter().partition(|line| is_marker(prefix::strip(line)));
+        let has_tests = !markers.is_empty();
+        let records: Vec<Record<'_>> = printed.iter().map(|line| Record::parse(line)).collect();
+        let mut authors = Self { texts: Texts::new(&records, has_tests), ..Self::default() };
+
+        let leveled: Vec<&Record<'_>> = records.iter().filter(|record| record.level.is_some()).collect();
+        let mut values = BTreeMap::new();
+        for key in KEYS {
+            values.insert(key.name, tally(leveled.iter().filter_map(|record| value(record, key)).map(text)));
+        }
+        authors.survey_keys(&leveled, &values);
+
+        let services = tally(printed.iter().filter_map(|line| prefix::service(line)));
+        let is_composed = services.len() > 1 && is_nearly_all(services.values().sum(), printed.len());
+        authors.has_services = is_composed && authors.own_keys.is_empty();
+        if !has_tests && !is_composed {
+            authors.survey_file(origin, &values);
+        }
+        authors
+    }
+
+    fn survey_keys(&mut self, records: &[&Record<'_>], values: &BTreeMap<&str, BTreeMap<String, usize>>) {
+        let has_likely_key =
+            |record: &Record<'_>| KEYS.iter().any(|key| key.trust != Trust::Doubtful && value(record, key).is_some());
+        let with_likely_key = records.iter().filter(|record| has_likely_key(record)).count();
+        for key in KEYS {
+            let values = &values[key.name];
+            let is_own = match key.trust {
+                Trust::Certain => true,
+                Trust::Likely => is_most(with_likely_key, records.len()),
+                Trust::Doubtful => values.len() <= MAX_PEERS && is_nearly_all(values.values().sum(), records.len()),
+            };
+            if is_own && !values.is_empty() {
+                self.own_keys.insert(key.name);
+            }
+        }
+        // Where two keys of a line differ, the later one names another peer.
+        let mut ranked: Vec<&Key> =
+            KEYS.iter().filter(|key| key.makes_events || self.own_keys.contains(key.name)).collect();
+        ranked.sort_by_key(|key| key.trust == Trust::Doubtful && !self.own_keys.contains(key.name));
+        for record in records {
+            let mut found = ranked.iter().filter_map(|key| Some((key.name, value(record, key)?)));
+            let Some((_, author)) = found.next() else { continue };
+            self.remote_keys.extend(found.filter(|(_, other)| *other != author).map(|(name, _)| name));
+        }
+        self.own_keys.retain(|name| !self.remote_keys.contains(name));
+    }
+
+    /// Decides whether one peer wrote the whole file.
+    fn survey_file(&mut self, origin: &Origin, values: &BTreeMap<&str, BTreeMap<String, usize>>) {
+        let Some(mut peer) = origin.peer() else { return };
+        let own_key = KEYS.iter().find(|key| key.trust != Trust::Doubtful && self.own_keys.contains(key.name));
+        if let Some(key) = own_key {
+            let [(id, _)] = Vec::from_iter(&values[key.name])[..] else { return };
+            // Events use the field, so the other lines must call the peer the same.
+            peer = crate::rules::scalar(id);
+        } else if self.texts.has_several_authors && !origin.is_node() {
+            return;
+        }
+        if let Some(number) = origin.number {
+            let is_this_node = |id: &String| id.trim_start_matches(|c: char| !c.is_ascii_digit()).parse() == Ok(number);
+            for key in KEYS.iter().filter(|key| key.trust == Trust::Doubtful) {
+                if !values[key.name].keys().all(is_this_node) {
+                    self.remote_keys.insert(key.name);
+                }
+            }
+        }
+        self.file = Some(peer);
+    }
+
+    /// The peer that a line's fields name. Unlike a guess, it may be the peer of an event.
+    pub(super) fn named<'a>(&self, record: &'a Record<'_>) -> Option<&'a Value> {
+        let usable = || KEYS.iter().filter(|key| !self.remote_keys.contains(key.name));
+        let own = usable().filter(|key| self.own_keys.contains(key.name)).find_map(|key| value(record, key));
+        own.or_else(|| usable().filter(|key| key.makes_events).find_map(|key| value(record, key)))
+    }
+
+    /// The peer that wrote a line, if the conventions of the file show it.
+    pub(super) fn of(&self, line: &str, record: &Record<'_>) -> Option<Author> {
+        let author = |peer: Value, basis| Some(Author { peer, group: None, basis });
+        if let Some(peer) = &self.file {
+            return author(peer.clone(), Basis::File);
+        }
+        if self.has_services {
+            return author(prefix::service(line)?.into(), Basis::Prefix);
+        }
+        // A line with a topic was written for Peerscope's rules, where `peer` is the author.
+        let has_topic = record.fields.contains_key("topic");
+        for key in KEYS.iter().filter(|key| !self.remote_keys.contains(key.name)) {
+            let is_in_span = fields::find(&record.context, &[key.name]).is_some();
+            let is_own = self.own_keys.contains(key.name) || key.trust == Trust::Certain;
+            if (is_own || key.makes_events && (is_in_span || has_topic))
+                && let Some(peer) = value(record, key)
+            {
+                return author(peer.clone(), Basis::Field);
+            }
+        }
+        if !self.own_keys.is_empty() {
+            return None;
+        }
+        self.texts.author(record)
+    }
+}
+
+/// The message of a line without its fields. It is empty if a test printed it.
+fn prose<'a>(record: &'a Record<'_>) -> &'a str {
+    let is_list_item = record.is_continuation && record.message.starts_with(|c: char| c.is_ascii_digit());
+    if is_list_item || record.src.as_deref().is_some_and(guess::is_test_code) {
+        return "";
+    }
+    if record.fields.is_empty() {
+        return &record.message;
+    }
+    let is_field = |word: &&str| word.split_once('=').is_some_and(|(name, _)| record.fields.contains_key(name));
+    let words = record.message.split_inclusive(' ').take_while(|word| !is_field(word));
+    &record.message[..words.map(str::len).sum()]
+}
+
+/// The peer that a line's logger is named after, or else that its message begins with.
+fn subject<'a>(record: &'a Record<'_>) -> Option<guess::Subject<'a>> {
+    record.topic.as_deref().and_then(guess::subject).or_else(|| guess::subject(prose(record)))
+}
+
+impl Texts {
+    fn new(records: &[Record<'_>], has_tests: bool) -> Self {
+        let subjects: Vec<_> = records.iter().filter_map(subject).collect();
+        let ids = tally(subjects.iter().map(|subject| subject.id));
+        let labels = tally(subjects.iter().map(|subject| subject.label.to_ascii_lowercase()));
+        let large = subjects.iter().filter(|subject| subject.id > MAX_SMALL_ID).count();
+
+        let mut numbers = BTreeSet::new();
+        let mut with_number_only = 0;
+        let mut with_both = 0;
+        for record in records {
+            let Some(number) = guess::leading_number(prose(record)) else { continue };
+            numbers.insert(number);
+            match subject(record) {
+                Some(_) => with_both += 1,
+                None => with_number_only += 1,
+            }
+        }
+        let named = subjects.len() + with_number_only;
+        let has_leading_numbers = numbers.len() <= MAX_PEERS && 4 * with_number_only >= named;
+        let most_by_one = ids.values().max().copied().unwrap_or(0);
+        let has_several_ids = !is_nearly_all(most_by_one, subjects.len()) && ids.len() > 1;
+        Self {
+            are_anonymous: !has_tests && 5 * named < records.len(),
+            label: labels.into_iter().find(|(_, count)| is_nearly_all(*count, subjects.len())).map(|(label, _)| label),
+            has_ports: ids.len() <= MAX_PEERS && is_nearly_all(large, subjects.len()),
+            has_leading_numbers,
+            prefers_leading_numbers: has_leading_numbers && with_number_only > with_both,
+            has_several_authors: is_most(named, records.len())
+                && (has_several_ids || has_leading_numbers && numbers.len() > 1),
+        }
+    }
+
+    fn author(&self, record: &Record<'_>) -> Option<Author> {
+        if self.are_anonymous {
+            return None;
+        }
+        let max_id = if self.has_ports { u16::MAX.into() } else { MAX_SMALL_ID };
+        let has_label = |subject: &guess::Subject<'_>| {
+            self.label.as_ref().is_none_or(|label| label.eq_ignore_ascii_case(subject.label))
+        };
+        let number = guess::leading_number(prose(record)).filter(|_| self.has_leading_numbers);
+        match subject(record) {
+            Some(subject) if number.is_none() || !self.prefers_leading_numbers => {
+                let is_author = subject.id <= max_id && has_label(&subject);
+                is_author.then(|| Author { peer: subject.id.into(), group: subject.group, basis: Basis::Text })
+            }
+            _ => Some(Author { peer: number?.into(), group: None, basis: Basis::Text }),
+        }
+    }
+}

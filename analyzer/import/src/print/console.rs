@@ -1,0 +1,126 @@
+//! Parses the log lines that libraries write for a console: a time, a level, the message, and then its fields.
+//!
+//! | Library | Line |
+//! |---|---|
+//! | `tracing` | `time LEVEL thread span{key=value}: target: file:line: message key=value` |
+//! | `log/slog` | `date time file:line: LEVEL message key=value` |
+//! | zerolog | `3:04PM LVL file:line > message key=value` |
+//! | logrus | `LEVL[seconds] message key=value` |
+//! | zap | `time LEVEL logger file:line message {"key": value}`, with tabs between the columns |
+
+use super::{Record, fields, level, location, parser, structured, word};
+use crate::format::Format;
+use crate::{prefix, time};
+
+pub(crate) const FORMAT: Format = Format {
+    name: "tracing",
+    description: "console logs, such as those of tracing, slog, zap, zerolog and logrus",
+    recognizes: |head| head.lines().any(|line| parse(line.trim()).is_some()),
+    parser,
+};
+
+pub(super) fn parse(line: &str) -> Option<Record<'_>> {
+    let parse_bare = |line| columns(line).or_else(|| level_first(line)).or_else(|| time_first(line));
+    // The line's own time can look like the prefix of a CI system.
+    parse_bare(line).or_else(|| {
+        let bare = prefix::strip(line);
+        if bare.len() < line.len() { parse_bare(bare) } else { None }
+    })
+}
+
+fn capital_level(word: &str) -> Option<&'static str> {
+    if word.contains(char::is_lowercase) { None } else { level(word) }
+}
+
+/// Parses zap's columns.
+fn columns(line: &str) -> Option<Record<'_>> {
+    let (time, rest) = line.split_once('\t')?;
+    let time = time::parse(time).map(|(time, _)| time).or_else(|| time::number(time))?;
+    let mut columns: Vec<&str> = rest.split('\t').collect();
+    let mut record = Record { time: Some(time), level: Some(level(columns.remove(0))?), ..Record::default() };
+    if let Some(fields) = columns.last().and_then(|last| structured::object(last)) {
+        record.fields = fields;
+        columns.pop();
+    }
+    if let Some(at) = columns.iter().take(2).position(|column| location(column).is_some()) {
+        record.src = location(columns.remove(at));
+    }
+    if columns.len() > 1 && !columns[0].contains(' ') && !record.fields.contains_key("topic") {
+        record.topic = Some(columns.remove(0).to_owned());
+    }
+    record.message = fields::after_message(&columns.join(" "), &record.fields).into();
+    Some(record)
+}
+
+/// Parses what logrus writes to a terminal.
+fn level_first(line: &str) -> Option<Record<'_>> {
+    let (name, rest) = line.split_once('[')?;
+    let level = capital_level(name.trim_end())?;
+    let (time, message) = rest.split_once(']')?;
+    let time = match time::parse(time) {
+        Some((time, _)) => time,
+        // In `INFO[2] ...`, the number is more likely a peer.
+        None if time.len() >= 4 => time::number(time)?,
+        None => return None,
+    };
+    let message = message.trim_start();
+    let fields = fields::trailing(message);
+    Some(Record { time: Some(time), level: Some(level), message: message.into(), fields, ..Record::default() })
+}
+
+fn time_first(line: &str) -> Option<Record<'_>> {
+    let uptime = || time::seconds(line).and_then(|(time, rest)| Some((time, rest.strip_prefix('s')?)));
+    let stamp = time::parse(line).or_else(uptime).or_else(|| time::kitchen(line));
+    let time = stamp.map(|(time, _)| time);
+    let rest = stamp.map_or(line, |(_, rest)| rest);
+    let mut record = Record { time, src: location(word(rest).0), ..Record::default() };
+    let (first, rest) = word(if record.src.is_some() { word(rest).1 } else { rest });
+    record.level = Some(capital_level(first)?);
+    let mut rest = skip_thread(rest).trim_start();
+    let spans = rest;
+    while let Some((fields, after)) = span(rest) {
+        record.context.extend(fields::trailing(fields));
+        rest = after;
+    }
+    let spans = &spans[..spans.len() - rest.len()];
+    let (target, after) = word(rest);
+    if let Some(target) = target.strip_suffix(':').filter(|target| is_path(target)) {
+        (record.topic, rest) = (Some(target.to_owned()), after);
+    }
+    let (src, after) = word(rest);
+    if let Some(src) = location(src) {
+        record.src = Some(src);
+        rest = after.strip_prefix("> ").unwrap_or(after);
+    }
+    let message = rest.trim_start();
+    record.fields = fields::trailing(message);
+    record.message = if spans.is_empty() { message.into() } else { format!("{spans} {message}").into() };
+    (time.is_some() || record.topic.is_some()).then_some(record)
+}
+
+fn is_path(text: &str) -> bool {
+    text.chars().all(|c| c.is_ascii_alphanumeric() || "_:-".contains(c))
+}
+
+/// Skips the thread's name and id. A name alone is recognized only before a span or a module path.
+fn skip_thread(text: &str) -> &str {
+    let (first, after_first) = word(text);
+    let (second, after_second) = word(after_first);
+    let is_name = is_path(first) && !first.ends_with(':');
+    let precedes_target = span(after_first).is_some() || second.contains("::") && second.ends_with(':');
+    if is_name && second.starts_with("ThreadId(") {
+        after_second
+    } else if first.starts_with("ThreadId(") || is_name && precedes_target {
+        after_first
+    } else {
+        text
+    }
+}
+
+/// Splits `name{fields}:`, and any spans without fields around it, into the fields and the rest.
+fn span(text: &str) -> Option<(&str, &str)> {
+    let (_, rest) = text.split_once('{').filter(|(name, _)| !name.is_empty() && !name.contains(' '))?;
+    let (fields, rest) = rest.split_once("}:")?;
+    let end = rest.find([' ', '{']).filter(|&end| rest[end..].starts_with(' '));
+    Some((fields, &rest[end.unwrap_or(0)..]))
+}

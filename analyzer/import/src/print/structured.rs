@@ -1,0 +1,223 @@
+//! Parses log lines that consist only of named fields: a JSON object, or `key=value` pairs.
+//!
+//! No library has code of its own here. `log/slog`, zap, zerolog, logrus and `tracing` differ only in what they call the
+//! time, the level and the message.
+
+use peerscope_format::vocabulary::Kind;
+use serde_json::Value;
+
+use super::fields::{self, text};
+use super::{Fields, Record, level, parser};
+use crate::format::Format;
+use crate::rules::scalar;
+use crate::{prefix, time};
+
+pub(crate) const TRACING_JSON: Format = Format {
+    name: "tracing-json",
+    description: "tracing-subscriber JSON",
+    recognizes: |head| head.lines().any(is_tracing_record),
+    parser,
+};
+
+pub(crate) const JSON: Format = Format {
+    name: "json-log",
+    description: "JSON logs, such as those of slog, zap, zerolog and logrus",
+    recognizes: |head| {
+        let objects: Vec<Fields> = head.lines().filter_map(|line| object(prefix::strip(line.trim()))).collect();
+        let events = objects.iter().filter(|object| is_trace_event(object)).count();
+        2 * events < objects.len() && objects.into_iter().any(|object| record(object).is_some())
+    },
+    parser,
+};
+
+pub(crate) const PAIRS: Format = Format {
+    name: "key-value-log",
+    description: "key=value logs, such as those of slog and logrus",
+    recognizes: |head| head.lines().any(|line| pairs(prefix::strip(line.trim())).and_then(record).is_some()),
+    parser,
+};
+
+const TIME: &[&str] = &["time", "ts", "timestamp", "@timestamp", "t", "T"];
+const LEVEL: &[&str] = &["level", "lvl", "severity", "levelname", "@level", "L"];
+const MESSAGE: &[&str] = &["msg", "message", "@message", "M"];
+const SOURCE: &[&str] = &["source", "caller", "@caller", "file", "C"];
+const LOGGER: &[&str] = &["logger", "@module"];
+
+pub(super) fn parse(line: &str) -> Option<Record<'_>> {
+    let line = prefix::strip(line);
+    record(object(line).or_else(|| pairs(line))?)
+}
+
+/// Whether a line that cannot be parsed was meant to be a record.
+pub(super) fn is_damaged(line: &str) -> bool {
+    let line = prefix::strip(line);
+    let Some(rest) = line.strip_prefix("{\"") else { return line.starts_with('{') && line.contains("\"fields\"") };
+    let first_name = rest.split('"').next().unwrap_or_default();
+    let resembles = TIME.contains(&first_name) || LEVEL.contains(&first_name) || line.contains("\"fields\"");
+    resembles && object(line).is_none()
+}
+
+fn is_tracing_record(line: &str) -> bool {
+    let Some(object) = object(prefix::strip(line.trim())) else { return false };
+    let has_own_names = object.contains_key("fields") || object.contains_key("target") && object.contains_key("level");
+    has_own_names && !object.contains_key("msg") && record(object).is_some()
+}
+
+/// Whether an object is an event of a JSON Lines trace, which may also have a time and a message.
+fn is_trace_event(object: &Fields) -> bool {
+    let names_a_kind = |name| object.get(name).and_then(Value::as_str).and_then(Kind::from_name).is_some();
+    object.contains_key("kind") && object.contains_key("ts") || names_a_kind("type") || names_a_kind("event")
+}
+
+/// Parses a JSON object. A map of `serde_json` would keep only the last of two fields with the same name.
+pub(super) fn object(line: &str) -> Option<Fields> {
+    let mut rest = line.strip_prefix('{')?;
+    let mut object = Fields::new();
+    loop {
+        let (Value::String(name), after_name) = json_value(rest)? else { return None };
+        let (value, after_value) = json_value(after_name.strip_prefix(':')?)?;
+        add(&mut object, name, value);
+        match after_value.strip_prefix(',') {
+            Some(more) => rest = more,
+            None => return (after_value.trim_end() == "}").then_some(object),
+        }
+    }
+}
+
+/// Splits off the JSON value at the start of `text`.
+fn json_value(text: &str) -> Option<(Value, &str)> {
+    let mut values = serde_json::Deserializer::from_str(text).into_iter();
+    let value = values.next()?.ok()?;
+    Some((value, text[values.byte_offset()..].trim_start()))
+}
+
+/// Parses a line that has nothing but `key=value` pairs. A value with a space is in double quotes.
+fn pairs(line: &str) -> Option<Fields> {
+    let mut rest = line.trim();
+    let mut pairs = Fields::new();
+    while !rest.is_empty() {
+        let (name, after_name) = token(rest, |c| c == '=' || c.is_whitespace())?;
+        let (value, after_value) = token(after_name.strip_prefix('=')?, char::is_whitespace)?;
+        let name = if name.starts_with('"') { text(&scalar(name)) } else { name.to_owned() };
+        add(&mut pairs, name, scalar(value));
+        rest = after_value.trim_start();
+    }
+    Some(pairs)
+}
+
+/// Splits off a quoted string with its quotes, or else the text up to a character that `ends` it.
+fn token(text: &str, ends: impl Fn(char) -> bool) -> Option<(&str, &str)> {
+    if !text.starts_with('"') {
+        return Some(text.split_at(text.find(ends).unwrap_or(text.len())));
+    }
+    let mut bytes = text.bytes().enumerate().skip(1);
+    loop {
+        match bytes.next()? {
+            (_, b'\\') => _ = bytes.next(),
+            (at, b'"') => return Some(text.split_at(at + 1)),
+            _ => {}
+        }
+    }
+}
+
+/// Loggers write their own fields before those of the call, so the first of a name is the logger's, and keeps it.
+fn add(fields: &mut Fields, mut name: String, value: Value) {
+    if fields.get(&name).is_some_and(|first| *first != value) {
+        name.push_str("_2");
+    }
+    fields.insert(name, value);
+}
+
+/// Removes the first of the fields `names` that `read` understands.
+fn take<T>(fields: &mut Fields, names: &[&str], read: impl Fn(&Value) -> Option<T>) -> Option<T> {
+    let (name, found) = names.iter().find_map(|&name| Some((name, read(fields.get(name)?)?)))?;
+    fields.remove(name);
+    Some(found)
+}
+
+/// Interprets the fields of a line. It is a log record if it has two of a time, a level and a message.
+fn record(mut fields: Fields) -> Option<Record<'static>> {
+    let mut record = Record {
+        time: take(&mut fields, TIME, timestamp),
+        level: take(&mut fields, LEVEL, any_level),
+        src: take(&mut fields, SOURCE, source),
+        ..Record::default()
+    };
+    let is_nested = fields.get("fields").is_some_and(Value::is_object);
+    // The other libraries call the message `msg`, or have no `timestamp`. For them, `target` is the program's field.
+    let is_tracing = !fields.contains_key("msg") && (is_nested || fields.get("target").is_some_and(Value::is_string));
+    if is_tracing {
+        flatten_tracing(&mut fields, &mut record);
+    }
+    let message = take(&mut fields, MESSAGE, |value| Some(text(value)));
+    let parts = [record.time.is_some(), record.level.is_some(), message.is_some() || is_nested];
+    if parts.into_iter().filter(|&is_present| is_present).count() < 2 {
+        return None;
+    }
+    record.level = record.level.or(Some("info"));
+    if record.topic.is_none() && !fields.contains_key("topic") {
+        record.topic = take(&mut fields, LOGGER, |value| value.as_str().map(str::to_owned));
+    }
+    record.message = fields::after_message(message.unwrap_or_default().trim_end(), &fields).into();
+    record.fields = fields;
+    Some(record)
+}
+
+/// Moves what `tracing` knows about an event to `record`, and leaves the event's own fields.
+fn flatten_tracing(fields: &mut Fields, record: &mut Record<'_>) {
+    let spans = fields.remove("spans");
+    let current = fields.remove("span");
+    for span in spans.iter().filter_map(Value::as_array).flatten().chain(&current).filter_map(Value::as_object) {
+        record.context.extend(span.clone());
+    }
+    take_origin(fields, ["target", "filename", "line_number"], record);
+    if let Some(Value::Object(own)) = fields.remove("fields") {
+        *fields = own;
+    }
+    // Records of the `log` and `slog` crates carry their origin as fields.
+    take_origin(fields, ["log.target", "log.file", "log.line"], record);
+    take_origin(fields, ["slog.target", "slog.file", "slog.line"], record);
+    for name in ["log.module_path", "log.column", "slog.module_path", "slog.column"] {
+        fields.remove(name);
+    }
+}
+
+fn take_origin(fields: &mut Fields, names: [&str; 3], record: &mut Record<'_>) {
+    let [target, file, line] = names.map(|name| fields.remove(name).map(|value| text(&value)));
+    if target.is_some() {
+        record.topic = target;
+    }
+    if let (Some(file), Some(line)) = (file, line) {
+        record.src = Some(format!("{file}:{line}"));
+    }
+}
+
+fn timestamp(value: &Value) -> Option<u64> {
+    let text = text(value);
+    let text = text.trim();
+    match time::parse(text) {
+        Some((time, _)) => Some(time),
+        // `tracing` writes the time since the start as `0.5s`.
+        None => time::number(text.strip_suffix('s').unwrap_or(text)),
+    }
+}
+
+/// A level by name, or by the numbers of pino and bunyan.
+fn any_level(value: &Value) -> Option<&'static str> {
+    match value.as_u64() {
+        Some(10) => Some("trace"),
+        Some(20) => Some("debug"),
+        Some(30) => Some("info"),
+        Some(40) => Some("warn"),
+        Some(50 | 60) => Some("error"),
+        _ => level(value.as_str()?.trim()),
+    }
+}
+
+/// `file:line`, or the object that slog writes.
+fn source(value: &Value) -> Option<String> {
+    match value {
+        Value::String(place) => super::location(place),
+        _ => Some(format!("{}:{}", value.get("file")?.as_str()?, value.get("line")?.as_u64()?)),
+    }
+}

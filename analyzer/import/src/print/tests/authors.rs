@@ -1,0 +1,119 @@
+//! Tests which peer and term a line is given.
+
+use std::io::BufRead;
+use std::path::PathBuf;
+
+use serde_json::{Value, json};
+
+use super::{FORMAT, columns, import, import_with, rule};
+use crate::{Origin, Reader, detect_bare_log};
+
+/// The `field` of each log line of `text`, which is the first file of `paths`.
+fn of_lines(paths: &str, text: &str, field: &str) -> Value {
+    let paths: Vec<PathBuf> = paths.split(' ').map(PathBuf::from).collect();
+    let reader = Reader::new(&FORMAT, text.as_bytes(), &[]).with_origin(Origin::new(&paths[0], &paths));
+    let events = reader.lines().map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    events.filter(|event| event["kind"] == "log").map(|event| event[field].clone()).collect()
+}
+
+fn peers(text: &str) -> Value {
+    of_lines("out.log", text, "peer")
+}
+
+#[test]
+fn a_line_that_only_mentions_a_peer_has_none() {
+    for line in [
+        "retrying sending entries to S1",
+        "command 101 for server 1",
+        "disconnect server 1",
+        "[from S1] ok",
+        "-> S1 append",
+        "[Client 3] server 1 is not the leader",
+        "raft_test.go:12: server 1 has not applied",
+        "10:00:00 config.go:7: server 1 is down",
+        "leader -1 is unknown",
+        "连接 node 1",
+    ] {
+        assert_eq!(peers(line), json!([null]), "{line}");
+    }
+    for line in [
+        "[AppendEntries] [Term 3] Server 1 <- 2",
+        "INFO:root:Node 1 starts",
+        "raft.go:12: {Node 1}'s state",
+        "Raft server 1 created",
+        "voting for server 2, me=1",
+    ] {
+        assert_eq!(peers(line), json!([1]), "{line}");
+    }
+}
+
+#[test]
+fn a_line_must_follow_the_convention_of_its_file() {
+    let usual = "Node 0 a\nNode 1 a\nNode 0 b\nNode 1 b\n";
+    assert_eq!(peers(&format!("{usual}peer 2 is down\n3 passed the test")), json!([0, 1, 0, 1, null, null]));
+    assert_eq!(peers("[0] a\n[1] a\n[1] leader 0 is alive"), json!([0, 1, 1]));
+    assert_eq!(peers("[7] S0 a\n[7] S1 a"), json!([0, 1]));
+    assert_eq!(peers("Node 8001 a\nNode 8002 a"), json!([8001, 8002]));
+    assert_eq!(peers("a\nb\nc\nd\ne\nnode 2 has joined"), json!([null, null, null, null, null, null]));
+    assert_eq!(peers("raft-1  | node 2 has joined\nraft-2  | up"), json!(["raft-1", "raft-2"]));
+    assert_eq!(of_lines("out.log", "G100 S1 a\nG101 S1 a\nS1 sends to group 7", "cluster"), json!([100, 101, null]));
+}
+
+#[test]
+fn a_field_is_the_peer_only_if_it_is_not_the_remote_one() {
+    let peers = |lines: &[&str]| peers(&lines.iter().map(|it| format!("level=INFO msg=m {it}\n")).collect::<String>());
+    assert_eq!(peers(&["peer=1", "peer=2"]), json!([1, 2]));
+    assert_eq!(peers(&["nodeID=1 peer=2", "peer=3"]), json!([1, null]));
+    assert_eq!(peers(&["id=1", "id=1 peer=2", "id=2"]), json!([1, 1, 2]));
+    assert_eq!(peers(&["", "", "peer=2", "node=3"]), json!([null, null, null, null]));
+    assert_eq!(peers(&["node=1 node=2"]), json!([1]));
+    // This is the state of node 1, not a second leader.
+    assert_eq!(peers(&["node=1 peer=2", "peer=3 state=leader term=2"]), json!([1, null]));
+}
+
+#[test]
+fn the_file_of_a_node_is_its_peer() {
+    let log = "listening\nnode 2 has joined\nlevel=INFO msg=sent peer=3 state=leader term=2";
+    assert_eq!(of_lines("node1.log", log, "peer"), json!([1, 1, 1]));
+    assert_eq!(of_lines("alpha.log beta.log", "listening\nnode 2 has joined", "peer"), json!(["alpha", "alpha"]));
+    assert_eq!(of_lines("node1.log", "up\nlevel=INFO msg=a node=n1", "peer"), json!(["n1", "n1"]));
+}
+
+#[test]
+fn a_file_with_several_authors_is_no_peer() {
+    assert_eq!(of_lines("good.log bad.log", "S0 a\nS1 a", "peer"), json!([0, 1]));
+    assert_eq!(of_lines("server1.log", "=== RUN   TestA\nS0 a", "peer"), json!([0]));
+    assert_eq!(of_lines("server1.log", "level=INFO msg=a node=2\nlevel=INFO msg=a node=3", "peer"), json!([2, 3]));
+}
+
+#[test]
+fn a_rule_corrects_a_guess() {
+    let rules = [rule(json!({"pattern": r"at (?<peer>\d+)$", "kind": "log"})).unwrap()];
+    let (events, summary) = import_with(&FORMAT, "S1 is heard at 2", &rules);
+    assert_eq!(columns(&events, &["peer", "msg"]), json!([[2, "S1 is heard at 2"]]));
+    assert!(!summary.notes.concat().contains("guessed"), "{summary:?}");
+}
+
+#[test]
+fn a_peer_keeps_its_term_until_a_line_or_a_test_changes_it() {
+    let log = "=== RUN   A\nS0 leads T1\nS1 a\nS0 a\nS0 has [{Term:7 X:1}], last term 7\nS0 term 1 -> 2\nS0 b\n=== RUN   B\nS0 c";
+    assert_eq!(of_lines("out.log", log, "guessed_term"), json!([1, null, 1, 1, 2, 2, null]));
+}
+
+#[test]
+fn no_part_of_a_timestamp_is_a_term() {
+    for time in ["2026-01-01T16:25:05Z", "2026-01-01T16:25", "20260101T162505Z", "T16:25:05", "t=1767225600", "t=1.5"] {
+        assert_eq!(
+            import(&FORMAT, &format!("the lease of this node ends at {time}")).0[0]["guessed_term"],
+            Value::Null,
+            "{time}"
+        );
+    }
+}
+
+#[test]
+fn text_without_a_prefix_is_a_log_if_it_names_its_peers() {
+    let is_log = |text: &str, name: &str| detect_bare_log(text.as_bytes(), &Origin::new(name.as_ref(), &[])).is_some();
+    assert!(is_log("[Node 1] up\n[Node 2] up\n", "out.txt") && is_log("up\n", "node1.log"));
+    assert!(!is_log("up\n", "notes.txt") && !is_log("{\"ts\":1,\"ki", "node1.jsonl"));
+}
