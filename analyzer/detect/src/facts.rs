@@ -47,11 +47,15 @@ pub use self::raft::states::{Link, PeerStates, STATE_KINDS};
 pub use self::rpc::guesses::Guesses;
 #[doc(hidden)]
 pub use self::rpc::rpcs::{Rpc, Rpcs};
+#[doc(hidden)]
+pub use self::rpc::transfers::{Transfer, Transfers};
 use self::state::invariants;
 #[doc(hidden)]
 pub use self::store::list::{List, Store};
 use self::sync::conditions::Notified;
 use self::sync::groups;
+#[doc(hidden)]
+pub use self::sync::holders::{Holder, Holders};
 #[doc(hidden)]
 pub use self::sync::holds::{Hold, Holds, Mode, Policy};
 pub(crate) use self::sync::sockets::{Socket, Sockets};
@@ -68,8 +72,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::trace::losses::Losses;
 use self::trace::stops::Stops;
-use self::trace::{failures, panics};
-use crate::model::{ConditionId, EventId, GroupId, PeerId, PeerScope, TimerId, Trace};
+use self::trace::{failures, owners, panics};
+use crate::model::{ConditionId, EventId, GroupId, PeerId, PeerScope, TaskId, TimerId, Trace};
 use crate::order::Order;
 use crate::parallel;
 use crate::read::Problem;
@@ -95,6 +99,8 @@ struct Cache<'t> {
     roles: OnceLock<Roles>,
     rounds: OnceLock<raft::rounds::Rounds>,
     rpcs: OnceLock<Rpcs<'t>>,
+    transfers: OnceLock<Transfers>,
+    peers_of_tasks: OnceLock<FxHashMap<TaskId, Option<PeerId>>>,
     service: OnceLock<service::Service<'t>>,
     coverage: OnceLock<Coverage>,
     accounts: OnceLock<Accounts>,
@@ -147,6 +153,7 @@ impl<'t> Facts<'t> {
         self.wait_graph();
         self.roles();
         self.rpcs();
+        self.transfers();
         self.coverage();
         self.configs();
         self.ballots();
@@ -252,6 +259,18 @@ impl<'t> Facts<'t> {
         self.cache.waits.get_or_init(|| Waits::new(self.trace, self.losses(), self.rpcs()))
     }
 
+    /// The tasks that held the lock during `wait`, the longest first. Other waits than those for a lock have none.
+    #[doc(hidden, alias = "internal")]
+    pub fn holders(&self, wait: &Wait) -> Holders {
+        self.holders_on_clock(wait, &|event| self.trace.event(event).ts())
+    }
+
+    /// As [`Facts::holders`], where `time` gives the time of an event in ns.
+    #[doc(hidden, alias = "internal")]
+    pub fn holders_on_clock(&self, wait: &Wait, time: &dyn Fn(EventId) -> u64) -> Holders {
+        Holders::new(self.trace, self.holds(), wait, time)
+    }
+
     /// How certain it is that `wait` really blocks its task. A wait in a deadlock cycle is certain, because its task
     /// can do nothing else, whatever other calls from the same source line did.
     #[doc(hidden)]
@@ -284,6 +303,18 @@ impl<'t> Facts<'t> {
     #[doc(hidden)]
     pub fn rpcs(&self) -> &Rpcs<'t> {
         self.cache.rpcs.get_or_init(|| Rpcs::new(self.trace))
+    }
+
+    /// The values that peers send each other through channels.
+    #[doc(hidden, alias = "internal")]
+    pub fn transfers(&self) -> &Transfers {
+        self.cache.transfers.get_or_init(|| Transfers::new(self.trace))
+    }
+
+    /// The only peer for which `task` has recorded events.
+    #[doc(hidden, alias = "internal")]
+    pub fn peer_of_task(&self, task: TaskId) -> Option<PeerId> {
+        *self.cache.peers_of_tasks.get_or_init(|| owners::peers_of_tasks(self.trace)).get(&task)?
     }
 
     /// The requests and replicas of services above Raft.

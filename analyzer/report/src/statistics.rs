@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 pub use self::summary::Summary;
-use crate::facts::{Facts, Holds, Rpc, Wait, WaitOn};
+use crate::facts::{Facts, Holders, Holds, Rpc, Wait, WaitOn};
 use crate::model::{EventId, LockId, PeerId};
 use crate::words::names;
 use crate::words::query::Query;
@@ -30,6 +30,8 @@ pub enum Clock {
 const MOST_MEMBERS: usize = 1_000;
 /// The most locks that are listed.
 const MOST_LOCKS: usize = 50;
+/// The most holders that are named for one wait.
+const MOST_HOLDERS: usize = 4;
 
 /// The user's filter for the statistics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -108,7 +110,8 @@ pub struct Contended {
     pub longest: u64,
     /// The event that began the longest wait.
     pub event: EventId,
-    /// The task that held the lock when the longest wait began.
+    /// The task that held the lock during the longest wait. If there were several, this lists them with their times,
+    /// the longest first.
     pub holder: Option<String>,
 }
 
@@ -328,10 +331,22 @@ impl Counter<'_, '_> {
         self.length(wait.begin, Some(wait.lost.unwrap_or(EventId(last as u32)))).unwrap_or(0)
     }
 
+    /// The holders during the wait that begins at `event`.
+    fn holders(&self, event: EventId) -> Holders {
+        // An event without a simulated time takes that of the wait's start.
+        let time = |other| self.at(other).or(self.at(event)).unwrap_or(0);
+        let wait = self.facts.waits().began_at(event);
+        wait.map(|wait| self.facts.holders_on_clock(&wait, &time)).unwrap_or_default()
+    }
+
     fn summarize(&self, lock: Waited) -> Contended {
         let Waited { lock, all: waited, waits, endless, longest: (longest, event) } = lock;
-        let holder = self.facts.holds().holders_at(lock, event).next();
-        let holder = holder.map(|hold| names::author(self.facts.trace(), hold.acquire));
+        let holders = self.holders(event);
+        let holder = match holders.all[..] {
+            [] => None,
+            [only] if !holders.is_partial => Some(names::author(self.facts.trace(), only.hold.acquire)),
+            _ => Some(names::holders(self.facts.trace(), &holders, MOST_HOLDERS)),
+        };
         Contended { lock, name: names::lock(self.facts, lock), waited, waits, endless, longest, event, holder }
     }
 }
@@ -381,6 +396,33 @@ mod tests {
         assert_eq!((lock.name.as_str(), lock.waits, lock.endless), ("a", 2, 1));
         assert_eq!((lock.waited, lock.longest, lock.event), (3_000 + 41_000, 41_000, EventId(4)));
         assert_eq!(lock.holder.as_deref(), Some("task 2 of peer 0"));
+    }
+
+    #[test]
+    fn the_longest_wait_lists_its_holders_with_the_longest_first() {
+        let trace = trace_from_jsonl(
+            r#"
+            {"ts":0,"task":"quick","kind":"lock.acquire","lock":"mu"}
+            {"ts":0,"task":"victim","kind":"lock.wait","lock":"mu"}
+            {"ts":1000000,"task":"quick","kind":"lock.release","lock":"mu"}
+            {"ts":1000000,"task":"slow","kind":"lock.acquire","lock":"mu"}
+            {"ts":9000000,"task":"slow","kind":"lock.release","lock":"mu"}
+            {"ts":9000000,"task":"victim","kind":"lock.acquire","lock":"mu"}
+            "#,
+        );
+        let facts = Facts::new(&trace, &[]);
+        let [long, short] = [8_000_000, 1_000_000].map(crate::report::duration::format);
+        let holders = format!("slow for {long} and quick for {short}");
+        assert_eq!(Statistics::new(&facts, &Wish::default()).locks[0].holder, Some(holders.clone()));
+
+        let summary = Summary::new(&facts, &Query::default(), Clock::Real);
+        let mut text = Vec::new();
+        summary.write_text(&mut text).unwrap();
+        let text = String::from_utf8(text).unwrap();
+        assert!(text.contains(&format!("mu #1: held by {holders}\n")), "{text}");
+        let json = serde_json::to_value(&summary).unwrap();
+        let longest = serde_json::json!({"name": "slow", "event": 3, "held_ns": 8_000_000});
+        assert_eq!(json["lock_waits"][0]["max_holders"][0], longest);
     }
 
     #[test]

@@ -68,7 +68,7 @@ pub struct Group {
 pub enum Message {
     /// The request or the reply of an RPC.
     Rpc(RpcId),
-    /// A one-way message.
+    /// A one-way message. Values in channels are numbered after the messages that the trace has ids for.
     OneWay(MessageId),
 }
 

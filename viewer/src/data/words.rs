@@ -28,6 +28,7 @@ pub(crate) use self::event::own_fields;
 pub use self::event::{event_fields, event_head};
 pub use self::labels::block_labels;
 pub(crate) use self::labels::waits_for_any;
+pub(crate) use self::messages::leg_name;
 pub use self::messages::{leg_cut, leg_exit, leg_story, rpc_fate, rpc_lines, rpc_of_event, rpc_steps};
 pub use self::prose::{plain, prose};
 pub use self::related::{related, tie_story};

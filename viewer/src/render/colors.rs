@@ -3,6 +3,7 @@
 //! Tests enforce these rules:
 //!
 //! - Text in a block has a contrast of at least 4.5:1 with everything under it, including the pattern's lines.
+//! - A message has a contrast of at least 3:1 with the background, even where it is faded.
 //! - A Raft term has the same hue on every peer, so two leaders of one term look alike.
 //! - Roles differ in intensity and pattern, not in hue.
 //! - No information is conveyed by color alone.
@@ -218,10 +219,15 @@ impl Palette {
         self.message(fate, false).color
     }
 
+    /// The lowest opacity at which a message keeps a contrast of 3:1 with the background, in both themes.
+    pub(crate) fn legible_opacity(fate: Fate) -> f32 {
+        if fate == Fate::Arrived { 0.7 } else { 0.85 }
+    }
+
     /// How a message is drawn.
     pub fn message(&self, fate: Fate, is_reply: bool) -> Line {
         let color = match fate {
-            Fate::Arrived => self.pick(rgb(0x7F9CC4), rgb(0x4F6F9F)),
+            Fate::Arrived => self.pick(rgb(0x9DB7DE), rgb(0x34558A)),
             Fate::Unknown => self.pick(rgb(0x8E8E8E), rgb(0x6E6E6E)),
             Fate::NotTaken => self.pick(rgb(0xA99B74), rgb(0x6B6148)),
             Fate::StaleTerm => self.pick(rgb(0xFF9A3D), rgb(0xB85400)),

@@ -9,6 +9,7 @@ mod blocks;
 mod breaks;
 mod bundles;
 mod canvas;
+mod captions;
 mod focus;
 mod labels;
 mod levels;
@@ -33,15 +34,17 @@ use crate::time::timescale::Tick;
 /// Paints the blocks, arrows, hatches, markers and grid lines of `picture`. `labels` returns a block's labels, longest
 /// first, and is called only for blocks that are wide enough.
 pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &dyn Fn(&Placed) -> Vec<String>) {
-    picture_with(painter, picture, palette, labels, &|| ());
+    picture_with(painter, picture, palette, labels, &|_| None, &|| ());
 }
 
-/// The same, and calls `paint_marks` just before the labels are painted, so that those marks cover none.
+/// The same with the `names` of messages. It calls `paint_marks` just before the labels are painted, so that those marks
+/// cover none.
 pub(crate) fn picture_with(
     painter: &Painter,
     picture: &Picture,
     palette: Palette,
     labels: &dyn Fn(&Placed) -> Vec<String>,
+    names: &captions::Names<'_>,
     paint_marks: &dyn Fn(),
 ) {
     let sane;
@@ -61,7 +64,8 @@ pub(crate) fn picture_with(
     shades::paint(painter, picture, palette);
     ties::paint(painter, picture, palette);
     bundles::ends(painter, picture, palette);
-    arrows::paint(painter, picture, palette);
+    let counts = arrows::paint(painter, picture, palette);
+    captions::paint(painter, picture, palette, names, counts);
     shades::names(painter, picture, palette);
     past::way(painter, picture, palette);
     focus::paint(painter, picture, palette);

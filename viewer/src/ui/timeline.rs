@@ -25,7 +25,6 @@ mod selection;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use eframe::egui::{Align2, FontId, Rect, Sense, Ui, pos2};
-use peerscope_detect::facts::WaitOn;
 use peerscope_report::report::FindingNote;
 use peerscope_trace::model::EventId;
 
@@ -38,7 +37,7 @@ use crate::data::lanes::known::stops_early;
 use crate::data::words;
 use crate::render::colors::Palette;
 use crate::render::paint;
-use crate::render::picture::{Emphasis, Kept, Picture, Placed, Viewport};
+use crate::render::picture::{Arrow, Emphasis, Kept, Picture, Placed, Viewport};
 use crate::time::timescale::TimeScale;
 
 /// Heights of overview and axis, width of the scroll bar, in points.
@@ -192,14 +191,13 @@ impl Timeline<'_> {
         witnesses.filter(|event| (event.0 as usize) < known).take(MOST_WITNESSES).collect()
     }
 
-    /// Pairs each witness that waits for a lock with the acquires of the lock's holders at that time.
+    /// Pairs each witness that waits for a lock with the acquires of the lock's longest holders.
     fn links(&self, witnesses: &[EventId]) -> Vec<(EventId, EventId)> {
         self.loaded.run.facts(|facts| {
             let wait = |event: &EventId| facts.waits().began_at(*event);
             let links = witnesses.iter().filter_map(wait).flat_map(|wait| {
-                let WaitOn::Lock(lock) = wait.on else { return Vec::new() };
-                let holds = facts.holds().holders_at(lock, wait.begin).take(MOST_HOLDERS);
-                holds.map(|hold| (wait.begin, hold.acquire)).collect()
+                let holders = facts.holders(&wait).all.into_iter().take(MOST_HOLDERS);
+                holders.map(move |holder| (wait.begin, holder.hold.acquire))
             });
             links.collect()
         })
@@ -215,7 +213,11 @@ impl Timeline<'_> {
                 let block = track.block(placed.piece.longest as usize);
                 kept.labels(placed, || words::block_labels(facts, lane, block).into_iter().map(clipped).collect())
             };
-            paint::picture_with(&painter, picture, self.palette, &labels, &|| {
+            let names = |arrow: &Arrow| {
+                let leg = scene.route(arrow.route)?.legs.get(arrow.piece.first as usize)?;
+                words::leg_name(facts, leg)
+            };
+            paint::picture_with(&painter, picture, self.palette, &labels, &names, &|| {
                 selection::paint(self, &painter, picture);
                 found::on_lanes(self, &painter);
             });

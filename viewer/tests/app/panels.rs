@@ -41,7 +41,7 @@ fn statistics_link_to_the_events_that_they_count() {
     click(&mut viewer, "1 call of 20 µs to 50 µs");
     assert_eq!(selected(&viewer).as_deref(), Some("rpc.send of 0"));
     assert_eq!(viewer.app().state.found.len(), 1, "it is marked");
-    click(&mut viewer, "state  908 µs in 1 wait (unfinished); the longest 908 µs, while task 22 of peer 2 held it");
+    click(&mut viewer, "state  908 µs in 1 wait (unfinished); the longest 908 µs, held by task 22 of peer 2");
     assert_eq!(selected(&viewer).as_deref(), Some("lock.wait of 2"));
     let (state, loaded) = (&viewer.app().state, viewer.app().loaded.as_ref().expect("it is open"));
     assert_eq!(state.lane.map(|lane| loaded.scene.lanes[lane].label.as_str()), Some("state"));

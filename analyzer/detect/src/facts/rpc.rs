@@ -2,3 +2,4 @@
 
 pub(crate) mod guesses;
 pub(crate) mod rpcs;
+pub(crate) mod transfers;

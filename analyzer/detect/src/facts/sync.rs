@@ -3,6 +3,7 @@
 
 pub(crate) mod conditions;
 pub(crate) mod groups;
+pub(crate) mod holders;
 pub(crate) mod holds;
 pub(crate) mod sockets;
 pub(crate) mod wait_graph;

@@ -6,5 +6,6 @@ pub mod failures;
 pub(crate) mod lives;
 pub(crate) mod losses;
 pub(crate) mod members;
+pub(crate) mod owners;
 pub mod panics;
 pub mod stops;

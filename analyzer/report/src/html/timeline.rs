@@ -66,7 +66,13 @@ pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, extent: &Extent) {
                             name.extend(cluster.map(|cluster| format!(" of {}", trace.clusters().name(cluster))));
                             timeline.peer(out, peer);
                         }
-                        Owner::Task(task) => timeline.task(out, task),
+                        Owner::Task(task) => {
+                            // The peer comes first, because a long name is clipped.
+                            if let Some(peer) = run.facts.peer_of_task(task) {
+                                name = format!("{}: {name}", Owner::Peer(peer).name(trace));
+                            }
+                            timeline.task(out, task);
+                        }
                         _ => {}
                     }
                     out.leaf_with("text.name", &[("x", &-8), ("y", &(ROW / 2))], clip(&name, 22));

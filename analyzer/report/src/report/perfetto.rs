@@ -242,7 +242,9 @@ fn slice(category: &str, name: &str, event: Event<'_>) -> Slice {
 
 /// The sending and the receiving event of each request, reply and one-way message that arrived.
 fn deliveries(facts: &Facts<'_>) -> Vec<(EventId, EventId)> {
-    let mut pairs = Vec::new();
+    let mut pairs = Vec::from_iter(facts.transfers().all().iter().map(|transfer| (transfer.send, transfer.receive)));
+    // Perfetto draws a flow only forwards in time.
+    pairs.retain(|(send, receive)| send < receive);
     for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous) {
         pairs.extend(rpc.recvs.iter().filter_map(|receive| Some((rpc.send?, *receive))));
         let returned = rpc.return_.filter(|_| rpc.outcome.is_none_or(|outcome| outcome == "ok"));

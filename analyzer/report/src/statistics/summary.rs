@@ -10,8 +10,9 @@ use std::io::{self, Write};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
-use super::{Clock, Counter, Wish};
+use super::{Clock, Counter, MOST_HOLDERS, Wish};
 use crate::facts::Facts;
+use crate::model::EventId;
 use crate::report::duration;
 use crate::tables::network::messages;
 use crate::words::names;
@@ -46,6 +47,22 @@ struct Distribution {
     p99_ns: Option<u64>,
     max_ns: Option<u64>,
     max_event: Option<u32>,
+    /// The tasks that held the lock during the longest wait, the longest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    max_holders: Vec<Holder>,
+    /// Whether that wait has too many holds to examine all.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    max_holders_partial: bool,
+    /// The same holders in words.
+    #[serde(skip)]
+    held_by: String,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Holder {
+    name: String,
+    event: u32,
+    held_ns: u64,
 }
 
 /// A name, an outcome, the first event and the duration.
@@ -83,6 +100,9 @@ fn distributions<'a>(samples: impl Iterator<Item = Sample<'a>>) -> Vec<Distribut
             p99_ns: nearest_rank(99),
             max_ns: nearest_rank(100),
             max_event: durations.last().map(|(_, event)| *event),
+            max_holders: Vec::new(),
+            max_holders_partial: false,
+            held_by: String::new(),
         }
     });
     let mut all: Vec<_> = all.collect();
@@ -104,10 +124,13 @@ impl Summary {
             *kinds.entry(event.kind_name()).or_default() += 1;
         }
         let name = |lock| Some(trace.locks().label(lock));
-        let messages = messages(trace).into_iter().filter(|message| counter.is_wanted(message.first)).map(|message| {
+        let messages = messages(facts).into_iter().filter(|message| counter.is_wanted(message.first)).map(|message| {
             let ns = message.send.and_then(|send| counter.length(send, message.recv));
-            (message.method.map(Id::Text), message.outcome(), message.first.0, ns)
+            (message.method, message.outcome(), message.first.0, ns)
         });
+        let mut lock_waits =
+            distributions(counter.lock_waits().map(|(lock, wait, ns)| (name(lock), None, wait.begin.0, ns)));
+        lock_waits.iter_mut().for_each(|row| row.add_holders(&counter));
         Summary {
             version: 1,
             events: kinds.values().sum(),
@@ -116,9 +139,7 @@ impl Summary {
                 counter.calls().map(|(rpc, event, ns)| (rpc.method.map(Id::Text), rpc.outcome, event.0, ns)),
             ),
             messages: distributions(messages),
-            lock_waits: distributions(
-                counter.lock_waits().map(|(lock, wait, ns)| (name(lock), None, wait.begin.0, ns)),
-            ),
+            lock_waits,
             lock_holds: distributions(counter.holds().map(|(lock, event, ns)| (name(lock), None, event.0, ns))),
         }
     }
@@ -138,6 +159,7 @@ impl Summary {
             let header =
                 [&[title, "count"], failed.as_slice(), &["unfinished", "p50", "p99", "max", "total", "slowest"]];
             write_table(out, &header.concat(), rows.iter().map(|row| row.cells(failed.is_some())))?;
+            write_holders(out, rows)?;
         }
         let mut kinds: Vec<_> = self.kinds.iter().collect();
         kinds.sort_by_key(|(_, count)| Reverse(**count));
@@ -150,6 +172,18 @@ impl Summary {
 }
 
 impl Distribution {
+    fn add_holders(&mut self, counter: &Counter<'_, '_>) {
+        let Some(wait) = self.max_event else { return };
+        let trace = counter.facts.trace();
+        let holders = counter.holders(EventId(wait));
+        for holder in &holders.all {
+            let acquire = holder.hold.acquire;
+            self.max_holders.push(Holder { name: names::author(trace, acquire), event: acquire.0, held_ns: holder.ns });
+        }
+        self.max_holders_partial = holders.is_partial;
+        self.held_by = names::holders(trace, &holders, MOST_HOLDERS);
+    }
+
     fn cells(&self, has_outcomes: bool) -> Vec<String> {
         let mut cells = vec![names::name(self.name.as_deref().unwrap_or("(unnamed)")), self.count.to_string()];
         let failed = self.outcomes.iter().filter(|(outcome, _)| !matches!(outcome.as_str(), "ok" | "delivered"));
@@ -160,6 +194,16 @@ impl Distribution {
         cells.push(self.max_event.map_or_else(|| "-".into(), |event| format!("#{event}")));
         cells
     }
+}
+
+/// Writes a line for the slowest wait of each row of the table above.
+fn write_holders(out: &mut dyn Write, rows: &[Distribution]) -> io::Result<()> {
+    for row in rows.iter().take(MAX_ROWS).filter(|row| !row.max_holders.is_empty()) {
+        if let (Some(name), Some(event)) = (&row.name, row.max_event) {
+            writeln!(out, "  {} #{event}: held by {}", names::name(name), row.held_by)?;
+        }
+    }
+    Ok(())
 }
 
 fn write_table(

@@ -3,7 +3,7 @@
 use rustc_hash::FxHashMap;
 
 use super::declare::{Json, elapsed, table};
-use crate::facts::{Guesses, Rpc, Rpcs};
+use crate::facts::{Facts, Guesses, Rpc, Rpcs};
 use crate::model::{Event, EventId, Trace};
 use crate::report::log::fields::{Field, Fields};
 use peerscope_format::value::{Id, Term, ValueRef};
@@ -58,11 +58,12 @@ fn content(trace: &Trace, ends: [Option<EventId>; 2]) -> Option<Json<Fields<'_>>
 }
 
 table! {
-    /// One row per one-way message. `event` is the `msg.send`, or the receive or drop if no send matches it.
-    MESSAGES = "messages", |input, trace| for message in messages(trace), head trace.event(message.first);
-    /// The message's id. If it is null, the receive was inferred from the sender, receiver and content
+    /// One row per one-way message. `event` is the `msg.send`, or the receive or drop if no send matches it. A value that
+    /// one peer receives from another through a channel is also a message, whose `event` is the `chan.sent`.
+    MESSAGES = "messages", |input, trace| for message in messages(input.facts), head trace.event(message.first);
+    /// The message's id. If it is null, the message used a channel, or the receive was inferred from the sender, receiver and content
     msg: Text = message.id,
-    /// The message type
+    /// The message type, or the name of the channel
     method: Text = message.method,
     /// The peer that sent it
     sender: Text = message.sender,
@@ -78,7 +79,7 @@ table! {
     msg_term: Int = message.term,
     /// The message's content
     fields: Json = content(trace, [message.send, message.recv.or(message.drop)]),
-    /// The first `msg.recv`
+    /// The first `msg.recv` or `chan.received`
     recv_event: Event = message.recv,
     /// The first `msg.drop`
     drop_event: Event = message.drop,
@@ -87,7 +88,7 @@ table! {
 #[derive(Default)]
 pub(crate) struct Message<'t> {
     pub(crate) first: EventId,
-    pub(crate) method: Option<&'t str>,
+    pub(crate) method: Option<Id<'t>>,
     pub(crate) send: Option<EventId>,
     pub(crate) recv: Option<EventId>,
     drop: Option<EventId>,
@@ -104,8 +105,26 @@ impl Message<'_> {
     }
 }
 
+/// Returns the messages that the program has recorded and those in its channels, in the order of their first events.
+pub(crate) fn messages<'t>(facts: &Facts<'t>) -> Vec<Message<'t>> {
+    let trace = facts.trace();
+    let mut rows = recorded_messages(trace);
+    rows.extend(facts.transfers().all().iter().map(|transfer| Message {
+        first: transfer.send,
+        method: Some(trace.tables().channels.label(transfer.channel)),
+        send: Some(transfer.send),
+        recv: Some(transfer.receive),
+        sender: Some(trace.peers().id(transfer.sender)),
+        receiver: Some(trace.peers().id(transfer.receiver)),
+        deliveries: 1,
+        ..Message::default()
+    }));
+    rows.sort_by_key(|row| row.first);
+    rows
+}
+
 /// Pairs each receive and drop with the latest send that has its id, preferring a send to the same peer.
-pub(crate) fn messages(trace: &Trace) -> Vec<Message<'_>> {
+fn recorded_messages(trace: &Trace) -> Vec<Message<'_>> {
     let mut rows: Vec<Message<'_>> = Vec::new();
     let (mut latest, mut guesses) = (FxHashMap::default(), None);
     for event in trace.events_of(&[Kind::MsgSend, Kind::MsgRecv, Kind::MsgDrop]) {
@@ -136,7 +155,7 @@ pub(crate) fn messages(trace: &Trace) -> Vec<Message<'_>> {
             }
         }
         let row = &mut rows[index];
-        (row.method, row.term) = (row.method.or(method), row.term.or(term));
+        (row.method, row.term) = (row.method.or(method.map(Id::Text)), row.term.or(term));
         (row.sender, row.receiver) = (row.sender.or(sender), row.receiver.or(receiver));
         row.deliveries += u64::from(event.kind() == Some(Kind::MsgRecv));
         let step = match event.kind() {

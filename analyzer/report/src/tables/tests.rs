@@ -190,3 +190,18 @@ fn a_story_with_a_replay_has_values() {
     columns.scan(&Input::new(&Facts::new(&trace, &[])), &mut rows).unwrap();
     assert!(rows.1.contains(r#"shop.go:24 [{"name":"s.stock","text":"1","is_write":false}]"#), "{}", rows.1);
 }
+
+#[test]
+fn values_in_channels_between_peers_are_messages() {
+    let events = r#"
+        {"ts":1,"peer":0,"task":1,"kind":"chan.sent","chan":"inbox","seq":1}
+        {"ts":2,"peer":0,"task":1,"kind":"msg.send","msg":7,"method":"Ping","to":2}
+        {"ts":5,"peer":1,"task":2,"kind":"chan.received","chan":"inbox","seq":1}
+        {"ts":6,"peer":0,"task":1,"kind":"chan.received","chan":"inbox","seq":2}
+        {"ts":8,"peer":1,"task":2,"kind":"chan.sent","chan":"inbox","seq":2}
+    "#;
+    assert_eq!(
+        rows(events, "messages", "event method sender receiver outcome latency_ns recv_event"),
+        ["0 inbox 0 1 delivered 4 2", "1 Ping 0 2 - - -", "4 inbox 1 0 delivered 0 3"]
+    );
+}

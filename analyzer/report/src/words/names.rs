@@ -5,10 +5,11 @@
 
 use std::hash::Hash;
 
-use crate::facts::Facts;
+use crate::facts::{Facts, Holder, Holders};
 use crate::model::{
     ChannelId, ClientId, Dense, Event, EventId, LockId, PeerId, RpcId, Table, TaskId, Trace, VariableId,
 };
+use crate::report::duration;
 use crate::report::escape::{clip, escape};
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{
@@ -64,6 +65,27 @@ pub fn task(trace: &Trace, task: TaskId) -> String {
             format!("task {id}{line}")
         }
     }
+}
+
+/// `ticker (3) of peer 0`, or as [`task`] if the task does not belong to one peer.
+#[doc(hidden, alias = "internal")]
+pub fn task_with_peer(facts: &Facts<'_>, id: TaskId) -> String {
+    let trace = facts.trace();
+    match facts.peer_of_task(id) {
+        Some(of) => format!("{} of {}", task(trace, id), peer(trace, of)),
+        None => task(trace, id),
+    }
+}
+
+/// `slow (2) for 49.979 ms and quick (1) for 0.006 ms`. Holders beyond the `most` longest are only counted.
+pub(crate) fn holders(trace: &Trace, holders: &Holders, most: usize) -> String {
+    holders.list(most, |it: &Holder| format!("{} for {}", author(trace, it.hold.acquire), duration::format(it.ns)))
+}
+
+/// The name of a channel, or `channel 3`.
+#[doc(hidden, alias = "internal")]
+pub fn channel(trace: &Trace, channel: ChannelId) -> String {
+    thing("channel", &trace.tables().channels, channel)
 }
 
 /// The short name of a task, for tight spaces: `ticker`, or `task 3`.

@@ -1,5 +1,5 @@
 //! Builds the role lane of a Raft peer on the timeline. The lane shows the peer's role and term over time, when it was
-//! down, and events such as votes and log changes.
+//! down, and events such as votes and log changes. A peer without Raft has only its starts and stops there.
 
 use peerscope_detect::facts::Role;
 use peerscope_trace::model::{Event, EventId, PeerId};
@@ -10,7 +10,7 @@ use super::material::{Material, NEVER};
 use super::{Whose, levels, push_track, shown};
 use crate::data::lane::{Block, Lane, Look, Place, Subject, Track};
 
-/// Appends the peer's role lane, if it recorded any Raft events.
+/// Appends the peer's role lane, if it recorded any Raft events, a start or a stop.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     let Whose::Peer(peer) = whose else { return };
     let events = material.role_events(peer);
@@ -19,6 +19,9 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     }
     let mut band = Band::new(material, peer);
     material.turns(peer).iter().for_each(|id| band.event(material.trace.event(*id)));
+    if !has_raft(material, peer) {
+        return lanes.push(starts_and_stops(band));
+    }
     let point = |id: &EventId| Some(Block::point(*id, point_look(material.trace.event(*id).kind()?)?));
     let mut points = events.iter().filter_map(point).collect();
     let mut tracks: Vec<Track> = band.finish().into_iter().collect();
@@ -26,6 +29,27 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     push_track(&mut tracks, Place::Points, material.times, &mut points);
     let (label, about) = ("role".to_owned(), about(material, peer));
     lanes.push(Lane { subject: Subject::Role(peer), label, about, tracks });
+}
+
+fn has_raft(material: &Material<'_, '_>, peer: PeerId) -> bool {
+    let is_of_raft = |id: &EventId| !matches!(material.trace.event(*id).kind(), Some(Kind::PeerStart | Kind::PeerStop));
+    let has_term = |id: &EventId| material.trace.event(*id).term().is_some();
+    material.role_events(peer).iter().any(is_of_raft) || material.turns(peer).iter().any(has_term)
+}
+
+/// The lane of a peer that has no role: a mark for each start, and a block while it is down.
+fn starts_and_stops(mut band: Band<'_, '_, '_>) -> Lane {
+    let Band { material, peer, .. } = band;
+    band.close();
+    band.blocks.retain(|block| block.look == Look::Down);
+    let mut tracks = Vec::new();
+    push_track(&mut tracks, Place::Main, material.times, &mut band.blocks);
+    let events = material.role_events(peer).iter();
+    let starts = events.filter(|id| material.trace.event(**id).kind() == Some(Kind::PeerStart));
+    let mut marks = starts.map(|id| Block::point(*id, Look::Other)).collect();
+    push_track(&mut tracks, Place::Points, material.times, &mut marks);
+    let about = format!("When peer {} started, and when it was down.", shown(&material.trace.peers().name(peer)));
+    Lane { subject: Subject::Role(peer), label: "starts and stops".to_owned(), about, tracks }
 }
 
 fn about(material: &Material<'_, '_>, peer: PeerId) -> String {
@@ -215,11 +239,16 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
         self.term_event.push(term_event);
     }
 
-    fn finish(mut self) -> Option<Track> {
+    /// Handles the end of the trace.
+    fn close(&mut self) {
         self.until(NEVER);
         if let Some(unknown) = self.uncertain_from(None) {
             self.push(unknown, Look::OtherRole, None);
         }
+    }
+
+    fn finish(mut self) -> Option<Track> {
+        self.close();
         let Band { blocks, term_event, material, .. } = self;
         (!blocks.is_empty()).then(|| Track::new(Place::Main, material.times, &blocks).with_terms(term_event))
     }

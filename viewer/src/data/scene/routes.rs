@@ -1,5 +1,5 @@
-//! Collects the RPCs and one-way messages of a trace into routes, one for each pair of sender and receiver. Each
-//! message is stored with its outcome, and becomes an arrow on the timeline.
+//! Collects the RPCs, the one-way messages and the values in channels between peers into routes, one for each pair of
+//! sender and receiver. Each message is stored with its outcome, and becomes an arrow on the timeline.
 
 use std::collections::BTreeMap;
 
@@ -21,6 +21,7 @@ pub(super) fn routes(facts: &Facts<'_>, times: Times<'_>) -> Vec<Route> {
     let mut legs = Collected::default();
     facts.rpcs().all().for_each(|rpc| rpc_legs(trace, rpc, &mut legs));
     one_way(trace, &mut legs);
+    over_channels(facts, &mut legs);
     legs.by_ends.into_iter().map(|(ends, legs)| route(ends, legs, times)).collect()
 }
 
@@ -117,6 +118,17 @@ fn one_way(trace: &Trace, legs: &mut Collected) {
     }
 }
 
+/// Adds a leg for each value that a peer has received from another through a channel.
+fn over_channels(facts: &Facts<'_>, legs: &mut Collected) {
+    let first_id = facts.trace().tables().messages.len() as u32;
+    for (id, transfer) in (first_id..).zip(facts.transfers().all()) {
+        let message = Message::OneWay(MessageId(id));
+        let leg =
+            Leg { from: transfer.send, to: Some(transfer.receive), message, is_reply: false, fate: Fate::Arrived };
+        legs.push((Some(transfer.sender), Some(transfer.receiver)), leg);
+    }
+}
+
 fn trip(trace: &Trace, event: Event<'_>) -> Option<Trip> {
     let kind = event.kind().filter(|kind| matches!(kind, Kind::MsgSend | Kind::MsgRecv | Kind::MsgDrop))?;
     let (msg, from, to) = match event.body() {
@@ -144,7 +156,9 @@ pub(super) fn mark<'r>(
 ) {
     let of_message = |event: EventId| {
         let kind = trace.event(event).kind();
-        kind.is_some_and(|kind| matches!(kind.topic(), "rpc" | "msg"))
+        kind.is_some_and(|kind| {
+            matches!(kind.topic(), "rpc" | "msg") || matches!(kind, Kind::ChanSent | Kind::ChanReceived)
+        })
     };
     let witnesses: Vec<_> = witnesses.iter().copied().filter(|(event, _)| of_message(*event)).collect();
     for Route { from, to, legs, fold } in routes {

@@ -36,6 +36,8 @@ impl Ties {
         let all = trace.follows_from(EventId(0)).map(|(from, to)| Tie { from, to });
         let mut waited = facts.holds().waited().peekable();
         let mut ties: Vec<Tie> = all.filter(|tie| is_worth_a_line(trace.event(tie.to), &mut waited)).collect();
+        // A value from another peer has the arrow of a message.
+        ties.retain(|tie| facts.transfers().received_at(tie.to).is_none());
         ties.shrink_to_fit();
         let mut by_from: Vec<u32> = (0..ties.len() as u32).collect();
         by_from.sort_by_key(|place| ties[*place as usize].from);

@@ -1,7 +1,7 @@
 //! Generates the short labels that the timeline draws inside blocks and next to event marks. Each label comes in
 //! several lengths, and the longest that fits is drawn.
 
-use peerscope_detect::facts::{Facts, Wait, WaitOn};
+use peerscope_detect::facts::{Facts, Holder, Wait, WaitOn};
 use peerscope_trace::model::{Event, LockId, TaskId};
 use peerscope_trace::value::{Id, Term};
 use peerscope_trace::vocabulary::Body;
@@ -149,15 +149,7 @@ fn wait_labels(facts: &Facts<'_>, wait: &Wait) -> Vec<String> {
     let what = waits_for_any(facts, wait);
     match wait.on {
         WaitOn::Lock(lock) => {
-            let mut labels = Vec::new();
-            let holder = facts.holds().holders_at(lock, wait.begin).next().and_then(|hold| hold.task);
-            labels.extend(holder.map(|holder| {
-                if holder == wait.task {
-                    format!("{what}, which it already holds")
-                } else {
-                    format!("{what}, held by {}", names::task(trace, holder))
-                }
-            }));
+            let mut labels = Vec::from_iter(held_by(facts, wait).iter().map(|by| format!("{what}, {by}")));
             labels.extend([what, format!("waits: {}", names::lock(facts, lock)), "waits".into()]);
             labels
         }
@@ -173,6 +165,32 @@ fn wait_labels(facts: &Facts<'_>, wait: &Wait) -> Vec<String> {
         WaitOn::Sleep { .. } => vec![what, "sleeps".into()],
         _ => vec![what, "waits".into()],
     }
+}
+
+/// Names the holders of the lock during `wait`, the longest first. Returns several wordings, also the longest first.
+fn held_by(facts: &Facts<'_>, wait: &Wait) -> Vec<String> {
+    /// How many holders a label can name. Its tooltip has more.
+    const MOST: usize = 3;
+    let trace = facts.trace();
+    let holders = facts.holders(wait);
+    if holders.longest().is_some_and(|hold| hold.task == Some(wait.task)) {
+        return vec!["which it already holds".into()];
+    }
+    let with_peer = |holder: &Holder| names::author(trace, holder.hold.acquire);
+    let brief = |holder: &Holder| holder.hold.task.map_or_else(|| with_peer(holder), |task| names::task(trace, task));
+    let with_time = |holder: &Holder| format!("{} for {}", brief(holder), share(holder));
+    let mut lists = match holders.all.len() {
+        0 => Vec::new(),
+        1 => vec![holders.list(1, with_peer), holders.list(1, brief)],
+        _ => vec![holders.list(MOST, with_time), holders.list(1, with_time), holders.list(1, brief)],
+    };
+    lists.dedup();
+    lists.into_iter().map(|list| format!("held by {list}")).collect()
+}
+
+/// The part of a wait that is due to `holder`.
+pub(super) fn share(holder: &Holder) -> String {
+    duration(i64::try_from(holder.ns).unwrap_or(i64::MAX))
 }
 
 /// Describes a wait, including the other cases of its select: "waits to receive from a, or to receive from b".
@@ -198,7 +216,7 @@ pub(super) fn waits_for(facts: &Facts<'_>, on: WaitOn) -> String {
     let (trace, tables) = (facts.trace(), facts.trace().tables());
     match on {
         WaitOn::Lock(lock) => format!("waits for {}", names::lock(facts, lock)),
-        WaitOn::Join(child) => format!("waits to join {}", names::task(trace, child)),
+        WaitOn::Join(child) => format!("waits to join {}", names::task_with_peer(facts, child)),
         WaitOn::Rpc(rpc) => {
             let callee = facts.rpcs().get(rpc).callee;
             let of = callee.map_or_else(String::new, |callee| format!(" of {}", names::peer(trace, callee)));
@@ -237,14 +255,19 @@ fn hold(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String> {
             let who = if block.look == Look::HeldShared { "readers" } else { "holders" };
             vec![format!("{}{} {who}", block.depth, over(block.depth)), block.depth.to_string()]
         }
-        Some(holder) => holder_labels(facts, holder),
+        Some(holder) => holder_labels(facts, lock, holder),
         None => vec!["held".into()],
     }
 }
 
-fn holder_labels(facts: &Facts<'_>, holder: TaskId) -> Vec<String> {
+fn holder_labels(facts: &Facts<'_>, lock: LockId, holder: TaskId) -> Vec<String> {
     let trace = facts.trace();
-    vec![names::task(trace, holder), names::short_task(trace, holder)]
+    let mut labels = vec![names::task(trace, holder), names::short_task(trace, holder)];
+    // The lane of a lock is under the heading of its owner, which says whose task it is.
+    if facts.peer_of_task(holder) != facts.holds().owner(lock) {
+        labels.insert(0, names::task_with_peer(facts, holder));
+    }
+    labels
 }
 
 /// Returns the lock of a hold, wait or queue block. A hold may be split into several blocks where other tasks start or
@@ -290,6 +313,7 @@ fn point(facts: &Facts<'_>, event: Event<'_>) -> Vec<String> {
             None => "snapshot".into(),
         },
         Body::Persist(_) => "persist".into(),
+        Body::PeerStart(_) => "start".into(),
         // Use the names that are customary in Raft implementations.
         Body::Progress(body) => match (body.matched, body.next) {
             (Some(matched), _) => format!("match[{}]={matched}", id(body.of)),

@@ -1,7 +1,7 @@
 //! Generates the text that describes messages: the tooltip of one arrow on the timeline, and the summary of a whole
 //! RPC.
 
-use peerscope_detect::facts::{Facts, Rpc};
+use peerscope_detect::facts::{Facts, Rpc, Transfer};
 use peerscope_trace::model::{EventId, MessageId, PeerId, RpcId, Trace};
 
 use super::duration;
@@ -17,6 +17,9 @@ pub(super) const TOOK: &str = "took ";
 
 /// Returns the lines of an arrow's tooltip.
 pub fn leg_story(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String> {
+    if let Some(transfer) = transfer_of(facts, leg) {
+        return transfer_story(facts.trace(), times, transfer);
+    }
     let id = match leg.message {
         Message::Rpc(id) => id,
         Message::OneWay(id) => return one_way_story(facts.trace(), times, leg, id),
@@ -32,6 +35,35 @@ pub fn leg_story(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String> {
     lines.extend(rpc.outcome.map(|outcome| format!("outcome at the caller: {}", name(outcome))));
     lines.push(format!("rpc {}", name(&trace.tables().rpcs.id(id).to_string())));
     lines
+}
+
+/// Returns the name to write beside an arrow: its method, or its channel.
+pub(crate) fn leg_name(facts: &Facts<'_>, leg: Leg) -> Option<String> {
+    if let Some(transfer) = transfer_of(facts, leg) {
+        return Some(names::channel(facts.trace(), transfer.channel));
+    }
+    match leg.message {
+        Message::Rpc(id) => facts.rpcs().get(id).method.map(name),
+        Message::OneWay(_) => facts.trace().event(leg.from).field("method").map(name),
+    }
+}
+
+fn transfer_of(facts: &Facts<'_>, leg: Leg) -> Option<Transfer> {
+    facts.transfers().received_at(leg.to?)
+}
+
+/// The tooltip of a value in a channel.
+fn transfer_story(trace: &Trace, times: Times<'_>, transfer: Transfer) -> Vec<String> {
+    let Transfer { channel, send, receive, sender, receiver } = transfer;
+    let way = format!("{} → {}", names::peer(trace, sender), names::peer(trace, receiver));
+    // A send is recorded when it has returned, which can be after the receive.
+    let took = times.at(receive).saturating_sub(times.at(send));
+    let when = if took > 0 { format!("after {}", duration(took)) } else { "at once".into() };
+    vec![
+        format!("{} · {way} (channel)", names::channel(trace, channel)),
+        format!("sent by {}", author(trace, send)),
+        format!("received {when} by {}", author(trace, receive)),
+    ]
 }
 
 /// Describes the off-screen end of a message, the event `there`: "→ handler (12) of peer 2, 12 ms later".

@@ -1,7 +1,7 @@
 //! Finds the events that are related to a given event, such as the release that matches a lock acquisition, or the
 //! other steps of an RPC. The details panel lists them.
 
-use peerscope_detect::facts::{Facts, Hold, WaitOn};
+use peerscope_detect::facts::{Facts, Hold};
 use peerscope_trace::model::{Event, EventId};
 use peerscope_trace::vocabulary::{Body, Kind};
 
@@ -15,6 +15,8 @@ use crate::time::axis::Times;
 
 /// The maximum number of holds that are listed for one lock or task.
 const MAX_HOLDERS: usize = 4;
+/// The maximum number of receives that are listed for one broadcast.
+const MAX_ARRIVALS: usize = 8;
 /// How many holds are searched for a lock's next holder, and how many roles for a peer's previous role.
 const MAX_SEARCHED: usize = 2_000;
 
@@ -28,6 +30,9 @@ pub fn related(facts: &Facts<'_>, event: EventId) -> Vec<(String, EventId)> {
     if let Some(rpc) = rpc_of_event(facts, event) {
         found.extend(rpc_steps(facts, rpc).into_iter().map(|(what, step)| (format!("its RPC: {what}"), step)));
     }
+    found.extend(facts.transfers().received_at(event).map(|transfer| ("its send".to_owned(), transfer.send)));
+    let arrivals = facts.transfers().sent_at(event).take(MAX_ARRIVALS);
+    found.extend(arrivals.map(|transfer| ("its arrival".to_owned(), transfer.receive)));
     tasks(trace.event(event), &mut found);
     roles(facts, event, &mut found);
     if let Some(task) = trace.event(event).task() {
@@ -58,8 +63,8 @@ fn locks(facts: &Facts<'_>, event: EventId, found: &mut Vec<(String, EventId)>) 
     let mut put = |what: &str, event: Option<EventId>| found.extend(event.map(|event| (what.to_owned(), event)));
     if let Some(hold) = facts.holds().began_at(event) {
         put("its wait", hold.wait);
-        if let Some(wait) = hold.wait {
-            let before = facts.holds().holders_at(hold.lock, wait).next();
+        if hold.wait.is_some() {
+            let before = facts.holds().of_lock_until(hold.lock, hold.acquire).nth(1);
             put("the previous holder", before.map(|hold| hold.acquire));
             put("the previous release", before.and_then(|hold| hold.release));
         }
@@ -82,11 +87,9 @@ fn next_hold(facts: &Facts<'_>, hold: &Hold, release: EventId) -> Option<EventId
 fn waits(facts: &Facts<'_>, event: EventId, found: &mut Vec<(String, EventId)>) {
     let mut put = |what: &str, event: Option<EventId>| found.extend(event.map(|event| (what.to_owned(), event)));
     if let Some(wait) = facts.waits().began_at(event) {
-        if let WaitOn::Lock(lock) = wait.on {
-            for hold in facts.holds().holders_at(lock, event).take(MAX_HOLDERS) {
-                put("the hold that it waits for", Some(hold.acquire));
-                put("the end of that hold", hold.release);
-            }
+        for holder in facts.holders(&wait).all.iter().take(MAX_HOLDERS) {
+            put("the hold that it waits for", Some(holder.hold.acquire));
+            put("the end of that hold", holder.hold.release);
         }
         put("the end of the wait", wait.end);
     }

@@ -7,7 +7,7 @@ use peerscope_trace::value::Term;
 use peerscope_trace::vocabulary::Kind;
 
 use super::event_text;
-use super::labels::{UNKNOWN_ROLE, block_labels, lock_of_block, role_word, waits_for, waits_for_any};
+use super::labels::{UNKNOWN_ROLE, block_labels, lock_of_block, role_word, share, waits_for, waits_for_any};
 use super::messages::{TOOK, rpc_lines};
 use super::names::{self, author, enumerate};
 use super::{duration, levels, things};
@@ -299,7 +299,7 @@ fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
     waiting.sort_unstable();
     waiting.dedup();
     // Look up names only for the tasks that are listed.
-    let mut names: Vec<_> = waiting.iter().take(MAX_NAMED).map(|task| names::task(trace, *task)).collect();
+    let mut names: Vec<_> = waiting.iter().take(MAX_NAMED).map(|task| names::task_with_peer(facts, *task)).collect();
     names.resize(waiting.len(), String::new());
     let more = if last.is_some() { ", and possibly others later" } else { "" };
     (!names.is_empty()).then(|| format!("contended by {}{more}", enumerate(&names, MAX_NAMED)))
@@ -316,7 +316,7 @@ fn queue_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -
         last.map_or_else(|| lasted(facts, times, block.begin, block.end), |last| known_for(times, block.begin, last));
     let mut lines = vec![format!("{tasks} for {}", names::lock(facts, lock)), lasted];
     let stuck = facts.wait_graph().stuck().iter().filter(|stuck| stuck.wait.on == WaitOn::Lock(lock));
-    let ever: Vec<_> = stuck.take(64).map(|stuck| names::task(trace, stuck.wait.task)).collect();
+    let ever: Vec<_> = stuck.take(64).map(|stuck| names::task_with_peer(facts, stuck.wait.task)).collect();
     lines.extend(held_by(facts, times, lock, block.begin, None));
     if block.end.is_none() && !ever.is_empty() {
         lines.push(format!("until the trace ends: {}", enumerate(&ever, MAX_NAMED)));
@@ -338,7 +338,31 @@ fn held_by(facts: &Facts<'_>, times: Times<'_>, lock: LockId, event: EventId, wa
     Some(format!("held then by {}, for {since} already", enumerate(&names, MAX_NAMED)))
 }
 
-/// Describes a wait: its target, the holder at the time, and the chain of waits if it never ended.
+/// Returns a line for each task that held the lock during `wait`, the longest first.
+fn holders_during(facts: &Facts<'_>, times: Times<'_>, lock: LockId, wait: &Wait) -> Vec<String> {
+    /// How many lines fit in a tooltip.
+    const MOST: usize = 12;
+    let holders = facts.holders_on_clock(wait, &|event| u64::try_from(times.at(event)).unwrap_or(0));
+    // Of a single hold, it matters more how long it had lasted before the wait.
+    if matches!(holders.all[..], [only] if only.hold.covers(wait.begin)) && !holders.is_partial {
+        return Vec::from_iter(held_by(facts, times, lock, wait.begin, Some(wait.task)));
+    }
+    let mut lines = Vec::new();
+    for holder in holders.all.iter().take(MOST) {
+        let acquire = facts.trace().event(holder.hold.acquire);
+        let place = acquire.src().map_or_else(String::new, |src| format!(", from {}", names::name(src)));
+        lines.push(format!("held by {} for {}{place}", author(facts.trace(), acquire.id()), share(holder)));
+    }
+    if holders.all.len() > MOST {
+        lines.push(format!("and by {}", names::count(holders.all.len() - MOST, "more task")));
+    }
+    if holders.is_partial {
+        lines.push("later holds were not examined".into());
+    }
+    lines
+}
+
+/// Describes a wait: its target, the holders of its lock, and the chain of waits if it never ended.
 fn wait_story(facts: &Facts<'_>, times: Times<'_>, wait: &Wait) -> Vec<String> {
     let trace = facts.trace();
     let mut lines = vec![format!("{} {}", author(trace, wait.begin), waits_for_any(facts, wait))];
@@ -348,7 +372,7 @@ fn wait_story(facts: &Facts<'_>, times: Times<'_>, wait: &Wait) -> Vec<String> {
         None => lasted(facts, times, wait.begin, wait.end),
     });
     if let WaitOn::Lock(lock) = wait.on {
-        lines.extend(held_by(facts, times, lock, wait.begin, Some(wait.task)));
+        lines.extend(holders_during(facts, times, lock, wait));
     }
     if let WaitOn::Rpc(rpc) = wait.on {
         // Skip the RPC's duration, which equals the wait's duration above.

@@ -85,7 +85,8 @@ fn wait_names_its_target_holder_and_chain() {
     let own = Subject::Tasks(TaskId::from_index(2));
     assert_eq!(
         labels(&trace, own, block(9, None, Look::WaitsForLock)),
-        "waits for Mutex<State>, held by ticker (1)\nwaits for Mutex<State>\nwaits: Mutex<State>\nwaits"
+        "waits for Mutex<State>, held by ticker (1) of peer 0\nwaits for Mutex<State>, held by ticker (1)\n\
+         waits for Mutex<State>\nwaits: Mutex<State>\nwaits"
     );
     assert_eq!(
         story(&trace, own, block(9, None, Look::WaitsForLock)),
@@ -112,7 +113,7 @@ fn hold_is_labeled_by_holder_on_lock_lanes_and_by_lock_on_task_lanes() {
     // The part of a hold after another task began to wait has the same description.
     let part = block(5, Some(6), Look::HeldContended);
     assert_eq!(labels(&trace, Subject::Lock(LockId(1)), part), "ticker (1)\nticker");
-    let whole = "log held by ticker (1) of peer 0\nlasted 5 µs\ncontended by task 3\n\
+    let whole = "log held by ticker (1) of peer 0\nlasted 5 µs\ncontended by task 3 of peer 0\n\
                  acquired at raft.rs:41\nreleased at raft.rs:44";
     assert_eq!(story(&trace, Subject::Lock(LockId(1)), held), whole);
     assert_eq!(story(&trace, Subject::Lock(LockId(1)), part), whole);
@@ -429,4 +430,64 @@ fn text_from_the_trace_is_escaped_and_clipped() {
 fn json_string(text: &str) -> String {
     let escaped: String = text.chars().map(|character| format!("\\u{:04x}", character as u32)).collect();
     format!("\"{escaped}\"")
+}
+
+#[test]
+fn a_wait_names_every_holder_with_the_longest_first() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":0,"task":"quick","kind":"lock.acquire","lock":"mu"}
+        {"ts":4000,"task":"victim","kind":"lock.wait","lock":"mu"}
+        {"ts":10000,"task":"quick","kind":"lock.release","lock":"mu"}
+        {"ts":10000,"task":"slow","kind":"lock.acquire","lock":"mu","src":"a.rs:7"}
+        {"ts":50010000,"task":"slow","kind":"lock.release","lock":"mu"}
+        {"ts":50010000,"task":"victim","kind":"lock.acquire","lock":"mu"}
+        "#,
+    );
+    let (own, wait) = (Subject::Tasks(TaskId::from_index(1)), block(1, Some(5), Look::WaitsForLock));
+    let labels = labels(&trace, own, wait);
+    assert!(labels.starts_with("waits for mu, held by slow for 50 ms and quick for 6 µs\n"), "{labels}");
+    assert!(labels.contains("\nwaits for mu, held by slow and 1 more\n"), "{labels}");
+    let story = story(&trace, own, wait);
+    assert!(story.contains("held by slow for 50 ms, from a.rs:7\nheld by quick for 6 µs\n"), "{story}");
+    let facts = Facts::new(&trace, &[]);
+    assert_eq!(related(&facts, EventId(1))[0], ("the hold that it waits for".to_owned(), EventId(3)));
+    assert_eq!(related(&facts, EventId(5))[1], ("the previous holder".to_owned(), EventId(3)));
+}
+
+#[test]
+fn a_value_in_a_channel_between_peers_is_one_named_arrow() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":0,"peer":0,"task":1,"kind":"log","msg":"commit"}
+        {"ts":1000,"peer":0,"task":1,"kind":"chan.sent","chan":"orders","seq":1}
+        {"ts":3000,"peer":1,"task":2,"kind":"chan.received","chan":"orders","seq":1}
+        "#,
+    );
+    let facts = Facts::new(&trace, &[]);
+    let scene = crate::data::scene::Scene::new(&facts);
+    assert!(scene.ties.is_empty());
+    let legs = Vec::from_iter(scene.shown_routes(true).flat_map(|(_, route)| route.legs.iter()));
+    let [leg] = legs[..] else { panic!("{legs:?}") };
+    assert_eq!(leg_name(&facts, leg).as_deref(), Some("orders"));
+    assert_eq!(
+        leg_story(&facts, times(&trace), leg),
+        ["orders · peer 0 → peer 1 (channel)", "sent by task 1 of peer 0", "received after 2 µs by task 2 of peer 1"]
+    );
+    assert_eq!(related(&facts, EventId(2))[0], ("its send".to_owned(), EventId(1)));
+}
+
+#[test]
+fn a_task_is_named_with_its_peer_unless_it_works_for_several() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":0,"task":1,"kind":"task.begin"}
+        {"ts":1,"peer":0,"task":1,"kind":"log","msg":"a"}
+        {"ts":2,"peer":0,"task":2,"kind":"log","msg":"b"}
+        {"ts":3,"peer":1,"task":2,"kind":"log","msg":"c"}
+        "#,
+    );
+    let facts = Facts::new(&trace, &[]);
+    let all = Vec::from_iter(trace.tasks().ids().map(|task| names::task_with_peer(&facts, task)));
+    assert_eq!(all, ["task 1 of peer 0", "task 2"]);
 }

@@ -56,7 +56,7 @@ fn waiting_tasks(facts: &Facts<'_>, channel: ChannelId, sends: bool, event: Even
     let own = recent.filter(|wait| wait.on == WaitOn::Channel { channel, sends } && wait.covers(event));
     let mut tasks: Vec<_> = own.take(64).map(|wait| wait.task).collect();
     tasks.reverse();
-    let tasks: Vec<String> = tasks.into_iter().map(|task| names::task(facts.trace(), task)).collect();
+    let tasks: Vec<String> = tasks.into_iter().map(|task| names::task_with_peer(facts, task)).collect();
     (!tasks.is_empty()).then(|| enumerate(&tasks, MAX_NAMED))
 }
 

@@ -111,6 +111,18 @@ fn text_outside_of_blocks_is_legible() {
 }
 
 #[test]
+fn faded_messages_keep_a_contrast_of_three_to_one() {
+    for palette in both() {
+        for ground in [palette.background(), palette.panel()] {
+            for fate in FATES {
+                let got = contrast(mix(ground, palette.fate(fate), Palette::legible_opacity(fate)), ground);
+                assert!(got >= 3.0, "dark {}: {fate:?} on {ground:?}: {got}", palette.dark);
+            }
+        }
+    }
+}
+
+#[test]
 fn blocks_stand_out_from_the_background() {
     for palette in both() {
         for look in LOOKS.into_iter().filter(|look| !matches!(look, Look::Alive | Look::Learner | Look::Follower)) {

@@ -14,22 +14,23 @@ use crate::render::colors::Palette;
 use crate::render::layout::RowOf;
 use crate::render::picture::{Arrow, Picture};
 
-/// Above these counts, delivered messages and failed messages are drawn as haze: faint lines below the blocks, without
+/// Above these counts, delivered messages and failed messages are drawn as haze: plain lines below the blocks, without
 /// dashes or heads. The limit for failed messages is lower, because each hides more.
 const MANY: usize = 300;
 const MANY_WRONG: usize = 120;
-/// Up to this many arrows are fully opaque. With more, they fade, down to [`FAINTEST`].
+/// Up to this many arrows are fully opaque. With more, they fade as far as they stay legible.
 const FEW: f32 = 100.0;
+/// More arrows than this merge into an area, which fades further, down to [`FAINTEST`].
+const CROWD: f32 = 600.0;
 const FAINTEST: f32 = 0.12;
 const FAINTEST_WRONG: f32 = 0.3;
-/// The opacities of delivered and of failed messages that are unrelated to the selection.
+/// The opacities of delivered and of failed messages outside the causal past, when the user has asked to dim those.
 const BACK: f32 = 0.3;
 const BACK_WRONG: f32 = 0.6;
-/// Between collapsed peers, arrows cover the role bands, which matter more. These are the opacities there of delivered
-/// and failed messages, and the scale of the end mark of a message that never arrived.
-const OVER_ROLES: f32 = 0.3;
-const OVER_ROLES_WRONG: f32 = 0.85;
+/// Between collapsed peers, arrows cover the role bands. This is the scale of their heads and end marks there.
 const SMALL: f32 = 0.5;
+/// A line that is thinner than a pixel is drawn paler, and so loses its contrast.
+const THINNEST: f32 = 1.2;
 /// Limits for the count labels of merged arrows: how many are drawn, how many candidates are examined, and the minimum
 /// arrow length in points.
 const MOST_COUNTS: usize = 12;
@@ -79,7 +80,8 @@ pub(super) fn haze(painter: &Painter, picture: &Picture, palette: Palette) {
 }
 
 /// Paints the messages that are not haze. Failed ones are drawn over delivered ones, and the selected finding's on top.
-pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
+/// Returns the areas of their labels.
+pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) -> Vec<Rect> {
     let (arrows, focus) = (&picture.arrows, &picture.focus);
     let haze = Haze::of(arrows);
     let is_effect = |place: usize| focus.effects.contains(&place);
@@ -93,37 +95,33 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     let mut heads = Canvas::new(painter);
     for (is_in_focus, is_wrong, place) in &order {
         let stands_out = *is_in_focus || is_effect(*place);
-        let is_in_front = match &picture.past {
-            Some(past) => past.arrows.contains(place),
-            None => focus.lanes.is_empty(),
-        };
-        let strength = match (is_in_front || stands_out, is_wrong) {
-            (true, false) if stands_out => 1.0,
-            (true, false) => strength_of_ordinary,
-            (true, true) => 1.0,
-            (false, false) => BACK * strength_of_ordinary,
-            (false, true) => BACK_WRONG,
+        let strength = match &picture.past {
+            _ if stands_out => 1.0,
+            Some(past) if !past.arrows.contains(place) && *is_wrong => BACK_WRONG,
+            Some(past) if !past.arrows.contains(place) => BACK * strength_of_ordinary,
+            None if !focus.lanes.is_empty() => Palette::legible_opacity(arrows[*place].fate),
+            _ if *is_wrong => 1.0,
+            _ => strength_of_ordinary,
         };
         if let Some(severity) = severity.filter(|_| stands_out) {
             glow(painter, &arrows[*place], palette.severity(severity), *is_in_focus);
         }
-        let over_roles = is_over_roles(picture, &arrows[*place]);
-        let strength = match (over_roles && !stands_out, is_wrong) {
-            (false, _) => strength,
-            (true, false) => strength * OVER_ROLES,
-            (true, true) => strength * OVER_ROLES_WRONG,
-        };
-        let size = if over_roles { SMALL } else { 1.0 };
+        let size = if is_over_roles(picture, &arrows[*place]) { SMALL } else { 1.0 };
         one(painter, &mut heads, &arrows[*place], (strength, size), order.len() <= MANY, palette);
     }
     heads.paint(painter);
-    counts(painter, picture, &order, palette);
+    counts(painter, picture, &order, palette)
 }
 
 /// The opacity of delivered messages, or of failed ones, which falls as their number grows.
 fn strength(arrows: &[Arrow], are_ordinary: bool) -> f32 {
     let count = arrows.iter().filter(|arrow| is_ordinary(arrow) == are_ordinary).count();
-    (FEW / count.max(1) as f32).clamp(if are_ordinary { FAINTEST } else { FAINTEST_WRONG }, 1.0)
+    let count = count.max(1) as f32;
+    let legible = Palette::legible_opacity(if are_ordinary { Fate::Arrived } else { Fate::Dropped });
+    if count <= CROWD {
+        return (FEW / count).clamp(legible, 1.0);
+    }
+    (legible * (CROWD / count).powi(2)).max(if are_ordinary { FAINTEST } else { FAINTEST_WRONG })
 }
 
 /// Whether the arrow starts on a group heading and, if it arrived, also ends on one.
@@ -160,7 +158,7 @@ fn one(
     let way = to - from;
     let direction = if way.length() > 0.5 { way.normalized() } else { Vec2::DOWN };
     let color = line.color.gamma_multiply(strength);
-    let stroke = Stroke::new(width(arrow, strength) * size.sqrt(), color);
+    let stroke = Stroke::new((width(arrow, strength) * size.sqrt()).max(THINNEST), color);
     let long = HEAD * size;
     let (is_sender_hidden, is_receiver_hidden) =
         (arrow.cut.is_some_and(|cut| cut.is_sender), arrow.cut.is_some_and(|cut| !cut.is_sender));
@@ -216,7 +214,7 @@ fn bar(painter: &Painter, at: Pos2, direction: Vec2, half: f32, stroke: Stroke) 
 
 /// The line width. A merged arrow gets thicker with its number of messages, unless it is faint.
 fn width(arrow: &Arrow, strength: f32) -> f32 {
-    let alone = if is_ordinary(arrow) { 1.1 } else { 1.7 };
+    let alone = if is_ordinary(arrow) { THINNEST } else { 1.7 };
     if arrow.piece.count > 1 && strength > 0.5 {
         (alone + 0.4 * (arrow.piece.count as f32).log2()).min(4.0)
     } else {
@@ -259,17 +257,18 @@ fn mark(painter: &Painter, at: Pos2, size: f32, color: Color32, ground: Color32)
 }
 
 /// Labels merged arrows with their message counts, where that covers nothing. Failed and large ones have priority.
-fn counts(painter: &Painter, picture: &Picture, shown: &[(bool, bool, usize)], palette: Palette) {
+fn counts(painter: &Painter, picture: &Picture, shown: &[(bool, bool, usize)], palette: Palette) -> Vec<Rect> {
     let bundles = shown.iter().map(|(_, is_wrong, place)| (*is_wrong, &picture.arrows[*place]));
     let mut bundles: Vec<(bool, &Arrow)> = bundles.filter(|(_, arrow)| arrow.piece.count > 1).collect();
     bundles.sort_by_key(|(is_wrong, arrow)| std::cmp::Reverse((*is_wrong, arrow.piece.count)));
     let mut taken: Vec<Rect> = Vec::new();
     for (_, arrow) in bundles.into_iter().take(MOST_CANDIDATES) {
         if taken.len() >= MOST_COUNTS {
-            return;
+            break;
         }
         taken.extend(count(painter, picture, arrow, &taken, palette));
     }
+    taken
 }
 
 fn count(painter: &Painter, picture: &Picture, arrow: &Arrow, taken: &[Rect], palette: Palette) -> Option<Rect> {

@@ -23,9 +23,8 @@ const DASH: (f32, f32) = (4.0, 3.0);
 const LEAST: f32 = 10.0;
 /// The radius of the dots at a line's ends, in points.
 const END: f32 = 3.0;
-/// Up to this many bundles are opaque and labeled; more of them fade, down to [`FAINTEST`].
+/// Up to this many bundles are opaque and labeled; more of them fade as far as they stay legible.
 const FEW: f32 = 12.0;
-const FAINTEST: f32 = 0.25;
 /// The distance between candidate positions of a label, in points.
 const APART: f32 = 8.0;
 
@@ -70,8 +69,14 @@ pub(super) fn ends(painter: &Painter, picture: &Picture, palette: Palette) {
 
 /// Their opacity: lower while something else is highlighted, and lower the more there are, so that roles stay readable.
 fn strength(picture: &Picture) -> f32 {
-    let crowded = (FEW / picture.bundles.len().max(1) as f32).clamp(FAINTEST, 1.0);
-    crowded * if picture.focus.lanes.is_empty() && picture.past.is_none() { 1.0 } else { BACK }
+    let legible = Palette::legible_opacity(Fate::Arrived);
+    if picture.past.is_some() {
+        legible * BACK
+    } else if picture.focus.lanes.is_empty() {
+        (FEW / picture.bundles.len().max(1) as f32).clamp(legible, 1.0)
+    } else {
+        legible
+    }
 }
 
 /// The line width, which grows with the logarithm of `count`.

@@ -226,9 +226,7 @@ fn many_ordinary_messages_lie_below_the_roles_and_a_lost_one_lies_above() {
     let (lost, red) = (pixel(&image, 200, 32), dark().fate(Fate::Dropped));
     let off = [lost.r().abs_diff(red.r()), lost.g().abs_diff(red.g()), lost.b().abs_diff(red.b())];
     assert!(off.iter().all(|off| *off < 30), "{lost:?} is not {red:?}");
-    let haze = pixel(&image, 100, 100);
-    let away = |color: Color32| i32::from(color.b()) - i32::from(dark().background().b());
-    assert!(away(haze) > 0 && away(haze) < away(dark().fate(Fate::Arrived)) / 3, "{haze:?}");
+    assert_ne!(pixel(&image, 100, 100), dark().background(), "the others are visible beside the role");
 }
 
 #[test]
@@ -442,4 +440,46 @@ fn the_label_of_a_role_avoids_marks() {
     let [with, without] = ["leader · term 2", ""].map(|label| painted(&shown, dark(), &|_| vec![label.into()]).0);
     let start = (0..SIZE.0).find(|x| pixel(&with, *x, 32) != pixel(&without, *x, 32));
     assert!(start > Some(84), "{start:?}");
+}
+
+#[test]
+fn messages_have_a_contrast_of_three_to_one_among_many_and_beside_a_finding() {
+    let heading = |top| Row { of: RowOf::Group(0), top, height: 20.0 };
+    for palette in [Palette::new(true), Palette::new(false)] {
+        for fate in [Fate::Arrived, Fate::StaleTerm, Fate::Late] {
+            for (others, has_finding) in [(0, false), (0, true), (110, false), (500, false), (500, true)] {
+                let mut arrows = vec![arrow(fate, (300.5, 10.0), (300.5, 190.0)); others];
+                arrows.push(arrow(fate, (100.5, 10.0), (100.5, 190.0)));
+                let lanes = if has_finding { [7].into() } else { Default::default() };
+                let rows = vec![heading(0.0), heading(90.0), heading(180.0)];
+                let shown = Picture { arrows, rows, focus: Focus { lanes, ..Focus::default() }, ..Picture::default() };
+                let (image, _) = painted(&shown, palette, &no_labels);
+                // Between two collapsed peers, and on the heading of a third.
+                for y in [50, 100] {
+                    let got = contrast(pixel(&image, 100, y), pixel(&image, 50, y));
+                    assert!(got >= 3.0, "{palette:?} {fate:?}, {others} others, finding {has_finding}, y {y}: {got}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_call_has_its_name_only_where_that_covers_nothing() {
+    let names = |arrows: Vec<Arrow>, blocks: Vec<Placed>| {
+        let shown = Picture { arrows, ..of_blocks(blocks) };
+        let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(400.0, 200.0));
+        let mut output = Context::default().run_ui(RawInput::default(), |ui| {
+            picture_with(&ui.painter_at(rect), &shown, dark(), &no_labels, &|_| Some("RequestVote".into()), &|| ());
+        });
+        output.textures_delta.clear();
+        output.shapes.iter().filter(|it| matches!(it.shape, Shape::Text(_))).count()
+    };
+    let call = |x: f32| arrow(Fate::Arrived, (x, 20.0), (x, 180.0));
+    let reply = |x: f32| Arrow { is_reply: true, ..call(x) };
+    assert_eq!(names(vec![call(200.0), reply(205.0)], Vec::new()), 1);
+    assert_eq!(names(vec![Arrow { to: (350.0, 60.0), ..call(50.0) }], Vec::new()), 1, "a slanted call");
+    assert_eq!(names(vec![reply(180.0), call(200.0), reply(220.0)], Vec::new()), 0, "between other arrows");
+    let wall = Placed { top: 0.0, bottom: 200.0, ..block(Look::Held, 0.0, 400.0) };
+    assert_eq!(names(vec![call(200.0)], vec![wall]), 0, "on a block");
 }

@@ -244,7 +244,7 @@ fn locks(ui: &mut Ui, loaded: &Loaded, statistics: &Statistics, commands: &mut V
 }
 
 /// Describes a contended lock: its name, its total wait time, its number of waits, and its longest wait with the
-/// holder.
+/// holders.
 fn text(ui: &Ui, lock: &Contended) -> LayoutJob {
     let palette = Palette::of(ui.visuals());
     let mut job = LayoutJob::default();
@@ -258,7 +258,7 @@ fn text(ui: &Ui, lock: &Contended) -> LayoutJob {
         count if count == lock.waits => " (unfinished)".to_owned(),
         count => format!(", {} unfinished", names::grouped(count)),
     };
-    let holder = lock.holder.as_ref().map(|holder| format!(", while {holder} held it")).unwrap_or_default();
+    let holder = lock.holder.as_ref().map(|holder| format!(", held by {holder}")).unwrap_or_default();
     put(&format!("{endless}; the longest {}{holder}", length(lock.longest)), 12.0, palette.text_weak());
     job
 }

@@ -3,6 +3,7 @@
 use super::lanes::{Lanes, Owner};
 use super::{Arrow, ArrowKind, Step, StepKind, links, text};
 use crate::facts::Facts;
+use crate::words::names;
 use peerscope_format::vocabulary::Kind;
 
 /// Returns the arrows. A message that arrives at once needs only one row, so the step of its arrival is removed.
@@ -11,7 +12,9 @@ pub(super) fn connect(facts: &Facts<'_>, lanes: &Lanes, steps: &mut Vec<Step>) -
     for step in std::mem::take(steps) {
         let row = steps.len();
         let mut incoming = incoming(facts, steps, &step);
-        let is_immediate = step.kind == StepKind::Context && step.gap.is_none();
+        // A value in a channel has no name, so only the place of its receive says what it is.
+        let is_from_channel = facts.transfers().received_at(step.event).is_some();
+        let is_immediate = step.kind == StepKind::Context && step.gap.is_none() && !is_from_channel;
         match &mut incoming[..] {
             [only] if is_immediate && only.from.0 + 1 == row && only.kind != ArrowKind::Before => only.to.0 -= 1,
             _ => {
@@ -35,6 +38,9 @@ fn incoming(facts: &Facts<'_>, earlier: &[Step], step: &Step) -> Vec<Arrow> {
             }
             (None, None) if sources.contains(&from.event) => match send.kind() {
                 Some(Kind::RpcSend | Kind::MsgSend) => (ArrowKind::Message, text::label(facts, send)),
+                Some(Kind::ChanSent) if let Some(transfer) = facts.transfers().received_at(step.event) => {
+                    (ArrowKind::Message, names::channel(facts.trace(), transfer.channel))
+                }
                 Some(Kind::RpcReply) => (ArrowKind::Reply, text::label(facts, send)),
                 _ => (ArrowKind::Before, String::new()),
             },

@@ -95,7 +95,7 @@ impl<'t> Stories<'_, 't> {
         let trace = self.facts.trace();
         let (mut peers, mut tasks, mut sources) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::from([last]));
         let earlier = (last.0.saturating_sub(MAX_PAST)..=last.0).rev().map(|id| trace.event(EventId(id)));
-        earlier.filter(move |event| {
+        let past = earlier.filter(move |event| {
             let is_on_peer = event.peer().is_some_and(|peer| peers.contains(&peer));
             let is_on_task = event.task().is_some_and(|task| tasks.contains(&task));
             if !(sources.remove(&event.id()) || is_on_peer || is_on_task) {
@@ -110,15 +110,22 @@ impl<'t> Stories<'_, 't> {
             if !is_within_peer && !self.plumbing.hides(*event) {
                 sources.extend(links::sources(self.facts, *event));
             }
+            peers.extend(self.late_send(*event).and_then(Event::peer));
             true
-        })
+        });
+        past.flat_map(|event| std::iter::once(event).chain(self.late_send(event)))
+    }
+
+    /// The send of what `event` receives from a channel, if it was recorded later. A scan backwards has passed it.
+    fn late_send(&self, event: Event<'_>) -> Option<Event<'t>> {
+        let transfer = self.facts.transfers().received_at(event.id())?;
+        (transfer.send > transfer.receive).then(|| self.facts.trace().event(transfer.send))
     }
 
     /// Returns the other ends of the arrows that arrive at `events`, unless they would need the lane of another peer.
     fn sends_of(&self, events: &[Event<'t>]) -> Vec<Event<'t>> {
         let peers = BTreeSet::from_iter(events.iter().map(|event| event.peer()));
-        let arrivals =
-            events.iter().filter(|it| matches!(it.kind(), Some(Kind::RpcRecv | Kind::RpcReturn | Kind::MsgRecv)));
+        let arrivals = events.iter().filter(|it| links::is_receive(self.facts, **it));
         let sends = arrivals.flat_map(|event| links::sources(self.facts, *event));
         sends.map(|id| self.facts.trace().event(id)).filter(|send| peers.contains(&send.peer())).collect()
     }
@@ -128,6 +135,9 @@ impl<'t> Stories<'_, 't> {
         match event.kind() {
             Some(Kind::Log) => !self.plumbing.is_own_line(event),
             Some(Kind::TimerSet | Kind::TimerStop | Kind::SpanEnter | Kind::SpanExit | Kind::ProcessEnd) => true,
+            Some(Kind::ChanSent | Kind::ChanReceived) if self.facts.transfers().at(event.id()).is_some() => {
+                self.plumbing.hides(event)
+            }
             _ => self.plumbing.hides(event) || is_synchronization(event) && !event.trace().peers().is_empty(),
         }
     }

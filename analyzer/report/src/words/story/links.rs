@@ -12,6 +12,12 @@ const MAX_SEARCH: usize = 100_000;
 
 /// The events of other tasks that `event` directly follows, such as the send of a receive.
 pub(super) fn sources(facts: &Facts<'_>, event: Event<'_>) -> Vec<EventId> {
+    match facts.transfers().at(event.id()) {
+        Some(transfer) if transfer.receive == event.id() => return vec![transfer.send],
+        // A send follows the receive that made space for it, but that is no message.
+        Some(_) => return Vec::new(),
+        None => {}
+    }
     let edges = facts.trace().follows_from(event.id()).take_while(|(_, to)| *to == event.id());
     let edges: Vec<_> = edges.map(|(from, _)| from).collect();
     // A simulator runs both ends of a message in one task, and the trace has no edges within a task.
@@ -26,6 +32,24 @@ pub(super) fn sources(facts: &Facts<'_>, event: Event<'_>) -> Vec<EventId> {
     }
 }
 
+/// Whether `event` sends a request, a reply or another message to a peer.
+pub(super) fn is_send(facts: &Facts<'_>, event: Event<'_>) -> bool {
+    match event.kind() {
+        Some(Kind::MsgSend | Kind::RpcSend | Kind::RpcReply) => true,
+        Some(Kind::ChanSent) => facts.transfers().at(event.id()).is_some(),
+        _ => false,
+    }
+}
+
+/// Whether `event` receives one.
+pub(super) fn is_receive(facts: &Facts<'_>, event: Event<'_>) -> bool {
+    match event.kind() {
+        Some(Kind::MsgRecv | Kind::RpcRecv | Kind::RpcReturn) => true,
+        Some(Kind::ChanReceived) => facts.transfers().at(event.id()).is_some(),
+        _ => false,
+    }
+}
+
 /// The send of a one-way message, unless several sends have its id.
 fn send_in_same_task(receive: Event<'_>) -> Option<EventId> {
     let (trace, message) = (receive.trace(), receive.typed::<MsgRecv<'_>>()?.msg?);
@@ -37,29 +61,32 @@ fn send_in_same_task(receive: Event<'_>) -> Option<EventId> {
 
 /// Returns the events of the message that `event` is part of or handles: first those that lead to it, then the later ones.
 pub(super) fn exchange(facts: &Facts<'_>, event: Event<'_>) -> (Vec<EventId>, Vec<EventId>) {
-    let own = if names::rpc_of(event).is_some() { event } else { handled_message(event).unwrap_or(event) };
+    if let Some(transfer) = facts.transfers().at(event.id()) {
+        return (vec![transfer.send, transfer.receive], Vec::new());
+    }
+    let own = if names::rpc_of(event).is_some() { event } else { handled_message(facts, event).unwrap_or(event) };
     match names::rpc_of(own).map(|rpc| facts.rpcs().get(rpc)).filter(|rpc| !rpc.ambiguous) {
         Some(rpc) => {
             let all = [rpc.send, rpc.recvs.first().copied(), rpc.replies.first().copied(), rpc.return_];
             all.into_iter().flatten().partition(|id| *id <= event.id())
         }
-        None if own.kind() == Some(Kind::MsgRecv) => ([sources(facts, own), vec![own.id()]].concat(), Vec::new()),
+        None if matches!(own.kind(), Some(Kind::MsgRecv | Kind::ChanReceived)) && is_receive(facts, own) => {
+            ([sources(facts, own), vec![own.id()]].concat(), Vec::new())
+        }
         None => Default::default(),
     }
 }
 
 /// Returns the tasks that hold up the wait which begins at `event`.
 pub(super) fn blockers(facts: &Facts<'_>, event: Event<'_>) -> Vec<TaskId> {
-    match facts.waits().began_at(event.id()).map(|wait| wait.on) {
-        Some(WaitOn::Lock(lock)) => {
-            let holds = facts.holds();
-            let mode = Mode::of(event.field("mode"));
-            let holders = holds.holders_at(lock, event.id());
-            holders.filter(|hold| !holds.mode_at(hold, event.id()).goes_with(mode)).filter_map(|it| it.task).collect()
-        }
-        Some(WaitOn::Join(task)) => vec![task],
-        _ => Vec::new(),
+    let Some(wait) = facts.waits().began_at(event.id()) else { return Vec::new() };
+    if let WaitOn::Join(task) = wait.on {
+        return vec![task];
     }
+    let wanted = Mode::of(event.field("mode"));
+    let holds = facts.holders(&wait).all.into_iter().map(|holder| holder.hold);
+    let conflicting = holds.filter(|hold| !facts.holds().mode_at(hold, event.id()).goes_with(wanted));
+    conflicting.filter_map(|hold| hold.task).collect()
 }
 
 /// Returns the event with which the task that `injection` holds up continues.
@@ -71,14 +98,14 @@ pub(super) fn resumption(injection: Event<'_>) -> Option<Event<'_>> {
 }
 
 /// The receive of the message whose handler recorded `event`.
-fn handled_message(event: Event<'_>) -> Option<Event<'_>> {
+fn handled_message<'t>(facts: &Facts<'_>, event: Event<'t>) -> Option<Event<'t>> {
     let trace = event.trace();
     let earlier = std::iter::successors(Some(event), |it| trace.previous_in_line(it.id()).map(|id| trace.event(id)));
     let is_boundary = |kind| matches!(kind, Kind::RpcReply | Kind::TimerFire | Kind::SleepEnd | Kind::PeerStart);
     earlier
         .take(MAX_HANDLER)
         .take_while(|it| it.peer() == event.peer() && !it.kind().is_some_and(is_boundary))
-        .find(|it| matches!(it.kind(), Some(Kind::RpcRecv | Kind::RpcReturn | Kind::MsgRecv)))
+        .find(|it| is_receive(facts, *it))
 }
 
 /// The return of a client's call, or the call of a return. Operations that are nested in it are skipped.

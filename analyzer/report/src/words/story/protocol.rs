@@ -9,7 +9,7 @@ use std::iter::successors;
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
 
-use super::links;
+use super::links::{self, is_receive, is_send};
 use crate::facts::Facts;
 use crate::model::{Event, EventId};
 use crate::words::field::{self, Scalar};
@@ -59,7 +59,7 @@ pub(super) fn context<'t>(
             continue;
         }
         let send = search.send_of(event);
-        found.push(Vec::from_iter(send.into_iter().chain([event.id()]).chain(receive_of(event))));
+        found.push(Vec::from_iter(send.into_iter().chain([event.id()]).chain(receive_of(facts, event))));
         open.extend(send.into_iter().chain([event.id()]).filter_map(|id| search.previous(trace.event(id))));
     }
     found
@@ -69,7 +69,7 @@ impl<'t> Search<'_, 't> {
     fn is_step(&self, event: Event<'_>) -> bool {
         // A wait that times out often stands for a message that did not come.
         let is_timeout = event.kind() == Some(Kind::TimerFire) || event.field("outcome") == Some("timeout");
-        is_timeout || is_send(event) || is_receive(event) || (self.is_line)(event)
+        is_timeout || is_send(self.facts, event) || is_receive(self.facts, event) || (self.is_line)(event)
     }
 
     /// Whether `event` belongs to the instance, if it has any of its fields.
@@ -103,7 +103,7 @@ impl<'t> Search<'_, 't> {
             own.or_else(|| trace.previous_in_line(it.id())).map(|id| trace.event(id))
         };
         // A send matters only if it leads somewhere, and is then found through its receive.
-        self.first_step(successors(back(&event), back).filter(|it| !is_send(*it)))
+        self.first_step(successors(back(&event), back).filter(|it| !is_send(self.facts, *it)))
     }
 
     fn next(&self, event: Event<'t>) -> Option<Event<'t>> {
@@ -116,20 +116,20 @@ impl<'t> Search<'_, 't> {
     }
 
     fn send_of(&self, event: Event<'_>) -> Option<EventId> {
-        let sources = if is_receive(event) { links::sources(self.facts, event) } else { Vec::new() };
-        sources.into_iter().find(|id| is_send(event.trace().event(*id)))
+        let sources = if is_receive(self.facts, event) { links::sources(self.facts, event) } else { Vec::new() };
+        sources.into_iter().find(|id| is_send(self.facts, event.trace().event(*id)))
     }
 }
 
-fn receive_of(send: Event<'_>) -> Option<EventId> {
-    let edges = send.trace().follows_from(send.id()).take(if is_send(send) { MAX_AROUND as usize } else { 0 });
-    edges.filter(|(from, _)| *from == send.id()).map(|(_, to)| to).find(|to| is_receive(send.trace().event(*to)))
-}
-
-fn is_send(event: Event<'_>) -> bool {
-    matches!(event.kind(), Some(Kind::MsgSend | Kind::RpcSend | Kind::RpcReply))
-}
-
-fn is_receive(event: Event<'_>) -> bool {
-    matches!(event.kind(), Some(Kind::MsgRecv | Kind::RpcRecv | Kind::RpcReturn))
+fn receive_of(facts: &Facts<'_>, send: Event<'_>) -> Option<EventId> {
+    if !is_send(facts, send) {
+        return None;
+    }
+    if let Some(transfer) = facts.transfers().at(send.id()) {
+        return Some(transfer.receive);
+    }
+    let edges = send.trace().follows_from(send.id()).take(MAX_AROUND as usize);
+    let effects = edges.filter(|(from, _)| *from == send.id()).map(|(_, to)| send.trace().event(to));
+    // An edge to a channel's receive can begin at whatever the sender did before.
+    effects.filter(|to| to.kind() != Some(Kind::ChanReceived)).find(|to| is_receive(facts, *to)).map(Event::id)
 }

@@ -100,10 +100,17 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
 
     /// Returns the steps in order, and their lanes.
     pub(super) fn finish(self) -> (Vec<Step>, Lanes) {
-        let Selection { trace, mut lanes, mut steps, .. } = self;
+        let Selection { stories, trace, mut lanes, mut steps } = self;
+        let shown = Vec::from_iter(steps.iter().filter(|step| step.actor.is_none()).map(|step| step.event));
+        // The send on a channel can be recorded after its receive, but an arrow must not lead upwards.
+        let early_receive = |step: &Step| {
+            let receives = stories.facts.transfers().sent_at(step.event).map(|transfer| transfer.receive);
+            receives.take_while(|receive| *receive < step.event).find(|receive| shown.contains(receive))
+        };
         steps.sort_by_key(|step| match step.kind {
             StepKind::Passing => (EventId(u32::MAX), true),
-            _ => (step.event, step.actor.is_none()),
+            _ if step.actor.is_some() => (step.event, false),
+            _ => early_receive(step).map_or((step.event, true), |receive| (receive, false)),
         });
         lanes.merge_peers_with_tasks(trace, &steps);
         lanes.sort(trace);
@@ -119,7 +126,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             lane: 0,
             kind,
             text: text::sentence(self.stories.facts, event, self.lanes.owner(event)),
-            fields: text::fields(event),
+            fields: text::holders(self.stories.facts, event).unwrap_or_else(|| text::fields(event)),
             src: event.src().map(|src| safe(src, MAX_TEXT)),
             gap: None,
             actor: None,
@@ -159,6 +166,9 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             let kind = if is_responsible { StepKind::Responsible(number) } else { StepKind::Witness(number) };
             let mut step = Step { text: safe(&witness.text, MAX_TEXT), ..self.step(event, kind) };
             if witness.text.contains("(term=") || finding.detector == TEST_FAILED && witness.text.contains('=') {
+                step.fields.clear();
+            }
+            if event.kind() == Some(Kind::LockWait) && witness.text.contains("held by") {
                 step.fields.clear();
             }
             if number > previous + 1 {
@@ -294,7 +304,9 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         for call in witnesses.first().map(|response| links::conflicting_writes(*response)).unwrap_or_default() {
             self.offer([call.id()].into_iter().chain(links::other_end(self.trace, call)), StepKind::Context);
         }
-        let is_message = |event: &&Event<'_>| self.lanes.by_peer || names::rpc_of(**event).is_some();
+        let is_message = |event: &&Event<'_>| {
+            self.lanes.by_peer || names::rpc_of(**event).is_some() || facts.transfers().at(event.id()).is_some()
+        };
         let others = witnesses.iter().filter(|event| names::client_of(**event).is_none());
         let (requests, replies): (Vec<_>, Vec<_>) =
             others.filter(is_message).map(|event| links::exchange(facts, *event)).unzip();

@@ -196,3 +196,48 @@ fn an_operation_lasts_until_its_own_return() {
     let bars = Vec::from_iter(bars.iter().map(|bar| (&*bar.label, bar.halves.clone())));
     assert_eq!(bars, [("lock: held", 1..9), ("get: free", 3..5)]);
 }
+
+/// The second send is recorded after its receive, and the first has two receivers.
+const OVER_CHANNELS: &str = r#"
+    {"ts":0,"peer":0,"task":1,"kind":"chan.new","chan":1,"name":"orders"}
+    {"ts":1,"peer":0,"task":1,"kind":"log","msg":"commit"}
+    {"ts":2,"peer":0,"task":1,"kind":"chan.sent","chan":1,"seq":1}
+    {"ts":3,"peer":1,"task":2,"kind":"chan.received","chan":1,"seq":1}
+    {"ts":4,"peer":2,"task":3,"kind":"chan.received","chan":1,"seq":1}
+    {"ts":5,"peer":2,"task":3,"kind":"chan.received","chan":2,"seq":1}
+    {"ts":6,"peer":1,"task":2,"kind":"chan.sent","chan":2,"seq":1}
+    {"ts":7,"peer":2,"task":3,"kind":"invariant","name":"agreed","holds":false}
+"#;
+
+#[test]
+fn values_in_channels_between_peers_are_messages() {
+    let (_, text) = story(OVER_CHANNELS, "invariant-violated", None);
+    assert!(text.contains("peer 1 sends a message to peer 2 on channel 2"), "{text}");
+    assert!(text.contains("peer 2 receives a message from peer 1 on channel 2"), "{text}");
+
+    let trace = trace_from_jsonl(OVER_CHANNELS);
+    let facts = Facts::new(&trace, &[]);
+    let question = Question { subject: Subject::Past(EventId(7)), page: 0, has_internals: false };
+    let past = Stories::new(&facts).excerpt(&question, &|_| true).story.unwrap();
+    assert_eq!(Vec::from_iter(past.steps.iter().map(|step| step.event.0)), [1, 2, 3, 4, 6, 5, 7]);
+    assert_eq!(past.steps[1].text, "peer 0 sends a message to peer 1 and peer 2 on orders");
+    assert!(past.arrows.iter().all(|arrow| arrow.kind == ArrowKind::Message));
+    let arrows = Vec::from_iter(past.arrows.iter().map(|arrow| (arrow.from, arrow.to, &*arrow.label)));
+    assert_eq!(arrows, [((1, 0), (2, 1), "orders"), ((1, 0), (3, 2), "orders"), ((4, 1), (5, 2), "channel 2")]);
+}
+
+#[test]
+fn a_wait_lists_its_holders_with_the_longest_first() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":0,"peer":0,"task":1,"kind":"lock.acquire","lock":"mu"}
+        {"ts":0,"peer":0,"task":3,"kind":"lock.wait","lock":"mu"}
+        {"ts":1000000,"peer":0,"task":1,"kind":"lock.release","lock":"mu"}
+        {"ts":1000000,"peer":0,"task":2,"kind":"lock.acquire","lock":"mu"}
+        {"ts":9000000,"peer":0,"task":2,"kind":"log","msg":"still busy"}
+        "#,
+    );
+    let story = Story::of_short_run(&Facts::new(&trace, &[])).unwrap();
+    let (long, short) = (duration::format(8_000_000), duration::format(1_000_000));
+    assert_eq!(story.steps[1].fields, format!("held by task 2 of peer 0 for {long} and task 1 of peer 0 for {short}"));
+}

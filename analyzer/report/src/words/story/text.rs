@@ -14,12 +14,17 @@ use peerscope_format::vocabulary::Kind;
 
 /// The longest quote of a log line, a failure or the fields of a message.
 pub(super) const MAX_QUOTE: usize = 200;
+/// How many receivers of a broadcast, or holders of a lock, a step names.
+const MAX_NAMED: usize = 4;
 
 /// Returns what the `owner` of `event` does in it.
 pub(super) fn sentence(facts: &Facts<'_>, event: Event<'_>, owner: Owner) -> String {
     let trace = event.trace();
-    let who = match owner {
-        Owner::Task(task) => task_name(trace, task),
+    let who = match (owner, event.peer()) {
+        (Owner::Task(task), Some(peer)) if event.task() == Some(task) => {
+            format!("{} of {}", task_name(trace, task), names::peer(trace, peer))
+        }
+        (Owner::Task(task), _) => task_name(trace, task),
         _ => owner.name(trace),
     };
     let method = method(facts, event);
@@ -31,6 +36,15 @@ pub(super) fn sentence(facts: &Facts<'_>, event: Event<'_>, owner: Owner) -> Str
     match event.kind() {
         Some(Kind::RpcSend | Kind::MsgSend) => format!("{who} sends {method}{}", other("to")),
         Some(Kind::RpcRecv | Kind::MsgRecv) => format!("{who} receives {method}{}", other("from")),
+        Some(Kind::ChanSent) if let Some(transfer) = facts.transfers().at(event.id()) => {
+            let receivers = facts.transfers().sent_at(event.id()).map(|it| names::peer(trace, it.receiver));
+            let receivers = names::enumerate(&Vec::from_iter(receivers), MAX_NAMED);
+            format!("{who} sends a message to {receivers} on {}", names::channel(trace, transfer.channel))
+        }
+        Some(Kind::ChanReceived) if let Some(transfer) = facts.transfers().at(event.id()) => {
+            let sender = names::peer(trace, transfer.sender);
+            format!("{who} receives a message from {sender} on {}", names::channel(trace, transfer.channel))
+        }
         Some(Kind::RpcReply) => format!("{who} replies{}", other("to")),
         Some(Kind::RpcReturn) if matches!(event.field("outcome"), None | Some("ok")) => {
             format!("{who} receives the reply to {method}{}", other("from"))
@@ -100,6 +114,15 @@ pub(super) fn fields(event: Event<'_>) -> String {
         _ => Some(format!("{field} {}", safe(&text, 24))),
     });
     safe(&Vec::from_iter(words).join(", "), MAX_QUOTE / 2)
+}
+
+/// Returns "held by a for 3 ms and b for 1 ms" for a wait during which a lock changes hands. One holder has an arrow.
+pub(super) fn holders(facts: &Facts<'_>, event: Event<'_>) -> Option<String> {
+    if event.kind() != Some(Kind::LockWait) {
+        return None;
+    }
+    let holders = facts.holders(&facts.waits().began_at(event.id())?);
+    (holders.all.len() > 1).then(|| format!("held by {}", names::holders(event.trace(), &holders, MAX_NAMED)))
 }
 
 /// Returns the label of the arrow that begins at `send`, such as "AppendEntries t2, entries 4-6".

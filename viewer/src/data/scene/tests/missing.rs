@@ -174,7 +174,7 @@ fn holds_and_waits_in_a_damaged_file_are_known_if_their_end_was_recorded() {
     );
     assert_eq!(
         description,
-        "unseen held by b of peer 0; known for 4 µs; then events are missing; contended by a; \
+        "unseen held by b of peer 0; known for 4 µs; then events are missing; contended by a of peer 0; \
          released no later than when a of peer 0 acquired the lock"
     );
 }

@@ -198,3 +198,18 @@ fn a_killed_incarnation_that_changes_role_stays_down() {
     let band = render_lane(&trace, &Scene::new(&Facts::new(&trace, &[])).lanes[0]);
     assert!(band.contains("Leader t1 0-1 | Down 1-3 | Follower t3 3.."), "{band}");
 }
+
+#[test]
+fn a_peer_without_raft_has_no_role() {
+    check(
+        r#"
+        {"ts":1,"peer":0,"inc":0,"kind":"peer.start"}
+        {"ts":2,"peer":0,"inc":0,"kind":"peer.stop","how":"crashed"}
+        {"ts":3,"peer":0,"inc":1,"kind":"peer.start"}
+        "#,
+        "== peer 0
+        starts and stops
+        main: Down 1-2
+        points: Other 0 | Other 2",
+    );
+}

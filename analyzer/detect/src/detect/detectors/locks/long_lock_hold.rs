@@ -18,7 +18,7 @@ use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::{Facts, Hold, Wait, WaitOn};
+use crate::facts::{Facts, Hold, Holder, Wait, WaitOn};
 use crate::model::{LockId, TaskId};
 use crate::text::duration;
 
@@ -83,7 +83,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let least = usize::try_from(thresholds.value(&TASKS)).unwrap_or(usize::MAX);
     let queues = queues(facts, thresholds);
     let findings = queues.into_iter().filter(|(_, waiters)| waiters.len() >= least);
-    let findings = findings.filter_map(|(lock, waiters)| evaluate(facts, lock, waiters)).collect();
+    let findings = findings.filter_map(|(_, waiters)| evaluate(facts, waiters)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
     Outcome::new(findings, gaps)
@@ -145,14 +145,14 @@ impl Waiter {
 }
 
 /// Finds the source line whose holds block the waiters most often, and reports it.
-fn evaluate(facts: &Facts<'_>, lock: LockId, waiters: Vec<Waiter>) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, waiters: Vec<Waiter>) -> Option<Finding> {
     /// How many of each task's longest waits are examined.
     const MOST: usize = 64;
     let trace = facts.trace();
     let mut lines: BTreeMap<Option<&str>, Vec<Hold>> = BTreeMap::new();
     let (mut all, mut at_work) = (0, 0);
     for (_, wait) in waiters.iter().flat_map(|waiter| waiter.waits.iter().rev().take(MOST)) {
-        let Some(hold) = facts.holds().holders_at(lock, wait.begin).next() else { continue };
+        let Some(hold) = facts.holders(wait).longest() else { continue };
         all += 1;
         if !waits_within(facts, &hold) {
             at_work += 1;
@@ -201,7 +201,14 @@ fn report(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
         let (times, all, life) =
             (waiter.waits.len(), duration::format(waiter.all_ns()), duration::format(waiter.life_ns));
         let sum = format!("{times} waits, totaling {all} of {life}");
-        finding.witness(wait.begin, format!("{} ({}; {sum})", words.waiting(facts, &wait), duration::format(ns)));
+        let mut text = format!("{} ({}; {sum})", words.waiting(facts, &wait), duration::format(ns));
+        let holders = facts.holders(&wait);
+        // The title already names a sole holder.
+        if holders.all.len() > 1 {
+            let share = |it: &Holder| format!("{} for {}", words.author(it.hold.acquire), duration::format(it.ns));
+            text.push_str(&format!(", held by {}", holders.list(MOST, share)));
+        }
+        finding.witness(wait.begin, text);
     }
     finish(facts, &mut finding);
     finding.acts = holds.iter().map(|hold| Object::Hold(hold.acquire)).collect();
@@ -263,6 +270,31 @@ mod tests {
         let cut = "gap long-lock-hold: the trace is truncated; later events are unknown";
         queue(&[1000; 6], "", "", &format!("{EXPECTED}\n{cut}"));
         queue(&[10; 6], "", "", cut);
+    }
+
+    #[test]
+    fn the_longest_holder_is_blamed_and_not_the_one_at_the_start_of_the_wait() {
+        let turn = [(0, 4, "acquire"), (1, 2, "wait"), (1, 3, "wait"), (7, 4, "release"), (7, 1, "acquire")];
+        let rest = [(1, "release"), (2, "acquire"), (2, "release"), (3, "acquire"), (3, "release")];
+        let mut jsonl = String::new();
+        for start in (0..6).map(|turn| turn * 1000) {
+            for (ns, task, kind) in turn.into_iter().chain(rest.map(|(task, kind)| (901, task, kind))) {
+                let ts = start + ns;
+                let _ = writeln!(
+                    jsonl,
+                    r#"{{"ts":{ts},"task":{task},"kind":"lock.{kind}","lock":"state","src":"main.rs:{task}"}}"#
+                );
+            }
+        }
+        let waits = "waits for lock `state` (900 ns; 6 waits, totaling 5.4 µs of 5.9 µs), \
+                     held by task 1 for 894 ns and task 4 for 6 ns";
+        check(&format!(
+            "{jsonl}\n{END}\n
+            info long-lock-hold: tasks 2 and 3 spend most of their time waiting for lock `state`, held by task 1
+              main.rs:2 task 2 {waits}
+              main.rs:3 task 3 {waits}
+              main.rs:1 task 1 acquires lock `state` for 894 ns"
+        ));
     }
 
     #[test]

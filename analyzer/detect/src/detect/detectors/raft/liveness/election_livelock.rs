@@ -22,7 +22,7 @@ use crate::detect::detectors::raft::stalls;
 use crate::detect::finding::{Class, Finding, Gap, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::members::{Group, members};
-use crate::facts::{Facts, Rpc, WaitOn};
+use crate::facts::{Facts, Rpc};
 use crate::model::{Event, EventId, PeerId, TestId};
 
 const TERMS: Threshold = Threshold {
@@ -295,14 +295,7 @@ fn held_up(facts: &Facts<'_>, vote: EventId, terms: RangeInclusive<Term>) -> Vec
         let first = rpc.recvs.iter().filter(|recv| group(**recv) == group(vote)).map(|recv| trace.next_in_line(*recv));
         first.flatten().filter_map(|first| facts.waits().began_at(first)).collect::<Vec<_>>()
     });
-    waits
-        .filter_map(|wait| match wait.on {
-            WaitOn::Lock(lock) => {
-                Some((Object::Hold(facts.holds().holders_at(lock, wait.begin).next()?.acquire), wait.begin))
-            }
-            _ => None,
-        })
-        .collect()
+    waits.filter_map(|wait| Some((Object::Hold(facts.holders(&wait).longest()?.acquire), wait.begin))).collect()
 }
 
 #[cfg(test)]
