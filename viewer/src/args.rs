@@ -86,6 +86,8 @@ pub struct Extras {
     pub(crate) view: Option<View>,
     pub(crate) filter: Option<String>,
     pub(crate) settings: Option<PathBuf>,
+    /// Whether a screenshot has only the main view.
+    pub(crate) diagram: bool,
 }
 
 /// Show the peers, terms, RPCs, locks and findings of a Peerscope trace on one timeline
@@ -129,6 +131,9 @@ struct Options {
     /// Save an SVG screenshot, with searchable text
     #[arg(long, value_name = "FILE.svg", group = "image", allow_hyphen_values = true)]
     svg: Vec<PathBuf>,
+    /// Save only the story, timeline or log, without the window around it
+    #[arg(long, requires = "image")]
+    diagram: bool,
     /// Set the screenshot size in pixels
     #[arg(long, value_name = "WIDTHxHEIGHT", value_parser = dimensions, default_value = "1600x900", requires = "image")]
     size: (u32, u32),
@@ -177,15 +182,30 @@ pub fn parse_all(args: impl IntoIterator<Item = OsString>) -> Result<(Args, Extr
         Err(error) if error.kind() == ErrorKind::DisplayVersion => return Ok((Args::Version, Extras::default())),
         Err(error) => return Err(one_line(error)),
     };
-    let Options { traces, at, view, filter, settings, follow, axis, sim, waiting, past, screenshot, svg, size, light } =
-        options;
+    let Options {
+        traces,
+        at,
+        view,
+        filter,
+        settings,
+        follow,
+        axis,
+        sim,
+        waiting,
+        past,
+        screenshot,
+        svg,
+        diagram,
+        size,
+        light,
+    } = options;
     let svg = svg.into_iter().map(|file| image(file, "svg", Format::Svg));
     let png = screenshot.into_iter().map(|file| image(file, "png", Format::Png));
     let files = svg.chain(png).collect::<Result<Vec<_>, _>>()?;
     let screenshot = (!files.is_empty()).then_some(Screenshot { files, size, light });
     let axis = if sim { Axis::Simulated } else { axis };
     let wish = Wish { traces, at, axis, waiting, past, follow };
-    Ok((Args::View { wish, screenshot }, Extras { view, filter, settings }))
+    Ok((Args::View { wish, screenshot }, Extras { view, filter, settings, diagram }))
 }
 
 /// Rejects any other extension, so that a typo cannot overwrite a trace.

@@ -5,3 +5,4 @@ pub mod command;
 pub mod recent;
 pub(crate) mod source;
 pub mod state;
+pub(crate) mod tab;

@@ -2,7 +2,9 @@
 
 pub mod app;
 mod latest;
+mod page;
 pub mod panels;
+mod right_click;
 pub mod screenshot;
 pub mod timeline;
 pub mod window;

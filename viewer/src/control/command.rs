@@ -19,7 +19,7 @@ use crate::time::timescale::Span;
 pub enum Command {
     /// Ask for files and open them.
     AskForFiles,
-    /// Ask where to save a screenshot of the window.
+    /// Ask where to save a picture of the main view.
     SavePicture,
     /// Open files or folders as one run.
     Open(Vec<PathBuf>),
@@ -264,7 +264,7 @@ macro_rules! named {
 /// All named commands, in the order of the help.
 pub const NAMED: &[Named] = named! {
     "open" "Open…" AskForFiles [with(Modifiers::COMMAND, Key::O)]
-    "save-picture" "Save screenshot…" SavePicture [with(Modifiers::COMMAND, Key::S)]
+    "save-picture" "Save the diagram as a picture…" SavePicture [with(Modifiers::COMMAND, Key::S)]
     "reload" "Reload" Reload [with(Modifiers::COMMAND, Key::R), key(Key::F5)]
     "quit" "Quit" Quit [with(Modifiers::COMMAND, Key::Q)]
     "zoom-in" "Zoom in" ZoomIn [key(Key::W), key(Key::Plus), key(Key::Equals)]

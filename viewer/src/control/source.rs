@@ -5,6 +5,7 @@ use eframe::egui::{Key, KeyboardShortcut, Modifiers};
 use peerscope_report::report::values::StepId;
 
 use crate::analysis::filter::Facet;
+use crate::control::tab::Tab;
 
 /// What fills the middle of the window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -14,7 +15,22 @@ pub(crate) enum View {
     Log,
 }
 
-/// A change of the main view, the filter, the source pane or the selected statement.
+impl View {
+    pub(crate) fn tab(self) -> Tab {
+        match self {
+            View::Story => Tab::Story,
+            View::Timeline => Tab::Timeline,
+            View::Log => Tab::Log,
+        }
+    }
+
+    /// The view that a tab shows, if it is one.
+    pub(crate) fn of(tab: Tab) -> Option<View> {
+        [View::Story, View::Timeline, View::Log].into_iter().find(|view| view.tab() == tab)
+    }
+}
+
+/// A change of the tabs, the main view, the filter, the source pane or the selected statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SourceCommand {
     /// Shows or hides the pane.
@@ -24,6 +40,18 @@ pub(crate) enum SourceCommand {
     /// Switches between the log in the whole window and the timeline.
     ToggleFullLog,
     Show(View),
+    /// Opens a tab, and brings it to the front.
+    Open(Tab),
+    Close(Tab),
+    /// Returns to the default tabs, in their default places.
+    ResetLayout,
+    /// Gives the log the whole window, or shows the other panels again.
+    LogAlone(bool),
+    /// Shows the selection in the log, with all events if it is not one of the user's lines.
+    ShowInLog,
+    /// Switches off the peer or topic with this name, or all others.
+    Hide(Facet, String),
+    KeepOnly(Facet, String),
     /// Draws what led to the selected event.
     DrawPast,
     /// Draws the marked range, or else the visible one.

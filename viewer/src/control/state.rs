@@ -18,6 +18,7 @@ mod picking;
 mod selection;
 mod stepping;
 mod story;
+mod tabs;
 #[cfg(test)]
 pub(crate) mod tests;
 mod visiting;
@@ -40,6 +41,7 @@ pub use self::grouping::{FindingGroup, Grouping, Line, lines};
 pub use self::loaded::Loaded;
 use self::navigation::History;
 use self::stepping::Stepped;
+use self::tabs::Tabs;
 use self::visiting::Visited;
 use crate::analysis::filter::Filter;
 use crate::analysis::found::Found;
@@ -178,6 +180,7 @@ pub struct State {
     pub touched: bool,
     /// Whether the source pane is shown. It is remembered separately, because fields cannot be added to [`Settings`].
     pub(crate) shows_source: bool,
+    pub(crate) tabs: Tabs,
     /// What the user wants in the middle of the window. [`State::main_view`] returns what is there.
     preferred: View,
     /// The diagram that the user has asked for. It takes the place of the finding's story.
@@ -206,7 +209,7 @@ pub struct State {
 pub enum Effect {
     /// Ask for files.
     AskForFiles,
-    /// Ask where to save a screenshot of the window.
+    /// Ask where to save a picture of the main view.
     SavePicture,
     /// Open these files or folders.
     Open(Vec<PathBuf>),
@@ -273,6 +276,7 @@ impl State {
             resting: None,
             touched: false,
             shows_source: true,
+            tabs: Tabs::default(),
             preferred: View::Timeline,
             question: None,
             filter: Filter::default(),
@@ -296,8 +300,20 @@ impl State {
         let (live, at_end, palette, shows_source) = (self.live, self.at_end, self.palette, self.shows_source);
         let axis = loaded.scene.axis();
         let filter = Filter { query: self.filter.query.clone(), ..Filter::default() };
-        *self =
-            State { filter, strip, help, legend, palette, live, at_end, axis, shows_source, ..State::new(settings) };
+        let tabs = self.tabs.for_next_run();
+        *self = State {
+            tabs,
+            filter,
+            strip,
+            help,
+            legend,
+            palette,
+            live,
+            at_end,
+            axis,
+            shows_source,
+            ..State::new(settings)
+        };
         self.view = navigation::whole(&loaded.scene);
         self.lay_out(loaded);
     }

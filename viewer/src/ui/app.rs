@@ -4,23 +4,24 @@
 //! In each frame, it collects the results of background work, draws the UI, and applies the user's commands.
 
 mod axes;
-mod below;
 mod bookmarks;
+mod dock;
 mod editor;
 mod files;
 mod following;
 mod fonts;
 mod keys;
 mod message;
+mod offers;
 mod outside;
 mod panes;
 mod past;
-mod places;
 mod questions;
 mod recent;
 mod saving;
 mod searching;
 mod source;
+mod tabs;
 #[cfg(test)]
 mod tests;
 mod welcome;
@@ -30,24 +31,29 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread;
 
-use eframe::egui::{Context, Panel, ThemePreference, Ui, ViewportCommand};
+use eframe::egui::{Context, Panel, Rect, ThemePreference, Ui, ViewportCommand};
 use peerscope_report::report::Report;
 
 use self::bookmarks::Keeper;
+use self::dock::Dock;
 use self::files::Asking;
 use self::following::Following;
 #[cfg(test)]
 pub(crate) use self::fonts::install as install_fonts;
 use self::message::Message;
+use self::offers::Menu;
 use self::outside::Editing;
+use self::panes::Panes;
 use self::recent::Looking;
 use self::saving::Saving;
 use self::searching::Searching;
+pub(crate) use self::tabs::Layout;
 use crate::analysis::past::LookingBack;
 use crate::args::{At, Extras};
 use crate::control::command::Command;
 use crate::control::source::SourceCommand;
 use crate::control::state::{Effect, Loaded, Settings, State, Theme};
+use crate::control::tab::Tab;
 use crate::data::run::Run;
 use crate::data::scene::Scene;
 use crate::input::load::{Loading, Step};
@@ -99,6 +105,11 @@ pub struct App {
     has_new_report: bool,
     /// The options from the command line. The view is taken once it is shown.
     extras: Extras,
+    dock: Dock,
+    /// The tab in the place of the main view, and its area, as of the last frame.
+    diagram: Option<(Tab, Rect)>,
+    /// The open menu of a right click.
+    menu: Option<Menu>,
     searching: Searching,
     /// The results of the `peerscope search` that the run belongs to.
     search: Option<Search>,
@@ -142,6 +153,9 @@ impl App {
             at: None,
             has_new_report: false,
             extras: Extras::default(),
+            dock: Dock::default(),
+            diagram: None,
+            menu: None,
             searching: Searching::default(),
             search: None,
             following: None,
@@ -245,6 +259,7 @@ impl App {
             }
         }
         self.panels(ui, &mut commands, &mut source_commands);
+        self.context_menu(&context);
         files::hovered(&context);
         if self.state.help {
             help::show(&context, &mut commands);
@@ -285,6 +300,9 @@ impl App {
             self.clear_filter();
         }
         if *command == Command::Back && self.stays_on_axis() {
+            return;
+        }
+        if bar::toggled_by(command).is_some_and(|tab| self.uncovers(context, tab)) {
             return;
         }
         match self.state.apply(command, self.loaded.as_ref()) {
@@ -393,6 +411,10 @@ impl App {
             self.state.opened(&loaded);
         }
         self.attempt.is_open = true;
+        // Its entries name events of the previous run.
+        if !self.attempt.is_live {
+            self.menu = None;
+        }
         (self.redrawing, self.looking_back) = (None, None);
         let shown = loaded.scene.axis();
         // The user may have chosen another axis during the load.
@@ -467,13 +489,21 @@ impl App {
             }
         }
         self.filter_bar(ui, commands, source_commands);
-        let (state, loaded) = (&self.state, self.loaded.as_ref());
-        let Some(loaded) = loaded else {
-            let failure = panes::start_screen(ui, state, self.search.as_ref(), progress, commands).err();
+        let has_toggles = self.has_toggles();
+        let search = self.search.as_ref();
+        let Some(loaded) = &self.loaded else {
+            let failure = panes::start_screen(ui, &self.state, search, progress, commands).err();
             self.message = failure.map(|why| Message::refused(&why)).or(self.message.take());
             return;
         };
-        if let Some(strip) = panes::show(ui, state, loaded, self.search.as_ref(), commands, source_commands)
+        if self.dock.update(&mut self.state, loaded, ui.ctx().content_rect().height()) {
+            // A log that has come to the front needs the filter's result.
+            ui.ctx().request_repaint();
+        }
+        let panes = Panes { state: &self.state, loaded, search, has_toggles, commands, source_commands };
+        let measured = panes.show(ui, &mut self.dock);
+        self.diagram = measured.diagram;
+        if let Some(strip) = measured.strip
             && self.state.measured(strip, loaded)
         {
             ui.ctx().request_repaint();

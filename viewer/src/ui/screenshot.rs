@@ -8,7 +8,9 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use eframe::egui::epaint::{ClippedShape, ImageDelta};
-use eframe::egui::{Context, RawInput, Rect, TextureId, TextureOptions, TexturesDelta, Theme as SystemTheme, vec2};
+use eframe::egui::{
+    Context, RawInput, Rect, TextureId, TextureOptions, TexturesDelta, Theme as SystemTheme, Ui, Vec2, vec2,
+};
 use peerscope_report::report::escape::escape;
 
 use crate::args::{Extras, Format, Screenshot, Wish};
@@ -60,6 +62,17 @@ pub fn take_with(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<
 /// # Errors
 /// Returns a one-line message if the file has another extension or cannot be written.
 pub fn save(window: &Context, shapes: Vec<ClippedShape>, file: &Path, traces: &[PathBuf]) -> Result<(), String> {
+    save_page(window, shapes, window.content_rect().size(), file, traces)
+}
+
+/// As [`save`], for a picture of the size `page`, in points.
+pub(crate) fn save_page(
+    window: &Context,
+    shapes: Vec<ClippedShape>,
+    page: Vec2,
+    file: &Path,
+    traces: &[PathBuf],
+) -> Result<(), String> {
     let line = |error: io::Error| describe(file, &error);
     let target = target::of(file, traces).map_err(line)?;
     let has_extension = |ending: &str| file.extension().is_some_and(|found| found.eq_ignore_ascii_case(ending));
@@ -67,13 +80,13 @@ pub fn save(window: &Context, shapes: Vec<ClippedShape>, file: &Path, traces: &[
         // As on the command line, another extension is probably a typo, and could overwrite a trace that is not open.
         return Err(line(io::Error::other("invalid screenshot name: expected FILE.png or FILE.svg")));
     }
-    let (page, pixels_per_point) = (window.content_rect().size(), window.pixels_per_point());
+    let pixels_per_point = window.pixels_per_point();
     if has_extension("svg") {
-        let size = (page.x.round() as u32, page.y.round() as u32);
+        let size = whole_pixels(page);
         return write(&target, |out| out.write_all(svg::drawing(&shapes, size, &title(traces)).as_bytes()))
             .map_err(line);
     }
-    let pixels = page * pixels_per_point;
+    let pixels = whole_pixels(page * pixels_per_point);
     let primitives = window.tessellate(shapes, pixels_per_point);
     let mut font_atlas = TexturesDelta::default();
     font_atlas
@@ -81,8 +94,19 @@ pub fn save(window: &Context, shapes: Vec<ClippedShape>, file: &Path, traces: &[
     let mut raster = Raster::default();
     raster.update(&font_atlas);
     font_atlas.clear();
-    let image = raster.draw(&primitives, pixels_per_point, (pixels.x.round() as u32, pixels.y.round() as u32));
+    let image = raster.draw(&primitives, pixels_per_point, pixels);
     write(&target, |out| encode(out, &image)).map_err(line)
+}
+
+fn whole_pixels(size: Vec2) -> (u32, u32) {
+    (size.x.round() as u32, size.y.round() as u32)
+}
+
+fn check_size((width, height): (u32, u32)) -> Result<(), String> {
+    if is_possible((width, height)) {
+        return Ok(());
+    }
+    Err(format!("invalid screenshot size {width}x{height}: expected {}", possible()))
 }
 
 /// The SVG's title, which has the file names of the traces but not their folders.
@@ -95,14 +119,12 @@ fn title(traces: &[PathBuf]) -> String {
 /// Runs the app without a window. Returns the final frame's shapes, and the context that can rasterize them.
 fn draw(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape>), String> {
     let Wish { traces, at, axis, waiting, past, .. } = wish;
-    let (width, height) = screenshot.size;
-    if !is_possible(screenshot.size) {
-        return Err(format!("invalid screenshot size {width}x{height}: expected {}", possible()));
-    }
+    check_size(screenshot.size)?;
     let theme = if screenshot.light { Theme::Light } else { Theme::Dark };
     let mut studio = Studio::new(screenshot.size);
     let mut app = App::patient(Settings { theme, waiting, past, ..Settings::default() });
     app.show_on(axis);
+    let is_diagram = extras.diagram;
     app.start_with(extras);
     app.ask_with(ask::find_program());
     if !traces.is_empty() {
@@ -111,13 +133,24 @@ fn draw(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(Studio, 
     // Finish loading before the first frame, so that a slow machine draws the same screenshot.
     app.finish_loading();
     for _ in 0..PASSES {
-        studio.frame(&mut app);
+        studio.frame(|ui| app.show(ui));
     }
     if let Some(message) = app.failure() {
         return Err(message.to_owned());
     }
-    let shapes = studio.frame(&mut app);
-    Ok((studio, shapes))
+    if !is_diagram {
+        let shapes = studio.frame(|ui| app.show(ui));
+        return Ok((studio, shapes));
+    }
+    let mut page = None;
+    studio.frame(|ui| {
+        app.show(ui);
+        page = app.page(ui.ctx());
+    });
+    let page = page.ok_or("there is no diagram to save")?;
+    studio.size = whole_pixels(page.size);
+    check_size(studio.size)?;
+    Ok((studio, page.shapes))
 }
 
 /// A headless egui context, with the rasterizer for its output.
@@ -147,9 +180,9 @@ impl Studio {
     }
 
     /// The shapes of the next frame.
-    fn frame(&mut self, app: &mut App) -> Vec<ClippedShape> {
+    fn frame(&mut self, show: impl FnMut(&mut Ui)) -> Vec<ClippedShape> {
         let input = self.input();
-        let mut output = self.context.run_ui(input, |ui| app.show(ui));
+        let mut output = self.context.run_ui(input, show);
         self.raster.update(&output.textures_delta);
         output.textures_delta.clear();
         output.shapes
@@ -241,6 +274,17 @@ mod tests {
             texts.contains(&"Findings") && texts.iter().any(|text| text.contains("two-leaders-in-term/1")),
             "{texts:?}"
         );
+    }
+
+    #[test]
+    fn a_diagram_has_the_story_without_the_window() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = folder.path().join("story.svg");
+        let screenshot = Screenshot { files: vec![(file.clone(), Format::Svg)], size: (1280, 720), light: true };
+        take_with(wish(trace(), None), Extras { diagram: true, ..Extras::default() }, &screenshot)
+            .expect("it is drawn");
+        let drawing = fs::read_to_string(file).expect("it was written");
+        assert!(drawing.contains(">peer 0<") && !drawing.contains(">Findings<") && !drawing.contains(">File<"));
     }
 
     #[test]

@@ -12,8 +12,9 @@ use peerscope_report::report::escape::{clip, escape};
 use crate::args::{Extras, Wish};
 use crate::control::source::SourceCommand;
 use crate::control::state::Settings;
+use crate::control::tab::Tab;
 use crate::input::ask;
-use crate::ui::app::App;
+use crate::ui::app::{App, Layout};
 
 /// The application id, which also names the settings folder.
 const APP_ID: &str = "peerscope-viewer";
@@ -21,6 +22,8 @@ const APP_ID: &str = "peerscope-viewer";
 const SETTINGS: &str = "settings";
 /// The key for whether the source pane is shown.
 const SOURCE_PANE: &str = "source pane";
+/// The key of the places of the tabs.
+const LAYOUT: &str = "layout";
 
 /// Shows a window until it is closed.
 ///
@@ -97,6 +100,10 @@ impl Window {
         settings.waiting |= waiting;
         settings.past |= past;
         let mut app = App::new(settings);
+        app.restore(context.storage.map(stored_layout).unwrap_or_default());
+        if waiting {
+            app.state.tabs.raised.push(Tab::Waiting);
+        }
         if context.storage.is_some_and(hides_source) {
             app.apply_source(&context.egui_ctx, &[SourceCommand::Toggle]);
         }
@@ -131,6 +138,11 @@ impl Window {
 /// Whether the user closed the source pane. Earlier releases stored nothing about it.
 fn hides_source(storage: &dyn Storage) -> bool {
     eframe::get_value(storage, SOURCE_PANE) == Some(false)
+}
+
+/// The stored layout, or the default one if there is none or it cannot be read.
+fn stored_layout(storage: &dyn Storage) -> Layout {
+    eframe::get_value(storage, LAYOUT).unwrap_or_default()
 }
 
 /// Shows the native file dialog on its own thread, because it blocks until it is closed.
@@ -168,6 +180,7 @@ impl eframe::App for Window {
         settings.past &= !past;
         eframe::set_value(storage, SETTINGS, &settings);
         eframe::set_value(storage, SOURCE_PANE, &self.app.state.shows_source);
+        eframe::set_value(storage, LAYOUT, &self.app.layout());
     }
 }
 
@@ -176,6 +189,55 @@ mod tests {
     use super::*;
     use crate::control::recent::Recent;
     use crate::control::state::{Grouping, Theme};
+
+    /// Storage with only a layout.
+    struct StoredLayout(String);
+
+    impl Storage for StoredLayout {
+        fn get_string(&self, key: &str) -> Option<String> {
+            (key == "layout").then(|| self.0.clone())
+        }
+        fn set_string(&mut self, _: &str, text: String) {
+            self.0 = text;
+        }
+        fn remove_string(&mut self, _: &str) {}
+        fn flush(&mut self) {}
+    }
+
+    const FIRST_LAYOUT: &str = include_str!("../../tests/stored/layout.ron");
+
+    /// What a window that starts with this stored text would store.
+    fn after_a_session(text: &str) -> String {
+        let mut storage = StoredLayout(text.to_owned());
+        let mut app = App::new(Settings::default());
+        app.restore(stored_layout(&storage));
+        eframe::set_value(&mut storage, LAYOUT, &app.layout());
+        storage.0
+    }
+
+    #[test]
+    fn a_stored_layout_is_kept_whole() {
+        assert_eq!(after_a_session(FIRST_LAYOUT), FIRST_LAYOUT.trim());
+    }
+
+    #[test]
+    fn a_tab_that_the_stored_layout_lacks_joins_the_timeline() {
+        let stored = after_a_session(&FIRST_LAYOUT.replace("Statistics,", ""));
+        assert!(stored.contains("[Story,Timeline,Comparison,Statistics]"), "{stored}");
+    }
+
+    #[test]
+    fn a_damaged_layout_gives_way_to_the_default() {
+        let default = after_a_session("");
+        let whole = FIRST_LAYOUT.replace("closed:[Story]", "closed:[]");
+        assert_ne!(after_a_session(&whole), default);
+        let edits = [("0.5", "NaN"), ("0.5", "0.0"), ("0.5", "-1.0"), ("0.5", "1e30"), ("Findings", "Log")];
+        let edits = edits.into_iter().chain([("Findings", "Unknown"), ("Timeline", ""), ("Story,Timeline", "Story")]);
+        for (old, new) in edits {
+            assert_eq!(after_a_session(&whole.replacen(old, new, 1)), default, "{old} as {new}");
+        }
+        assert_eq!(after_a_session(&whole[..whole.len() / 2]), default);
+    }
 
     /// Read-only storage with what version 0.1.0 saved.
     struct Stored;
@@ -197,5 +259,6 @@ mod tests {
         assert_eq!([stored.waiting, stored.statistics, stored.log, stored.arrows, stored.past], [true; 5]);
         assert_eq!(stored.recent, [Recent { paths: vec!["/tmp/traces/lab.jsonl".into()], is_gone: false }]);
         assert!(!hides_source(&Stored));
+        assert_eq!(stored_layout(&Stored), Layout::default());
     }
 }

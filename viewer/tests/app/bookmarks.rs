@@ -5,7 +5,6 @@ use std::fs;
 use std::path::PathBuf;
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
-use eframe::egui::accesskit::Role;
 use eframe::egui::{Event, Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 use peerscope_trace::model::EventId;
@@ -47,7 +46,7 @@ fn a_bookmark_outlives_the_window() {
     again.press_with(Modifiers::SHIFT, Key::M);
     assert_eq!(again.app().state.event, Some(EventId(5)));
     again.press_with(Modifiers::COMMAND, Key::P);
-    again.0.get_by_role(Role::TextInput).type_text("old vote");
+    again.field().type_text("old vote");
     again.0.run_ok();
     assert!(shows(&again, "the old vote, bookmark"), "the command palette finds it");
     again.press(Key::Escape);

@@ -8,8 +8,8 @@ use std::time::Duration;
 use eframe::egui::accesskit::Role;
 use eframe::egui::os::OperatingSystem;
 use eframe::egui::{Event, Key, Modifiers, Rect, Shape};
-use egui_kittest::Harness;
 use egui_kittest::kittest::{NodeT, Queryable};
+use egui_kittest::{Harness, Node};
 use peerscope_viewer::app::App;
 use peerscope_viewer::args::At;
 use peerscope_viewer::state::Settings;
@@ -117,6 +117,13 @@ impl Viewer {
         self.settle();
     }
 
+    /// Clicks the tab with this title.
+    pub(crate) fn tab(&mut self, title: &str) {
+        self.0.get_by_role_and_label(Role::Tab, title).click();
+        self.0.run_ok();
+        self.settle();
+    }
+
     /// Replaces the text of the filter, and leaves its field.
     pub(crate) fn filter(&mut self, text: &str) {
         self.press(Key::Slash);
@@ -124,6 +131,11 @@ impl Viewer {
         self.0.event(Event::Text(text.into()));
         self.press(Key::ArrowDown);
         self.settle();
+    }
+
+    /// The text field that has the focus.
+    pub(crate) fn field(&self) -> Node<'_> {
+        self.0.get_all_by_role(Role::TextInput).find(Node::is_focused).expect("a text field has the focus")
     }
 
     pub(crate) fn shows(&self, label: &str) -> bool {

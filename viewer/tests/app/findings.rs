@@ -1,7 +1,6 @@
 //! End-to-end tests of how findings are presented: repeated occurrences of a bug, failed tests and unconfirmed deadlock
 //! cycles.
 
-use eframe::egui::accesskit::Role;
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 use peerscope_viewer::args::At;
@@ -43,7 +42,7 @@ fn a_bug_is_listed_once_and_every_occurrence_is_reachable() {
     assert_eq!(selected(&viewer), "self-deadlock/4", "N goes to the next bug from any occurrence");
 
     viewer.press_with(Modifiers::COMMAND, Key::P);
-    viewer.0.get_by_role(Role::TextInput).type_text("self-deadlock/2");
+    viewer.field().type_text("self-deadlock/2");
     viewer.0.run_ok();
     viewer.press(Key::Enter);
     assert_eq!(selected(&viewer), "self-deadlock/2");

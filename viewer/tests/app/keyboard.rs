@@ -156,7 +156,7 @@ fn path_can_be_typed_and_the_field_captures_the_keys() {
     let mut viewer = Viewer::empty();
     viewer.0.run_ok();
     viewer.press_with(Modifiers::COMMAND, Key::O);
-    let field = viewer.0.get_by_role(Role::TextInput);
+    let field = viewer.field();
     field.type_text(trace.to_str().expect("the path is UTF-8"));
     viewer.0.run_ok();
     viewer.press(Key::T);
@@ -198,7 +198,7 @@ fn enter_activates_the_focused_row() {
 fn a_menu_has_the_commands_with_their_keys_and_closes_by_escape() {
     let (_folder, mut viewer) = two_leaders();
     let finding = viewer.app().state.finding;
-    viewer.0.get_by_label("Go").click();
+    viewer.0.get_by_label("View").click();
     viewer.0.run_ok();
     assert!(viewer.0.query_by_label_contains("Scroll up").is_some());
     viewer.press(Key::Escape);
@@ -327,7 +327,7 @@ fn an_idle_window_asks_for_no_frames() {
 fn palette_finds_findings_and_commands_by_name() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press_with(Modifiers::COMMAND, Key::P);
-    viewer.0.get_by_role(Role::TextInput).type_text("two-leaders");
+    viewer.field().type_text("two-leaders");
     viewer.0.run_ok();
     viewer.press(Key::Enter);
     let app = viewer.app();
@@ -335,7 +335,7 @@ fn palette_finds_findings_and_commands_by_name() {
     assert_eq!(finding.map(|finding| finding.id.as_str()), Some(FINDINGS[1]));
     assert!(!app.state.palette, "the palette closes after a choice");
     viewer.press(Key::G);
-    viewer.0.get_by_role(Role::TextInput).type_text("shortcuts");
+    viewer.field().type_text("shortcuts");
     viewer.0.run_ok();
     viewer.press(Key::Enter);
     assert!(viewer.app().state.help, "commands are called by their titles");
@@ -345,7 +345,7 @@ fn palette_finds_findings_and_commands_by_name() {
 fn tab_and_enter_choose_a_palette_entry() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::G);
-    viewer.0.get_by_role(Role::TextInput).type_text("toggle-e");
+    viewer.field().type_text("toggle-e");
     viewer.0.run_ok();
     [Key::Tab, Key::Tab, Key::Enter].into_iter().for_each(|key| viewer.press(key));
     let settings = &viewer.app().state.settings;
@@ -369,7 +369,7 @@ fn wait_for_graph_is_shown_at_the_selection() {
 fn search_finds_events_and_keys_step_through_them() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::Slash);
-    viewer.0.get_by_role(Role::TextInput).type_text("kind:vote peer:2");
+    viewer.field().type_text("kind:vote peer:2");
     viewer.0.run_ok();
     // The search runs on a thread, so poll for its result.
     while viewer.0.query_all_by_label("2 events").next().is_none() {
@@ -392,7 +392,7 @@ fn search_finds_events_and_keys_step_through_them() {
     viewer.press_with(Modifiers::SHIFT, Key::Enter);
     assert_eq!(votes(&viewer), first);
     viewer.press(Key::Escape);
-    assert!(viewer.0.query_by_role(Role::TextInput).is_none(), "the search bar is closed");
+    assert!(!viewer.shows("2 events"), "the filter is removed");
 }
 
 #[test]

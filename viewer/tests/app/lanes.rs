@@ -1,7 +1,6 @@
 //! End-to-end tests of hiding, filtering and reordering the timeline's lanes with the mouse and the keyboard.
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
-use eframe::egui::accesskit::Role;
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 
@@ -43,7 +42,7 @@ fn a_right_click_hides_lanes_and_a_chip_brings_them_back() {
 fn typing_filters_the_lanes() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::V);
-    let field = viewer.0.get_by_role(Role::TextInput);
+    let field = viewer.field();
     assert!(field.is_focused(), "the field has the focus at once");
     field.type_text("task -peer");
     viewer.0.run_ok();
@@ -53,10 +52,10 @@ fn typing_filters_the_lanes() {
     viewer.press(Key::V);
     viewer.press(Key::Escape);
     assert!(shows(&viewer, "lane raft, peer 0") && !shows(&viewer, "hidden"));
-    assert!(viewer.0.query_by_role(Role::TextInput).is_none());
+    assert!(!shows(&viewer, "lane filter"));
     viewer.0.get_by_label("Filter lanes…").click();
     viewer.0.run_ok();
-    assert!(viewer.0.get_by_role(Role::TextInput).is_focused());
+    assert!(viewer.field().is_focused());
 }
 
 #[test]

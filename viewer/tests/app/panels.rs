@@ -129,7 +129,7 @@ fn search_matches_are_marked_until_the_search_is_closed() {
     };
     assert_eq!(marks(&viewer), 0);
     viewer.press(Key::Slash);
-    viewer.0.get_by_role(eframe::egui::accesskit::Role::TextInput).type_text("kind:reply.used");
+    viewer.field().type_text("kind:reply.used");
     viewer.0.run_ok();
     // The search runs on a thread, so poll for its result.
     while viewer.0.query_all_by_label("1 event").next().is_none() {

@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use eframe::egui::accesskit::Role;
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable as _;
 
@@ -13,7 +12,7 @@ use super::common::{Folder, TWO_LEADERS, Viewer};
 fn save_as(viewer: &mut Viewer, file: &Path) {
     viewer.press_with(Modifiers::COMMAND, Key::S);
     viewer.press_with(Modifiers::COMMAND, Key::A);
-    viewer.0.get_by_role(Role::TextInput).type_text(file.to_str().expect("the path is UTF-8"));
+    viewer.field().type_text(file.to_str().expect("the path is UTF-8"));
     viewer.0.run_ok();
     viewer.press(Key::Enter);
 }
@@ -24,7 +23,7 @@ fn screenshot_is_saved_next_to_the_trace_or_at_the_typed_path() {
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::open(&[&trace], None);
     viewer.press_with(Modifiers::COMMAND, Key::S);
-    assert!(viewer.0.query_by_label("Save a screenshot of the window").is_some());
+    assert!(viewer.0.query_by_label("Save a picture: Story").is_some());
     viewer.press(Key::Enter);
     viewer.settle();
     assert!(
@@ -42,8 +41,8 @@ fn screenshot_is_saved_next_to_the_trace_or_at_the_typed_path() {
     viewer.settle();
     let drawing = fs::read_to_string(drawing).expect("it was written");
     assert!(
-        drawing.contains(">Findings<") && !drawing.contains("Save a screenshot"),
-        "the dialog is not in the screenshot"
+        drawing.contains(">peer 0<") && !drawing.contains(">Findings<") && !drawing.contains("Save a picture"),
+        "the picture has the story, without the panels and the dialog"
     );
 }
 

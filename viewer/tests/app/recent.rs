@@ -3,7 +3,6 @@
 use std::fs;
 
 use super::common::{CLEAN, Folder, TWO_LEADERS, Viewer};
-use eframe::egui::accesskit::Role;
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
@@ -47,7 +46,7 @@ fn next_window_offers_recent_traces_and_marks_missing_ones() {
 
     let mut viewer = next_window(settings);
     viewer.press_with(Modifiers::COMMAND, Key::P);
-    viewer.0.get_by_role(Role::TextInput).type_text("recent lab");
+    viewer.field().type_text("recent lab");
     viewer.0.run_ok();
     viewer.press(Key::Enter);
     viewer.settle();

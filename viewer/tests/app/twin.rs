@@ -38,12 +38,22 @@ fn both_runs_open_where_they_part_and_a_click_selects() {
     assert!(report.is_some_and(|it| it.findings.iter().all(|finding| !finding.fix.contains("cause unknown"))));
     assert_eq!(state.event, Some(EventId(100)));
     assert!(state.view.contains(100_000) && !state.view.contains(50_000), "{:?}", state.view);
-    viewer.press(eframe::egui::Key::Y);
+    viewer.tab("Comparison");
     let [failing, passing] = ["failing #100 pause", "passing #100 on time"].map(|it| viewer.0.get_by_label(it).rect());
     assert!(failing.top() == passing.top() && failing.left() < passing.left());
     viewer.0.get_by_label("failing #99 step").click();
     viewer.0.run_ok();
     assert_eq!(viewer.app().state.event, Some(EventId(99)));
+    assert!(shows(&viewer, "failing #99"), "the selection does not bring another tab to the front");
+}
+
+#[test]
+fn the_timeline_keeps_its_height_on_a_laptop() {
+    let folder = flaky();
+    let mut viewer = Viewer::of_size([1280.0, 720.0]);
+    viewer.load(&[&folder.path("")], None);
+    viewer.tab("Timeline");
+    assert!(viewer.app().state.strip.1 > 480.0, "{:?}", viewer.app().state.strip);
 }
 
 #[test]
@@ -55,7 +65,7 @@ fn a_damaged_twin_or_cause_is_a_note() {
         let (message, name) = (viewer.app().message(), file.split('/').next().expect("a name"));
         assert!(message.is_some_and(|it| it.contains(name)) && viewer.app().failure().is_none(), "{message:?}");
         viewer.press(eframe::egui::Key::Y);
-        assert_eq!((shows(&viewer, HEADLINE), shows(&viewer, "failing #")), (has_cause, false));
+        assert_eq!((shows(&viewer, HEADLINE), shows(&viewer, "Comparison")), (has_cause, false));
     }
 }
 

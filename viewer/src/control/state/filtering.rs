@@ -3,11 +3,13 @@
 use peerscope_trace::model::EventId;
 
 use super::navigation::Step;
-use super::{Loaded, State};
-use crate::analysis::filter::{Facet, Filter, Filtered, Log};
+use super::{Effect, Loaded, State};
+use crate::analysis::filter::{Facet, Filter, Filtered, Log, peer_name};
 use crate::analysis::query::Query;
 use crate::control::command::Command;
 use crate::control::source::{SourceCommand, View};
+use crate::control::tab::Tab;
+use crate::data::words::names;
 
 /// The number of rows that Page Up and Page Down move by.
 const PAGE: isize = 20;
@@ -42,6 +44,31 @@ impl State {
             hidden.clear();
         }
         self.set_filter(filter);
+    }
+
+    pub(super) fn hide_named(&mut self, facet: Facet, name: &str) {
+        let mut filter = self.filter.clone();
+        filter.hidden[facet as usize].insert(name.to_owned());
+        self.set_filter(filter);
+    }
+
+    /// Switches all other peers or topics off. It works before any filter has been applied, when there are no toggles.
+    pub(super) fn keep_only(&mut self, facet: Facet, name: &str, loaded: &Loaded) {
+        let all = loaded.run.classes().all.iter().map(|class| match facet {
+            Facet::Peer => peer_name(loaded.run.trace(), class.peer),
+            Facet::Topic => names::name(&class.topic),
+        });
+        let mut filter = self.filter.clone();
+        filter.hidden[facet as usize] = all.filter(|other| other != name).collect();
+        self.set_filter(filter);
+    }
+
+    pub(super) fn show_in_log(&mut self, loaded: &Loaded) -> Option<Effect> {
+        let classes = loaded.run.classes();
+        if self.source_event(loaded).is_none_or(|event| !classes.all[classes.of(event)].is_own) {
+            self.wants_own_lines = Some(false);
+        }
+        self.open_tab(Tab::Log, loaded)
     }
 
     /// Updates the timeline after its scene was restricted to other matches.

@@ -15,6 +15,7 @@ use peerscope_trace::vocabulary::Kind;
 use super::{Chains, FindingGroup, Grouping, Told, grouping, told};
 use crate::analysis::filter::Filtered;
 use crate::analysis::past::Past;
+use crate::control::tab::Tab;
 use crate::data::lane::{Look, Subject};
 use crate::data::run::Run;
 use crate::data::scene::{Matches, Scene};
@@ -113,6 +114,11 @@ impl Loaded {
         let compute =
             || self.run.facts(|facts| Stories::new(facts).excerpt(question, &|event| self.scene.keeps(event)));
         last.get_or_insert_with(|| (question.clone(), self.scene.version(), compute())).2.clone()
+    }
+
+    /// Whether this run has anything for the tab.
+    pub(crate) fn offers(&self, tab: Tab) -> bool {
+        tab != Tab::Comparison || self.run.twin().is_some()
     }
 
     /// The events that match the filter, if there is one.

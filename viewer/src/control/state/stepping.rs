@@ -65,7 +65,30 @@ impl State {
                 return None;
             }
             (SourceCommand::ToggleStory, _) => return self.toggle_view(View::Story, loaded?),
-            (SourceCommand::ToggleFullLog, _) => return self.toggle_view(View::Log, loaded?),
+            (SourceCommand::ToggleFullLog, _) if self.is_log_alone(loaded?) => {
+                return self.show(View::Timeline, loaded?);
+            }
+            (SourceCommand::ToggleFullLog, _) => return self.show(View::Log, loaded?),
+            (SourceCommand::Open(tab), _) => return self.open_tab(*tab, loaded?),
+            (SourceCommand::Close(tab), _) => return self.close_tab(*tab, loaded?),
+            (SourceCommand::ResetLayout, _) => {
+                self.reset_tabs();
+                return None;
+            }
+            (SourceCommand::LogAlone(true), _) => return self.show(View::Log, loaded?),
+            (SourceCommand::LogAlone(false), _) => {
+                self.tabs.is_log_alone = false;
+                return None;
+            }
+            (SourceCommand::ShowInLog, _) => return self.show_in_log(loaded?),
+            (SourceCommand::Hide(facet, name), _) => {
+                self.hide_named(*facet, name);
+                return None;
+            }
+            (SourceCommand::KeepOnly(facet, name), _) => {
+                self.keep_only(*facet, name, loaded?);
+                return None;
+            }
             (SourceCommand::Show(view), _) => return self.show(*view, loaded?),
             (SourceCommand::DrawPast, _) => return self.draw_past(loaded?),
             (SourceCommand::DrawRange, _) => return self.draw_range(loaded?),

@@ -29,6 +29,19 @@ impl State {
         }
     }
 
+    /// Returns what the story's tab draws. The user can put that tab beside the main view.
+    pub(crate) fn story_of_tab(&self, loaded: &Loaded) -> Option<Arc<Story>> {
+        match &self.question {
+            Some(question) => loaded.excerpt(question).story,
+            None => loaded.story(self.finding),
+        }
+    }
+
+    /// Whether the main view is the story of a finding, which no filter changes.
+    pub(crate) fn is_unfiltered_story(&self, loaded: &Loaded) -> bool {
+        self.main_view(loaded) == View::Story && self.question.is_none()
+    }
+
     /// Returns the diagram that the user has asked for, if it is shown.
     pub(crate) fn excerpt(&self, loaded: &Loaded) -> Option<Excerpt> {
         if self.preferred == View::Story { Some(loaded.excerpt(self.question.as_ref()?)) } else { None }
@@ -47,6 +60,8 @@ impl State {
 
     pub(super) fn show(&mut self, view: View, loaded: &Loaded) -> Option<Effect> {
         self.touched = true;
+        self.tabs.raised.push(view.tab());
+        self.tabs.is_log_alone |= view == View::Log;
         if view == View::Story {
             return self.show_story(loaded);
         }
@@ -103,6 +118,7 @@ impl State {
         }
         self.question = Some(Question { subject, page: 0, has_internals: false });
         (self.preferred, self.touched) = (View::Story, true);
+        self.tabs.raised.push(View::Story.tab());
         None
     }
 
@@ -128,7 +144,7 @@ impl State {
         }
         let filters = matches!(command, ToggleSearch | NextHit | PreviousHit | ShowFound(_));
         let stays = match (self.preferred, command) {
-            (View::Log, ToggleFindings | ToggleEvents | ToggleLog | ToggleCluster | ToggleWaiting) => false,
+            (View::Log, ToggleLog) => false,
             (View::Log, MeasureSince | PickTest(_) | Mark(_) | GoTo(_) | Fit | ToggleFollow) => true,
             (View::Log, NextBookmark | PreviousBookmark | CameFrom | LedTo) => true,
             (View::Log, _) if filters => true,

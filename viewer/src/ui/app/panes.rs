@@ -1,68 +1,157 @@
-//! Divides the window between the sidebar, the story, the timeline or the log, and the panels below those.
+//! Draws the content of each tab, and the window without a run.
 
-use eframe::egui::{CentralPanel, Panel, ScrollArea, Ui};
+use eframe::egui::{CentralPanel, Frame, Margin, Panel, Rect, ScrollArea, Ui};
 
-use super::places::{Places, whole};
-use super::{below, welcome};
+use super::dock::Dock;
+use super::welcome;
 use crate::control::command::Command;
-use crate::control::source::{SourceCommand, View};
+use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
+use crate::control::tab::Tab;
 use crate::input::load::Progress;
 use crate::input::search::Search;
 use crate::render::colors::Palette;
 use crate::render::story::Diagram;
-use crate::ui::panels::{causes, details, findings, focus, log, story, twin};
+use crate::ui::panels::{
+    causes, cluster, details, events, findings, focus, log, source, statistics, story, toggles, twin, waiting,
+};
 use crate::ui::timeline;
 
-/// Shows an open run. Returns the size of the timeline's lanes, unless another view is in their place.
-pub(super) fn show(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    search: Option<&Search>,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) -> Option<(f32, f32)> {
-    let view = state.main_view(loaded);
-    if view == View::Log {
-        details::below_log(ui, state, loaded, commands, source_commands);
-        CentralPanel::no_frame().show(ui, |ui| log::show(ui, state, loaded, commands));
-        return None;
-    }
-    if let Some(explained) = &loaded.run.explained {
-        Panel::top("cause").show(ui, |ui| twin::cause(ui, explained, search.and_then(Search::cause)));
-    }
-    let places = Places::of(ui);
-    let is_joined = state.settings.findings && state.settings.details && places.is_one_column();
-    if state.settings.findings {
-        whole(if is_joined { places.column() } else { places.findings() }, ui, |ui| {
-            if is_joined {
-                details::pane(ui, state, loaded, commands, source_commands);
+/// The width of the list of causes in a window without a run, in points.
+const CAUSES_WIDTH: f32 = 330.0;
+
+/// What a frame has found out about its tabs.
+#[derive(Default)]
+pub(super) struct Measured {
+    /// The size of the timeline's lanes, if they can be seen.
+    pub(super) strip: Option<(f32, f32)>,
+    /// The tab in the place of the main view, and the area of its content.
+    pub(super) diagram: Option<(Tab, Rect)>,
+    /// The height that the cluster state needs.
+    cluster: Option<f32>,
+}
+
+/// The tabs of an open run, for one frame.
+pub(super) struct Panes<'a> {
+    pub(super) state: &'a State,
+    pub(super) loaded: &'a Loaded,
+    pub(super) search: Option<&'a Search>,
+    /// Whether the toggles of peers and topics are shown.
+    pub(super) has_toggles: bool,
+    pub(super) commands: &'a mut Vec<Command>,
+    pub(super) source_commands: &'a mut Vec<SourceCommand>,
+}
+
+impl Panes<'_> {
+    pub(super) fn show(mut self, ui: &mut Ui, dock: &mut Dock) -> Measured {
+        let is_log_alone = self.state.is_log_alone(self.loaded);
+        if let Some(explained) = &self.loaded.run.explained
+            && !is_log_alone
+        {
+            Panel::top("cause").show(ui, |ui| twin::cause(ui, explained, self.search.and_then(Search::cause)));
+        }
+        self.source_notice(ui);
+        let diagram = dock.front_of(self.state.main_view(self.loaded).tab());
+        let has_log = dock.is_in_front(Tab::Log) || dock.is_in_front(Tab::LogByPeer);
+        // They are inside a tab, so that no tab moves when they appear.
+        let above_toggles = if dock.is_in_front(Tab::Log) { Some(Tab::Log) } else { diagram };
+        let mut measured = Measured::default();
+        let mut from_tabs = Vec::new();
+        dock.show(ui, is_log_alone, &mut from_tabs, &mut |ui, tab| {
+            if self.has_toggles && above_toggles == Some(tab) {
+                let show = |ui: &mut Ui| toggles::show(ui, self.state, self.loaded, has_log, self.source_commands);
+                Panel::top("toggles").show(ui, show);
             }
-            scrolled(ui, |ui| {
-                search.filter(|it| it.index.causes.len() > 1).into_iter().for_each(|it| causes::show(ui, it, commands));
-                findings::contents(ui, state, loaded, is_joined, commands);
-            });
+            let area = self.content(ui, tab, &mut measured);
+            if diagram == Some(tab) {
+                measured.diagram = Some((tab, area));
+            }
+        });
+        self.source_commands.append(&mut from_tabs);
+        if measured.cluster.and_then(|height| dock.fit(Tab::Cluster, height)).is_some() {
+            ui.ctx().request_repaint();
+        }
+        measured
+    }
+
+    /// Until a source file is found, the source pane is only a line that gives the location.
+    fn source_notice(&mut self, ui: &mut Ui) {
+        let is_shown = self.state.shows(Tab::Source, self.loaded, ui.ctx().content_rect().height());
+        if is_shown || !self.state.wants_source(self.loaded) || self.loaded.sources.is_any_found() {
+            return;
+        }
+        let panel = Panel::bottom("source, heading").resizable(false).exact_size(source::HEADING + 4.0);
+        panel.show(ui, |ui| source::show(ui, self.state, self.loaded, self.commands, self.source_commands));
+        if self.loaded.sources.is_any_found() {
+            ui.ctx().request_repaint();
+        }
+    }
+
+    /// Draws one tab, and returns the area that a picture of it has.
+    fn content(&mut self, ui: &mut Ui, tab: Tab, measured: &mut Measured) -> Rect {
+        let Panes { state, loaded, .. } = *self;
+        if tab == Tab::Log && state.is_log_alone(loaded) {
+            details::below_log(ui, state, loaded, self.commands, self.source_commands);
+        }
+        let area = ui.available_rect_before_wrap();
+        let frame = Frame::new().fill(ui.visuals().panel_fill).inner_margin(margin(tab));
+        CentralPanel::default().frame(frame).show(ui, |ui| match tab {
+            Tab::Story => self.story(ui),
+            Tab::Timeline => {
+                measured.strip = Some(timeline::show_all(ui, state, loaded, self.commands, self.source_commands));
+            }
+            Tab::Log | Tab::LogByPeer => log::show(ui, state, loaded, self.commands),
+            Tab::Comparison => twin::show(ui, state, loaded, self.commands),
+            Tab::Findings => self.findings(ui),
+            Tab::Details if state.settings.findings => {
+                details::of_selected_event(ui, state, loaded, self.commands, self.source_commands);
+            }
+            Tab::Details => details::show_all(ui, state, loaded, self.commands, self.source_commands),
+            Tab::Events => events::show(ui, state, loaded, self.commands),
+            Tab::Waiting => waiting::show(ui, state, loaded, self.commands),
+            Tab::Statistics => statistics::show(ui, state, loaded, self.commands),
+            Tab::Cluster => {
+                let content = cluster::Content::new(ui, state, loaded);
+                measured.cluster = Some(cluster::height(content.as_ref()));
+                cluster::show(ui, content.as_ref(), loaded, self.commands);
+            }
+            Tab::Source => source::show(ui, state, loaded, self.commands, self.source_commands),
+        });
+        area
+    }
+
+    fn story(&mut self, ui: &mut Ui) {
+        story::caption(ui, self.state, self.loaded, self.source_commands);
+        let Some(story) = self.state.story_of_tab(self.loaded) else {
+            let why = match self.state.question {
+                Some(_) => "No event in this range matches the filter.",
+                None => "Select a finding, or right-click an event and choose “What led to this?”.",
+            };
+            CentralPanel::default().show(ui, |ui| ui.weak(why));
+            return;
+        };
+        let diagram = Diagram::new(ui.painter(), &story, ui.available_size(), Palette::of(ui.visuals()));
+        let show = |ui: &mut Ui| story::show(ui, (&story, &diagram), self.state, self.loaded, self.commands);
+        CentralPanel::no_frame().show(ui, show);
+    }
+
+    fn findings(&mut self, ui: &mut Ui) {
+        scrolled(ui, |ui| {
+            if let Some(search) = self.search.filter(|search| search.index.causes.len() > 1) {
+                causes::show(ui, search, self.commands);
+            }
+            findings::contents(ui, self.state, self.loaded, self.state.settings.details, self.commands);
         });
     }
-    if state.settings.details && !is_joined {
-        whole(places.details(), ui, |ui| details::show_all(ui, state, loaded, commands, source_commands));
+}
+
+/// Diagrams and tables reach to the edges of their tabs.
+fn margin(tab: Tab) -> Margin {
+    match tab {
+        Tab::Story | Tab::Timeline | Tab::Log | Tab::LogByPeer | Tab::Comparison | Tab::Events => Margin::ZERO,
+        Tab::Findings | Tab::Details => Margin::symmetric(8, 4),
+        Tab::Waiting | Tab::Statistics | Tab::Cluster | Tab::Source => Margin::symmetric(8, 2),
     }
-    if view == View::Timeline {
-        below::timeline(places, ui, state, loaded, commands, source_commands);
-        let timeline = |ui: &mut Ui| timeline::show_all(ui, state, loaded, commands, source_commands);
-        return Some(CentralPanel::no_frame().show(ui, timeline).inner);
-    }
-    below::side_by_side(places, ui, state, loaded, commands, None);
-    story::caption(ui, state, loaded, source_commands);
-    let Some(story) = state.story(loaded) else {
-        CentralPanel::default().show(ui, |ui| ui.weak("No event in this range matches the filter."));
-        return None;
-    };
-    let diagram = Diagram::new(ui.painter(), &story, ui.available_size(), Palette::of(ui.visuals()));
-    below::story(ui, diagram.size.y, state, loaded, commands, source_commands);
-    CentralPanel::no_frame().show(ui, |ui| story::show(ui, (&story, &diagram), state, loaded, commands));
-    None
 }
 
 /// Shows the window without a run. The other causes of a search stay within reach if one has no trace.
@@ -74,7 +163,8 @@ pub(super) fn start_screen(
     commands: &mut Vec<Command>,
 ) -> Result<(), String> {
     if let Some(search) = search {
-        whole(Places::of(ui).column(), ui, |ui| scrolled(ui, |ui| causes::show(ui, search, commands)));
+        let panel = Panel::left("causes").resizable(false).exact_size(CAUSES_WIDTH.min(ui.available_width() / 2.0));
+        panel.show(ui, |ui| scrolled(ui, |ui| causes::show(ui, search, commands)));
     }
     CentralPanel::default().show(ui, |ui| welcome::show(ui, state, progress, commands)).inner
 }

@@ -1,18 +1,19 @@
-//! Saves a screenshot of the open window. It asks for a path, captures the shapes of the next frame, and then renders
-//! and writes them on a background thread.
+//! Saves the main view as a picture. It asks for a path, takes the view's shapes, and then renders and writes them on a
+//! background thread.
 
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::thread;
 
-use eframe::egui::epaint::ClippedShape;
-use eframe::egui::{Context, FullOutput, Id, Key, Modal, Plugin, TextEdit};
+use eframe::egui::{Context, Id, Key, Modal, TextEdit};
 use peerscope_report::report::escape::escape;
 
 use super::App;
 use super::bookmarks::PATIENCE;
 use super::files::expand_home;
 use super::message::Message;
+use crate::control::tab::Tab;
+use crate::ui::page::Page;
 use crate::ui::screenshot;
 
 /// The progress of saving a screenshot.
@@ -23,8 +24,6 @@ pub(super) enum Saving {
     No,
     /// The path that is being typed, and whether the field has had the focus.
     Asking(String, bool),
-    /// The next frame will be saved to this file. The current frame still shows the dialog.
-    Due(PathBuf),
     /// The file is being written.
     Writing(Written),
 }
@@ -39,26 +38,13 @@ impl Drop for Written {
     }
 }
 
-/// An egui plugin that captures the output shapes of one frame.
-#[derive(Default)]
-struct Catcher {
-    wanted: Option<Sender<Vec<ClippedShape>>>,
-}
-
-impl Plugin for Catcher {
-    fn debug_name(&self) -> &'static str {
-        "pictures"
-    }
-
-    fn output_hook(&mut self, _: &Context, output: &mut FullOutput) {
-        // Sending fails only if the writing thread is gone.
-        self.wanted.take().into_iter().for_each(|wanted| drop(wanted.send(output.shapes.clone())));
-    }
-}
-
 impl App {
     /// Opens the dialog that asks for the screenshot's path.
     pub(super) fn save_picture(&mut self) {
+        if self.diagram.is_none() {
+            self.message = Some(Message::note("open a trace to save a picture of it"));
+            return;
+        }
         if self.is_saving() {
             // Two concurrent writes would corrupt each other.
             self.message = Some(Message::note("the previous screenshot is still being saved"));
@@ -78,18 +64,14 @@ impl App {
 
     /// Whether a screenshot is being captured or written.
     pub(super) fn is_saving(&self) -> bool {
-        matches!(self.saving, Saving::Due(_) | Saving::Writing(_))
+        matches!(self.saving, Saving::Writing(_))
     }
 
-    /// Advances the saving by one frame: shows the dialog, captures the frame, or reports the outcome.
+    /// Advances the saving by one frame: shows the dialog, or reports the outcome.
     pub(super) fn poll_saving(&mut self, context: &Context) {
         self.saving = match std::mem::take(&mut self.saving) {
             Saving::No => Saving::No,
-            Saving::Asking(path, had_focus) => ask(context, path, had_focus),
-            Saving::Due(file) => {
-                let traces = self.loaded.as_ref().map_or_else(Vec::new, |loaded| loaded.paths.clone());
-                Saving::Writing(catch(context, file, traces))
-            }
+            Saving::Asking(path, had_focus) => self.ask_for_path(context, path, had_focus),
             Saving::Writing(written) => match written.0.try_recv() {
                 Err(TryRecvError::Empty) => Saving::Writing(written),
                 received => {
@@ -101,6 +83,46 @@ impl App {
                 }
             },
         };
+    }
+
+    /// The picture of the main view. Call it in a frame, after the tabs. While the dialog is open, nothing is hovered.
+    pub(crate) fn page(&self, context: &Context) -> Option<Page> {
+        let (tab, area) = self.diagram?;
+        let loaded = self.loaded.as_ref()?;
+        match self.state.story_of_tab(loaded) {
+            Some(story) if tab == Tab::Story => {
+                let severity = self.state.finding_note(loaded).map(|finding| finding.severity);
+                Some(Page::of_story(context, &story, severity, area.size()))
+            }
+            _ => Some(Page::of_area(context, area)),
+        }
+    }
+
+    fn ask_for_path(&self, context: &Context, mut path: String, had_focus: bool) -> Saving {
+        let modal = Modal::new(Id::unique("save a picture")).show(context, |ui| {
+            ui.set_width(480.0);
+            ui.heading(format!("Save a picture: {}", self.diagram.map_or("", |(tab, _)| tab.title())));
+            let label = ui.label("FILE.png for a bitmap, FILE.svg for vector graphics");
+            let field = ui.add(TextEdit::singleline(&mut path).desired_width(f32::INFINITY)).labelled_by(label.id);
+            if !had_focus {
+                field.request_focus();
+            }
+            let enter = field.lost_focus() && ui.input(|input| input.key_pressed(Key::Enter));
+            ui.horizontal(|ui| {
+                let is_saved = ui.button("Save").clicked() || enter;
+                (is_saved && !path.trim().is_empty(), ui.button("Cancel").clicked())
+            })
+            .inner
+        });
+        match modal.inner {
+            (true, _) => {
+                let (Some(page), Some(loaded)) = (self.page(context), &self.loaded) else { return Saving::No };
+                Saving::Writing(write(context, page, expand_home(path.trim()), loaded.paths.clone()))
+            }
+            (_, true) => Saving::No,
+            _ if modal.should_close() => Saving::No,
+            _ => Saving::Asking(path, true),
+        }
     }
 }
 
@@ -114,43 +136,12 @@ fn unused(path: &Path) -> PathBuf {
     names.find(|name| !name.exists()).unwrap_or_else(|| path.to_owned())
 }
 
-fn ask(context: &Context, mut path: String, had_focus: bool) -> Saving {
-    let modal = Modal::new(Id::unique("save a picture")).show(context, |ui| {
-        ui.set_width(480.0);
-        ui.heading("Save a screenshot of the window");
-        let label = ui.label("FILE.png for a bitmap, FILE.svg for vector graphics");
-        let field = ui.add(TextEdit::singleline(&mut path).desired_width(f32::INFINITY)).labelled_by(label.id);
-        if !had_focus {
-            field.request_focus();
-        }
-        let enter = field.lost_focus() && ui.input(|input| input.key_pressed(Key::Enter));
-        ui.horizontal(|ui| {
-            let is_saved = ui.button("Save").clicked() || enter;
-            (is_saved && !path.trim().is_empty(), ui.button("Cancel").clicked())
-        })
-        .inner
-    });
-    match modal.inner {
-        (true, _) => {
-            context.request_repaint();
-            Saving::Due(expand_home(path.trim()))
-        }
-        (_, true) => Saving::No,
-        _ if modal.should_close() => Saving::No,
-        _ => Saving::Asking(path, true),
-    }
-}
-
-/// Captures the current frame, and writes it to `file` on a background thread.
-fn catch(context: &Context, file: PathBuf, traces: Vec<PathBuf>) -> Written {
-    let ((wanted, caught), (sender, done)) = (channel(), channel());
-    context.add_plugin(Catcher::default());
-    context.with_plugin(|catcher: &mut Catcher| catcher.wanted = Some(wanted));
+/// Writes `page` to `file` on a background thread.
+fn write(context: &Context, page: Page, file: PathBuf, traces: Vec<PathBuf>) -> Written {
+    let (sender, done) = channel();
     let wake = context.clone();
     let work = move || {
-        // The window was closed before the frame was captured.
-        let Ok(shapes) = caught.recv() else { return };
-        let saved = screenshot::save(&wake, shapes, &file, &traces);
+        let saved = screenshot::save_page(&wake, page.shapes, page.size, &file, &traces);
         drop(sender.send(saved.map(|()| format!("saved as {}", escape(&Path::new(&file).to_string_lossy())))));
         // Disconnect, so that dropping `Written` does not wait for another result.
         drop(sender);

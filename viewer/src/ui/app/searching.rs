@@ -14,17 +14,17 @@ use crate::analysis::search::Search;
 use crate::control::command::Command;
 use crate::control::source::{SourceCommand, View};
 use crate::control::state::Loaded;
+use crate::control::tab::Tab;
 use crate::data::run::Run;
 use crate::data::words::names;
 use crate::ui::latest::AT_ONCE;
 use crate::ui::panels::search::{self, Line};
-use crate::ui::panels::toggles;
 
 /// The filter bar and its search.
 #[derive(Default)]
 pub(super) struct Searching {
     line: Line,
-    /// Whether the user has opened the bar. The log in the whole window always has it.
+    /// Whether the user has asked for the toggles of peers and topics. The log and any filter always have them.
     is_open: bool,
     /// Why the typed text is invalid. The last valid filter then stays in effect.
     error: Option<String>,
@@ -46,14 +46,18 @@ impl App {
         self.searching.running.is_some()
     }
 
-    fn has_filter_bar(&self) -> bool {
-        let Some(loaded) = &self.loaded else { return false };
-        self.searching.is_open || !self.state.filter.is_empty() || self.state.main_view(loaded) == View::Log
+    pub(super) fn has_toggles(&self) -> bool {
+        self.searching.is_open || self.needs_toggles()
+    }
+
+    fn needs_toggles(&self) -> bool {
+        let is_log = self.loaded.as_ref().is_some_and(|loaded| self.state.main_view(loaded) == View::Log);
+        is_log || self.dock.is_in_front(Tab::Log) || !self.state.filter.is_empty()
     }
 
     /// Starts a search if its inputs have changed, and takes the result of one that has finished.
     pub(super) fn refilter(&mut self, context: &Context) {
-        let is_wanted = self.has_filter_bar() || self.state.settings.log;
+        let is_wanted = self.has_toggles() || self.state.settings.log;
         let (Some(loaded), Searching { started, running, .. }) = (&mut self.loaded, &mut self.searching) else {
             return;
         };
@@ -89,14 +93,28 @@ impl App {
         commands: &mut Vec<Command>,
         source_commands: &mut Vec<SourceCommand>,
     ) {
-        let (Some(loaded), true) = (&self.loaded, self.has_filter_bar()) else { return };
+        let Some(loaded) = &self.loaded else { return };
         self.searching.line.result = self.count(loaded);
-        let (mut requested, mut is_edited) = (Vec::new(), false);
+        let needs_toggles = self.needs_toggles();
+        let Searching { line, is_open, error, .. } = &mut self.searching;
+        let mut requested = Vec::new();
+        let mut is_edited = false;
         Panel::top("search").show(ui, |ui| {
-            is_edited = search::show(ui, &mut self.searching.line, &mut requested);
-            toggles::show(ui, &self.state, loaded, self.searching.error.as_deref(), source_commands);
+            ui.horizontal(|ui| {
+                ui.label("Filter");
+                is_edited = search::show(ui, line, &mut requested);
+                if !needs_toggles {
+                    ui.toggle_value(is_open, "Peers and topics").on_hover_text("Choose the peers and topics to show");
+                }
+            });
+            if let Some(error) = error {
+                search::problem(ui, error);
+            }
         });
         if is_edited {
+            if self.state.is_unfiltered_story(loaded) {
+                source_commands.push(SourceCommand::Open(Tab::Log));
+            }
             self.type_filter(self.searching.line.text.clone());
             ui.ctx().request_repaint();
         }

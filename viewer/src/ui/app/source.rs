@@ -3,10 +3,12 @@
 use eframe::egui::Context;
 
 use super::App;
+use super::dock::Dock;
 use super::message::Message;
 use crate::args::Extras;
 use crate::control::source::SourceCommand;
 use crate::control::state::Effect;
+use crate::control::tab::Tab;
 
 impl App {
     /// Takes the options of the command line, before a run is opened.
@@ -31,6 +33,12 @@ impl App {
     /// Applies the commands, and shows why if one has no effect.
     pub(crate) fn apply_source(&mut self, context: &Context, commands: &[SourceCommand]) {
         for command in commands {
+            if *command == SourceCommand::Toggle && self.uncovers(context, Tab::Source) {
+                continue;
+            }
+            if *command == SourceCommand::ResetLayout {
+                self.dock = Dock::default();
+            }
             if let Some(Effect::Say(why)) = self.state.apply_source(command, self.loaded.as_ref()) {
                 self.message = Some(Message::note(why));
             }

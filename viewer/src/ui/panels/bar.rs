@@ -4,7 +4,7 @@
 use eframe::egui::containers::menu::MenuBar;
 use std::time::Duration;
 
-use eframe::egui::{Button, RichText, Ui};
+use eframe::egui::{Button, KeyboardShortcut, RichText, ScrollArea, Ui};
 use peerscope_detect::detect::finding::Severity;
 use peerscope_report::report::Report;
 use peerscope_report::report::escape::{clip, escape};
@@ -14,14 +14,17 @@ use peerscope_trace::vocabulary::Body;
 
 use crate::control::command::{Command, NAMED, Named, sign};
 use crate::control::recent::Recent;
-use crate::control::source::SourceCommand;
+use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
 use crate::control::state::{Loaded, State, Theme, Told, told};
+use crate::control::tab::Tab;
 use crate::data::words::{self, names};
 use crate::input::load::Progress;
 use crate::render::colors::Palette;
 
 /// How often the load progress is repainted.
 const PROGRESS: Duration = Duration::from_millis(150);
+/// The height of the bar and of a menu's margins, in points.
+const ABOVE_MENU: f32 = 48.0;
 /// Longer file names are truncated.
 const MAX_NAME: usize = 60;
 /// A longer reason for a test failure is truncated. The tooltip shows more of it.
@@ -41,31 +44,34 @@ const MENUS: &[(&str, &[&str])] = &[
             "fit-selection",
             "measure-since",
             "",
-            "filter-lanes",
-            "hide-lane",
-            "hide-other-lanes",
-            "show-all-lanes",
-            "toggle-alone",
-            "toggle-all-groups",
-            "move-up",
-            "move-down",
+            "pan-left",
+            "pan-right",
+            "scroll-up",
+            "scroll-down",
             "",
-            "toggle-findings",
-            "next-grouping",
-            "toggle-details",
-            "toggle-events",
-            "toggle-waiting",
-            "toggle-statistics",
-            "toggle-log",
-            "toggle-cluster",
             "toggle-arrows",
             "toggle-heartbeats",
             "toggle-past",
             "toggle-edges",
             "",
+            "next-grouping",
             "toggle-follow",
             "next-axis",
             "next-theme",
+        ],
+    ),
+    (
+        "Lanes",
+        &[
+            "filter-lanes",
+            "hide-lane",
+            "hide-other-lanes",
+            "show-all-lanes",
+            "toggle-alone",
+            "",
+            "toggle-all-groups",
+            "move-up",
+            "move-down",
         ],
     ),
     (
@@ -81,33 +87,50 @@ const MENUS: &[(&str, &[&str])] = &[
             "next-witness",
             "previous-witness",
             "",
-            "next-on-lane",
-            "previous-on-lane",
-            "lane-above",
-            "lane-below",
-            "came-from",
-            "led-to",
-            "next-event",
-            "previous-event",
-            "next-change",
-            "previous-change",
-            "",
             "bookmark",
             "next-bookmark",
             "previous-bookmark",
-            "",
-            "pan-left",
-            "pan-right",
-            "scroll-up",
-            "scroll-down",
             "",
             "back",
             "forward",
             "clear-selection",
         ],
     ),
+    (
+        "Step",
+        &[
+            "next-event",
+            "previous-event",
+            "next-change",
+            "previous-change",
+            "",
+            "next-on-lane",
+            "previous-on-lane",
+            "lane-above",
+            "lane-below",
+            "",
+            "came-from",
+            "led-to",
+        ],
+    ),
     ("Help", &["toggle-legend", "toggle-help"]),
 ];
+
+/// The commands that open and close a tab. The Panels menu stands for them.
+const TOGGLES: [(Tab, Command); 7] = [
+    (Tab::Findings, Command::ToggleFindings),
+    (Tab::Details, Command::ToggleDetails),
+    (Tab::Events, Command::ToggleEvents),
+    (Tab::Waiting, Command::ToggleWaiting),
+    (Tab::Statistics, Command::ToggleStatistics),
+    (Tab::LogByPeer, Command::ToggleLog),
+    (Tab::Cluster, Command::ToggleCluster),
+];
+
+/// The tab that `command` opens or closes.
+pub(crate) fn toggled_by(command: &Command) -> Option<Tab> {
+    TOGGLES.iter().find(|(_, toggle)| toggle == command).map(|(tab, _)| *tab)
+}
 
 /// Shows the menu bar. `progress` is that of a running load.
 pub fn show(
@@ -133,15 +156,15 @@ pub(crate) fn show_all(
         for (title, names) in MENUS {
             if *title == "Help" {
                 super::source::menu(ui, state, source_commands);
+                ui.menu_button("Panels", |ui| fitted(ui, |ui| panels(ui, state, loaded, source_commands)));
             }
-            ui.menu_button(*title, |ui| menu(ui, names, state, loaded, commands));
+            ui.menu_button(*title, |ui| fitted(ui, |ui| menu(ui, names, state, commands)));
         }
         ui.separator();
         if let Some(loaded) = loaded {
             let (name, all) = name(loaded);
             ui.label(RichText::new(name).strong()).on_hover_text(all);
             ui.separator();
-            super::story::switch(ui, state, loaded, source_commands);
             super::picker::show(ui, state, loaded, commands);
         }
         if let Some(progress) = progress {
@@ -168,14 +191,45 @@ fn live(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
     }
 }
 
-fn menu(ui: &mut Ui, names: &[&str], state: &State, loaded: Option<&Loaded>, commands: &mut Vec<Command>) {
+/// Lets a menu scroll in a window that is too short for it.
+fn fitted(ui: &mut Ui, entries: impl FnOnce(&mut Ui)) {
+    let height = ui.ctx().content_rect().height() - ABOVE_MENU;
+    ScrollArea::vertical().min_scrolled_height(height).max_height(height).show(ui, entries);
+}
+
+/// The Panels menu, which opens and closes each tab.
+fn panels(ui: &mut Ui, state: &State, loaded: Option<&Loaded>, commands: &mut Vec<SourceCommand>) {
+    let height = ui.ctx().content_rect().height();
+    for tab in Tab::ALL {
+        let is_shown = loaded.is_some_and(|loaded| state.shows(tab, loaded, height));
+        let key = key_of(tab).map(|key| sign(key, ui.ctx().os().is_mac())).unwrap_or_default();
+        let button = Button::new(tab.title()).shortcut_text(key).selected(is_shown);
+        let is_offered = loaded.is_some_and(|loaded| loaded.offers(tab));
+        if ui.add_enabled(is_offered, button).on_hover_text(tab.about()).clicked() {
+            commands.push(if is_shown { SourceCommand::Close(tab) } else { SourceCommand::Open(tab) });
+        }
+    }
+    ui.separator();
+    if ui.button("Reset layout").clicked() {
+        commands.push(SourceCommand::ResetLayout);
+    }
+}
+
+fn key_of(tab: Tab) -> Option<&'static KeyboardShortcut> {
+    if tab == Tab::Source {
+        return SOURCE_COMMANDS.iter().find(|(_, command, _)| *command == SourceCommand::Toggle)?.2.first();
+    }
+    NAMED.iter().find(|named| toggled_by(&named.command) == Some(tab))?.keys.first()
+}
+
+fn menu(ui: &mut Ui, names: &[&str], state: &State, commands: &mut Vec<Command>) {
     for name in names {
         let Some(named) = NAMED.iter().find(|named| named.name == *name) else {
             ui.separator();
             continue;
         };
         let key = named.keys.first().map(|key| sign(key, ui.ctx().os().is_mac())).unwrap_or_default();
-        let button = Button::new(title(named, state)).shortcut_text(key).selected(is_on(named, state, loaded));
+        let button = Button::new(title(named, state)).shortcut_text(key).selected(is_on(named, state));
         if ui.add(button).clicked() {
             commands.push(named.command.clone());
             ui.close();
@@ -214,15 +268,8 @@ fn title(named: &Named, state: &State) -> String {
 }
 
 /// Whether the command is a toggle that is currently on.
-fn is_on(named: &Named, state: &State, loaded: Option<&Loaded>) -> bool {
+fn is_on(named: &Named, state: &State) -> bool {
     match named.command {
-        Command::ToggleFindings => state.settings.findings,
-        Command::ToggleDetails => state.settings.details,
-        Command::ToggleEvents => state.settings.events,
-        Command::ToggleWaiting => state.settings.waiting,
-        Command::ToggleStatistics => state.settings.statistics,
-        Command::ToggleCluster => loaded.is_some_and(|loaded| state.shows_cluster(loaded)),
-        Command::ToggleLog => state.settings.log,
         Command::ToggleArrows => state.settings.arrows,
         Command::ToggleHeartbeats => state.settings.heartbeats,
         Command::TogglePast => state.settings.past,
@@ -353,9 +400,10 @@ mod tests {
         let in_menus: Vec<&str> =
             MENUS.iter().flat_map(|(_, names)| *names).copied().filter(|name| !name.is_empty()).collect();
         for named in NAMED {
-            assert_eq!(in_menus.iter().filter(|name| **name == named.name).count(), 1, "{}", named.name);
+            let in_panels = usize::from(toggled_by(&named.command).is_some());
+            assert_eq!(in_menus.iter().filter(|name| **name == named.name).count() + in_panels, 1, "{}", named.name);
         }
-        assert_eq!(in_menus.len(), NAMED.len());
+        assert_eq!(in_menus.len() + TOGGLES.len(), NAMED.len());
     }
 
     #[test]

@@ -41,8 +41,22 @@ pub(crate) fn show_all(
     scrolled(ui, Id::unique(("details", state.finding)), |ui| contents(ui, state, loaded, commands));
 }
 
+/// Shows only the selected event, for a window whose list of findings has the other details.
+pub(crate) fn of_selected_event(
+    ui: &mut Ui,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) {
+    match selected(state, loaded) {
+        Some(event) => of_event(ui, event, state, loaded, commands, source_commands),
+        None => _ = ui.weak("Select an event to see its fields."),
+    }
+}
+
 /// Gives the selected event the lower part of a column, so that no list above it can push it out of view.
-pub(crate) fn pane(
+fn pane(
     ui: &mut Ui,
     state: &State,
     loaded: &Loaded,

@@ -23,6 +23,7 @@ use crate::control::state::{FindingGroup, Grouping, Line, Loaded, State, Told, l
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 use crate::time::clock::Clock;
+use crate::ui::right_click::{self, Target};
 
 /// The maximum title length. Titles contain names from the trace, which can be arbitrarily long.
 const MAX_TITLE: usize = 400;
@@ -64,12 +65,12 @@ pub(crate) fn contents(
     mut with_details: bool,
     commands: &mut Vec<Command>,
 ) {
-    ui.horizontal(|ui| {
-        ui.heading("Findings");
-        if loaded.told().len() > 1 {
+    if loaded.told().len() > 1 {
+        ui.horizontal(|ui| {
+            ui.weak(names::count(loaded.told().len(), "finding"));
             ui.with_layout(Layout::right_to_left(Align::Center), |ui| chooser(ui, state, commands));
-        }
-    });
+        });
+    }
     match &loaded.report {
         Some(report) if report.findings.is_empty() => _ = ui.label("No findings."),
         Some(_) => list(ui, state, loaded, &mut with_details, commands),
@@ -208,7 +209,9 @@ fn row(ui: &mut Ui, state: &State, loaded: &Loaded, told: Told, is_followed: boo
             role,
             row.width() - 2.0 * ui.spacing().button_padding.x,
         );
-        if ui.add(Button::selectable(selected, text).wrap()).clicked() {
+        let button = ui.add(Button::selectable(selected, text).wrap());
+        right_click::offer(&button, || Target::Finding(place));
+        if button.clicked() {
             commands.push(Command::SelectFinding(place));
         }
     });

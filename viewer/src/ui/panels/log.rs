@@ -81,7 +81,7 @@ impl Columns {
 
 /// Shows the log.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    let (id, trace, area) = (Id::unique("log in columns"), loaded.run.trace(), Rows::area_in(ui));
+    let (id, trace, area) = (ui.scope_id().with("log in columns"), loaded.run.trace(), Rows::area_in(ui));
     let palette = Palette::of(ui.visuals());
     ui.painter().rect_filled(ui.available_rect_before_wrap(), 0.0, palette.background());
     let (events, peers) = state.log(loaded).map_or((&[][..], &[][..]), |log| (&log.events, &log.peers));

@@ -2,6 +2,7 @@
 
 use eframe::egui::{Button, EventFilter, Key, Modifiers, TextEdit, Ui, WidgetInfo, accesskit::Role};
 
+use super::prose;
 use crate::control::command::Command;
 
 /// The contents of the search bar.
@@ -11,7 +12,7 @@ pub struct Line {
     pub text: String,
     /// The number of matches.
     pub result: String,
-    /// Whether the bar was just opened and should take the focus.
+    /// Whether the field should take the focus.
     pub is_new: bool,
 }
 
@@ -35,10 +36,10 @@ pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
             .id(ui.scope_id().with("query"))
             .desired_width(ui.available_width() * 0.45);
         let field =
-            ui.add(field.hint_text("Filter:  topic:vote  peer:0,1  term:3..5  index>7  -heartbeat  \"a phrase\""));
+            ui.add(field.hint_text("Any text, or  topic:vote  peer:0,1  term:3..5  index>7  -heartbeat  \"a phrase\""));
         field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "filter events"));
         if field.has_focus() {
-            // Escape closes the search bar. Without this filter it would only leave the field.
+            // Escape removes the filter. Without this filter it would only leave the field.
             let keeps = EventFilter { horizontal_arrows: true, vertical_arrows: true, escape: true, tab: false };
             ui.memory_mut(|memory| memory.set_focus_lock_filter(field.id, keeps));
         }
@@ -62,4 +63,9 @@ pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
         field.changed()
     })
     .inner
+}
+
+/// Shows why a query is invalid, or why nothing matches.
+pub(crate) fn problem(ui: &mut Ui, text: &str) {
+    prose::label(ui, text, 12.0, ui.visuals().warn_fg_color);
 }

@@ -10,32 +10,18 @@ use peerscope_report::words::story::{BarKind, StepKind, Story, Subject};
 use peerscope_trace::model::EventId;
 
 use crate::control::command::Command;
-use crate::control::source::{SourceCommand, View};
+use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 use crate::render::paint;
 use crate::render::story::{Diagram, HEADING};
-
-/// Shows the switch between the story, the timeline and the log.
-pub(super) fn switch(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<SourceCommand>) {
-    let views = [
-        (View::Story, "Story", "Show a sequence diagram of the finding, the event or the time range (Y)"),
-        (View::Timeline, "Timeline", "Show the timeline"),
-        (View::Log, "Log", "Show the log by peer in the whole window (9)"),
-    ];
-    for (view, title, about) in views {
-        let is_shown = state.main_view(loaded) == view;
-        if ui.selectable_label(is_shown, title).on_hover_text(about).clicked() && !is_shown {
-            commands.push(SourceCommand::Show(view));
-        }
-    }
-    ui.separator();
-}
+use crate::ui::right_click::{self, Target};
 
 /// Shows what a requested diagram is about, and the buttons for its other pages.
 pub(crate) fn caption(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<SourceCommand>) {
-    let Some((question, excerpt)) = state.question.as_ref().zip(state.excerpt(loaded)) else { return };
+    let Some(question) = &state.question else { return };
+    let excerpt = loaded.excerpt(question);
     let time = |event: EventId| {
         let event = loaded.run.trace().event(event);
         words::on_clock(loaded.scene.clock(), event.ts(), event.sim())
@@ -117,6 +103,7 @@ pub(crate) fn show(
                     );
                 }
             }
+            right_click::offer(&response, || Target::Event(step.event));
             if response.clicked() {
                 commands.push(Command::Select(step.event));
             }

@@ -20,6 +20,7 @@ use crate::control::source::View;
 use crate::control::state::{Loaded, State};
 use crate::render::colors::Palette;
 use crate::time::timescale::Span;
+use crate::ui::right_click::{self, Target};
 
 /// The height of a row, in points.
 pub(super) const ROW: f32 = 18.0;
@@ -284,6 +285,7 @@ impl Row<'_> {
             ui.painter().rect_stroke(area, CornerRadius::ZERO, visuals.selection.stroke, StrokeKind::Inside);
         }
         self.mark(ui, area);
+        right_click::offer(&response, || Target::Event(self.event));
         // The second click of a double click may land on another row than the first.
         if response.clicked() {
             commands.push(Command::Select(self.event));

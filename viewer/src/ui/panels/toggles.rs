@@ -1,12 +1,12 @@
-//! The lower lines of the filter bar: a toggle with a count for each peer and topic, and why nothing matches.
+//! The part of the filter that is above the main view: a toggle with a count for each peer and topic, and why nothing matches.
 
 use eframe::egui::text::LayoutJob;
 use eframe::egui::{Button, FontId, RichText, ScrollArea, Stroke, TextFormat, Ui, vec2};
 use peerscope_trace::model::Dense;
 
-use super::prose;
+use super::search;
 use crate::analysis::filter::{Facet, Filtered, Toggle};
-use crate::control::source::{SourceCommand, View};
+use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::render::colors::Palette;
@@ -17,18 +17,11 @@ const MAX_TOGGLES: usize = 60;
 const MAX_SHARE: f32 = 0.2;
 const TEXT: f32 = 12.0;
 
-/// `error` is why the typed query is invalid.
-pub(crate) fn show(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    error: Option<&str>,
-    commands: &mut Vec<SourceCommand>,
-) {
+/// `has_log` is whether a log can be seen.
+pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, has_log: bool, commands: &mut Vec<SourceCommand>) {
     let Some(filtered) = &loaded.filtered else { return };
     let spacing = ui.spacing_mut();
     (spacing.item_spacing, spacing.button_padding, spacing.interact_size.y) = (vec2(4.0, 3.0), vec2(6.0, 1.0), 18.0);
-    let has_log = state.main_view(loaded) == View::Log || state.settings.log;
     let counts_lines = has_log && state.shows_own_lines(loaded);
     let height = ui.ctx().content_rect().height() * MAX_SHARE;
     ScrollArea::vertical().max_height(height).min_scrolled_height(height).auto_shrink([false, true]).show(ui, |ui| {
@@ -40,8 +33,8 @@ pub(crate) fn show(
         });
         ui.horizontal_wrapped(|ui| row(ui, state, filtered, Facet::Topic, counts_lines, commands));
     });
-    if let Some(problem) = error.or(filtered.hint.as_deref()) {
-        prose::label(ui, problem, TEXT, ui.visuals().warn_fg_color);
+    if let Some(hint) = &filtered.hint {
+        search::problem(ui, hint);
     }
     ui.add_space(2.0);
 }

@@ -18,7 +18,7 @@ pub(super) fn show(timeline: &Timeline<'_>, name: &Response, row: RowOf, command
     });
 }
 
-fn offers(timeline: &Timeline<'_>, row: RowOf) -> Vec<(&'static str, Command)> {
+pub(super) fn offers(timeline: &Timeline<'_>, row: RowOf) -> Vec<(&'static str, Command)> {
     let group = match row {
         RowOf::Group(group) => group,
         RowOf::Lane(lane) => timeline.loaded.scene.groups.partition_point(|group| group.lanes.end <= lane),

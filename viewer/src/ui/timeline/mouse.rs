@@ -6,11 +6,12 @@
 use eframe::egui::{Pos2, Response, Ui};
 use peerscope_trace::model::EventId;
 
-use super::Timeline;
 use super::hover::worst;
+use super::{Timeline, menu};
 use crate::control::command::Command;
 use crate::render::picture::Picture;
 use crate::time::timescale::Span;
+use crate::ui::right_click::{self, Target};
 
 /// The hit tolerances for arrows, markers, bundles and lines between tasks, in points.
 pub(super) const NEAR_ARROW: f32 = 3.5;
@@ -33,6 +34,9 @@ pub(super) fn on_strip(
     wheel(timeline, ui, strip, commands);
     drag(timeline, ui, strip, commands);
     let Some(at) = strip.interact_pointer_pos() else { return };
+    if strip.secondary_clicked() {
+        right_click::offer(strip, || target(timeline, picture, at));
+    }
     // A bundle is not an event, so a click zooms in on its messages.
     if let Some(span) = bundle_at(picture, at).filter(|_| strip.clicked()) {
         commands.push(Command::Show(span));
@@ -46,6 +50,25 @@ pub(super) fn on_strip(
         let click = Command::Click { event, lane: lane.flatten() };
         commands.push(hidden_at(picture, at).map_or(click, Command::Select));
     }
+}
+
+/// What a right click at `at` is about.
+fn target(timeline: &Timeline<'_>, picture: &Picture, at: Pos2) -> Target {
+    let event = event_at(timeline, picture, at).map(|(event, _)| event);
+    let time = timeline.scale.at(at.x);
+    let mut offers =
+        vec![("Zoom in here", Command::ZoomAt { at: time, factor: 0.25 }), ("Show the whole trace", Command::Fit)];
+    if event.is_none() {
+        offers.push(("Bookmark this time…", Command::BookmarkAt(time)));
+    }
+    let y = f64::from(at.y - timeline.parts.strip.top()) + timeline.state.scroll;
+    let rows = timeline.state.layout.rows();
+    if let Some(row) = rows.iter().find(|row| (row.top..row.top + f64::from(row.height)).contains(&y)) {
+        // The entries of an event are many, so it gets only those that hide its own row.
+        let count = if event.is_some() { 2 } else { usize::MAX };
+        offers.extend(menu::offers(timeline, row.of).into_iter().take(count));
+    }
+    Target::Timeline(event, offers)
 }
 
 /// The hidden end of the message at `at`, if it has one. Selecting it unhides its lane.

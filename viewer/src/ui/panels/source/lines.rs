@@ -22,6 +22,7 @@ use crate::data::words::names;
 use crate::input::ask::counts::Counts;
 use crate::input::source::{SourceFile, split};
 use crate::render::colors::Palette;
+use crate::ui::right_click::{self, Target};
 
 /// The height of a line, the width of a digit, and the width of the witness numbers' column, in points.
 const ROW: f32 = 17.0;
@@ -173,6 +174,7 @@ impl<'a> Lines<'a> {
         } else if ground.contains_pointer() {
             ui.painter().rect_filled(band, 0.0, palette.hovered());
         }
+        right_click::offer(&ground, || Target::Line(number));
         let mut is_clicked = ground.clicked();
         let text = self.file.line(number);
         let numbers = (self.file.len().ilog10() + 1) as f32 * DIGIT + 8.0;

@@ -1,0 +1,201 @@
+//! The menu of a right click: what applies to that event, finding, source line or lane.
+
+use eframe::egui::containers::menu::menu_style;
+use eframe::egui::{
+    Align, Context, Id, LayerId, Layout, Popup, PopupAnchor, PopupKind, Pos2, ScrollArea, SetOpenCommand, TextWrapMode,
+};
+use peerscope_detect::facts::WaitOn;
+use peerscope_report::words::field::topic;
+use peerscope_trace::model::{Dense, EventId};
+
+use super::App;
+use crate::analysis::filter::{Facet, peer_name};
+use crate::control::command::Command;
+use crate::control::source::{SourceCommand, View};
+use crate::control::state::{Loaded, State};
+use crate::control::tab::Tab;
+use crate::data::words::names;
+use crate::ui::right_click::{self, Target};
+
+/// The most holders of a lock that get an entry.
+const MAX_HOLDERS: usize = 3;
+
+#[derive(Clone)]
+enum Action {
+    Command(Command),
+    Source(SourceCommand),
+}
+
+/// A title, and what a click on it does, in order.
+type Entry = (String, Vec<Action>);
+
+/// An open menu. Its entries are fixed when it opens.
+pub(super) struct Menu {
+    id: Id,
+    at: Pos2,
+    /// A separator divides the sections.
+    sections: Vec<Vec<Entry>>,
+}
+
+impl App {
+    /// Opens the menu that this frame has asked for, shows the open one, and carries out the chosen entry.
+    pub(super) fn context_menu(&mut self, context: &Context) {
+        let requested = right_click::take(context).zip(context.pointer_interact_pos());
+        let is_new = requested.is_some();
+        if let (Some((target, at)), Some(loaded)) = (requested, &self.loaded) {
+            let mut sections = sections(target, &self.state, loaded);
+            sections.retain(|section| !section.is_empty());
+            // With the id of the last menu, the click that opens this one would also close it.
+            self.menu = Some(Menu { id: Id::unique(("menu", context.cumulative_pass_nr())), at, sections });
+        }
+        let Some(menu) = &self.menu else { return };
+        let popup = Popup::new(menu.id, context.clone(), PopupAnchor::Position(menu.at), LayerId::background())
+            .kind(PopupKind::Menu)
+            .layout(Layout::top_down_justified(Align::Min))
+            .style(menu_style)
+            .open_memory(is_new.then_some(SetOpenCommand::Bool(true)));
+        let mut chosen = Vec::new();
+        let shown = popup.show(|ui| {
+            ui.style_mut().wrap_mode = Some(TextWrapMode::Extend);
+            ui.spacing_mut().item_spacing.y = 1.0;
+            let height = context.content_rect().height() - 20.0;
+            ScrollArea::vertical().min_scrolled_height(height).max_height(height).show(ui, |ui| {
+                for (index, section) in menu.sections.iter().enumerate() {
+                    if index > 0 {
+                        ui.separator();
+                    }
+                    for (title, actions) in section {
+                        if ui.button(title).clicked() {
+                            chosen.clone_from(actions);
+                            ui.close();
+                        }
+                    }
+                }
+            });
+        });
+        if shown.is_none() {
+            self.menu = None;
+        }
+        for action in chosen {
+            match action {
+                Action::Command(command) => self.apply(context, &command),
+                Action::Source(command) => self.apply_source(context, &[command]),
+            }
+            context.request_repaint();
+        }
+    }
+}
+
+fn sections(target: Target, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
+    match target {
+        Target::Event(event) => of_event(event, state, loaded),
+        Target::Finding(finding) => of_finding(finding, state, loaded),
+        Target::Line(line) => {
+            let select = Action::Source(SourceCommand::SelectLine(line));
+            let list = Action::Source(SourceCommand::ListExecutions);
+            vec![vec![
+                entry(&format!("List the executions of line {line}"), &select, list),
+                entry("Open in editor", &select, Action::Command(Command::OpenSource)),
+            ]]
+        }
+        Target::Timeline(event, of_lane) => {
+            let mut sections = event.map(|event| of_event(event, state, loaded)).unwrap_or_default();
+            let entries = of_lane.into_iter().map(|(title, command)| (title.into(), vec![Action::Command(command)]));
+            sections.push(entries.collect());
+            sections
+        }
+    }
+}
+
+/// An entry that selects something, and then acts on the selection.
+fn entry(title: &str, select: &Action, action: Action) -> Entry {
+    (title.to_owned(), vec![select.clone(), action])
+}
+
+fn open(tab: Tab) -> Action {
+    Action::Source(SourceCommand::Open(tab))
+}
+
+fn of_event(event: EventId, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
+    let trace = loaded.run.trace();
+    if event.index() >= trace.len() {
+        return Vec::new();
+    }
+    let select = Action::Command(Command::Select(event));
+    let view = state.main_view(loaded);
+    let mut show = vec![entry("What led to this?", &select, Action::Source(SourceCommand::DrawPast))];
+    if view != View::Timeline {
+        show.push(entry("Show on the timeline", &select, open(Tab::Timeline)));
+    }
+    if view != View::Log {
+        show.push(entry("Show in the log", &select, Action::Source(SourceCommand::ShowInLog)));
+    }
+    if trace.event(event).src().is_some() {
+        show.push(entry("Show the source line", &select, open(Tab::Source)));
+        show.push(entry("Open in editor", &select, Action::Command(Command::OpenSource)));
+    }
+    let mut keep = Vec::new();
+    if state.event.is_some_and(|selected| selected != event) {
+        keep.push(entry("Measure from the selected event", &select, Action::Command(Command::MeasureSince)));
+    }
+    keep.push(entry("Bookmark…", &select, Action::Command(Command::Bookmark)));
+    keep.push(entry("Copy as text", &select, Action::Command(Command::Copy)));
+    vec![holders(event, loaded), show, filters(event, state, loaded), keep]
+}
+
+/// For the start of a wait for a lock, an entry for each task that held the lock meanwhile, the longest first.
+fn holders(event: EventId, loaded: &Loaded) -> Vec<Entry> {
+    loaded.run.facts(|facts| {
+        let Some(wait) = facts.waits().began_at(event) else { return Vec::new() };
+        let WaitOn::Lock(lock) = wait.on else { return Vec::new() };
+        let entry = |acquire: EventId| {
+            let title = format!("Go to the holder: {}", names::author(facts.trace(), acquire));
+            (title, vec![Action::Command(Command::Select(acquire))])
+        };
+        facts.holds().holders_at(lock, wait.begin).take(MAX_HOLDERS).map(|hold| entry(hold.acquire)).collect()
+    })
+}
+
+/// The entries that filter by the event's peer and topic.
+fn filters(event: EventId, state: &State, loaded: &Loaded) -> Vec<Entry> {
+    let trace = loaded.run.trace();
+    let event = trace.event(event);
+    let mut subjects = Vec::new();
+    if event.peer().is_some() {
+        let name = peer_name(trace, event.peer());
+        subjects.push((Facet::Peer, name.clone(), name));
+    }
+    let name = names::name(topic(event));
+    subjects.push((Facet::Topic, format!("topic {name}"), name));
+    let mut entries = Vec::new();
+    for (facet, title, name) in subjects {
+        let only = ("Show only", SourceCommand::KeepOnly(facet, name.clone()));
+        for (verb, command) in [only, ("Hide", SourceCommand::Hide(facet, name))] {
+            let mut actions = vec![Action::Source(command)];
+            if state.is_unfiltered_story(loaded) {
+                actions.push(open(Tab::Log));
+            }
+            entries.push((format!("{verb} {title}"), actions));
+        }
+    }
+    entries
+}
+
+fn of_finding(index: usize, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
+    let Some(finding) = loaded.report.as_ref().and_then(|report| report.findings.get(index)) else { return Vec::new() };
+    let select = Action::Command(Command::SelectFinding(index));
+    let mut show = vec![
+        entry("Show the story", &select, open(Tab::Story)),
+        entry("Show on the timeline", &select, open(Tab::Timeline)),
+        entry("Show in the log", &select, Action::Source(SourceCommand::ShowInLog)),
+    ];
+    if !state.alone {
+        show.push(entry("Show only its lanes", &select, Action::Command(Command::ToggleAlone)));
+    }
+    let mut source = Vec::new();
+    if finding.witnesses.iter().any(|witness| witness.src.is_some()) {
+        source.push(entry("Show the source line", &select, open(Tab::Source)));
+        source.push(entry("Open in editor", &select, Action::Command(Command::OpenSource)));
+    }
+    vec![show, source, vec![entry("Copy as text", &select, Action::Command(Command::Copy))]]
+}

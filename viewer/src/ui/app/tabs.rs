@@ -1,0 +1,44 @@
+//! Stores and restores the layout, and lets a panel's key bring its tab to the front.
+
+use std::collections::BTreeSet;
+
+use eframe::egui::Context;
+use serde::{Deserialize, Serialize};
+
+use super::App;
+use super::dock::{Dock, Plan};
+use crate::control::source::SourceCommand;
+use crate::control::tab::Tab;
+
+/// What is stored about the tabs, apart from the settings.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Layout {
+    plan: Plan,
+    closed: BTreeSet<Tab>,
+}
+
+impl App {
+    pub(crate) fn layout(&self) -> Layout {
+        Layout { plan: self.dock.plan(), closed: self.state.tabs.closed.clone() }
+    }
+
+    pub(crate) fn restore(&mut self, layout: Layout) {
+        self.dock = Dock::new(layout.plan);
+        self.state.tabs.closed = layout.closed;
+    }
+
+    /// Call it before a key toggles `tab`. If the tab is only out of sight, this shows it and returns `true`, and the key
+    /// must not close it.
+    pub(super) fn uncovers(&mut self, context: &Context, tab: Tab) -> bool {
+        let is_log_alone = self.loaded.as_ref().is_some_and(|loaded| self.state.is_log_alone(loaded));
+        // The log in the whole window has the details below it.
+        let is_out_of_sight = self.dock.is_covered(tab) || is_log_alone && tab != Tab::Details;
+        if is_out_of_sight {
+            self.state.apply_source(&SourceCommand::Open(tab), self.loaded.as_ref());
+            context.request_repaint();
+        } else {
+            self.state.tabs.raised.push(tab);
+        }
+        is_out_of_sight
+    }
+}
