@@ -1,6 +1,6 @@
 //! Checks how many lines it takes to instrument a Raft implementation. It counts the lines in which `raft.rs` and its
-//! submodules differ from uninstrumented copies in `twin/`. It excludes `use` lines, and the network and the tester,
-//! which a course would provide.
+//! submodules differ from uninstrumented copies in `twin/`. It excludes `use` lines, the program's own log lines,
+//! which no detector needs, and the network and the tester, which a course would provide.
 
 use similar::{ChangeTag, TextDiff};
 
@@ -15,12 +15,13 @@ const FILES: [(&str, &str); 4] = [
 /// The design goal for the size of the instrumentation.
 const MOST_CHANGED_LINES: usize = 25;
 
-/// Returns the added and removed lines, except for `use` lines and blank lines.
+/// Returns the added and removed lines, except for `use` lines, log lines and blank lines.
 fn changed_lines((twin, instrumented): (&str, &str)) -> Vec<String> {
     let diff = TextDiff::from_lines(twin, instrumented);
     let changes = diff.iter_all_changes().filter(|change| change.tag() != ChangeTag::Equal);
     let lines = changes.map(|change| format!("{}{}", change.tag(), change.value().trim_end()));
-    lines.filter(|line| line.len() > 1 && !line[1..].starts_with("use ")).collect()
+    let is_counted = |code: &str| !code.is_empty() && !code.starts_with("use ") && !code.starts_with("dprintf!");
+    lines.filter(|line| is_counted(line[1..].trim_start())).collect()
 }
 
 #[test]

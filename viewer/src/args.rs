@@ -88,6 +88,7 @@ pub struct Extras {
     pub(crate) settings: Option<PathBuf>,
     /// Whether a screenshot has only the main view.
     pub(crate) diagram: bool,
+    pub(crate) compare: Vec<PathBuf>,
 }
 
 /// Show the peers, terms, RPCs, locks and findings of a Peerscope trace on one timeline
@@ -98,10 +99,13 @@ struct Options {
     /// Open these traces, logs or folders as one run; NAME.findings.json adds custom findings
     #[arg(value_name = "TRACE")]
     traces: Vec<PathBuf>,
+    /// Show this passing run beside TRACE, from where they part; repeat it for a run of several files
+    #[arg(long, value_name = "GOOD", requires = "traces", conflicts_with = "follow")]
+    compare: Vec<PathBuf>,
     /// Start at finding:ID, event:N or time:T (12.5us, 3ms, 1.5s; ns without a unit)
     #[arg(long, value_name = "POSITION", value_parser = position, requires = "traces")]
     at: Option<At>,
-    /// Start with a sequence diagram, the timeline, or the log by peer (keys: Y, 9)
+    /// Start with a sequence diagram, the timeline, the log by peer, or both runs (keys: Y, 9, Shift+Y)
     #[arg(long, requires = "traces")]
     view: Option<View>,
     /// Show only the events that match, as in `peerscope log --where` (key: /)
@@ -184,6 +188,7 @@ pub fn parse_all(args: impl IntoIterator<Item = OsString>) -> Result<(Args, Extr
     };
     let Options {
         traces,
+        compare,
         at,
         view,
         filter,
@@ -205,7 +210,7 @@ pub fn parse_all(args: impl IntoIterator<Item = OsString>) -> Result<(Args, Extr
     let screenshot = (!files.is_empty()).then_some(Screenshot { files, size, light });
     let axis = if sim { Axis::Simulated } else { axis };
     let wish = Wish { traces, at, axis, waiting, past, follow };
-    Ok((Args::View { wish, screenshot }, Extras { view, filter, settings, diagram }))
+    Ok((Args::View { wish, screenshot }, Extras { view, filter, settings, diagram, compare }))
 }
 
 /// Rejects any other extension, so that a typo cannot overwrite a trace.
@@ -333,6 +338,8 @@ mod tests {
             "a --light",
             "a --follow --light",
             "--follow",
+            "--compare good",
+            "--compare good bad --follow",
             "a --follow --screenshot p.png",
             "a --axis sideways",
             "a --view sideways",

@@ -211,7 +211,11 @@ fn the_complete_log_of_a_lab_gives_the_name_duration_and_first_failure() {
     let log = "Test: one writer (4B) ...\n000010 LEAD S0 leads\n--- FAIL: TestOne4B (6.83s)\n    a_test.go:40: no x\n    \
                a_test.go:90: failure\nFAIL\tlab\t6.9s\n";
     let check = run("check", &[log]);
-    assert!(check.out.contains("test-failed at a_test.go:40") && check.out.contains("`TestOne4B` failed"), "{}", check.out);
+    assert!(
+        check.out.contains("test-failed at a_test.go:40") && check.out.contains("`TestOne4B` failed"),
+        "{}",
+        check.out
+    );
     assert!(!check.out.contains("unexpected") && check.err.contains("no detector checks plain log lines"));
     let table = run("export --table tests", &[log]).out;
     assert!(table.contains("TestOne4B") && table.contains("6830000000"), "{table}");

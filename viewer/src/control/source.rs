@@ -6,6 +6,7 @@ use peerscope_report::report::values::StepId;
 
 use crate::analysis::filter::Facet;
 use crate::control::tab::Tab;
+use crate::data::comparison::Position;
 
 /// What fills the middle of the window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -13,6 +14,7 @@ pub(crate) enum View {
     Story,
     Timeline,
     Log,
+    Comparison,
 }
 
 impl View {
@@ -21,12 +23,18 @@ impl View {
             View::Story => Tab::Story,
             View::Timeline => Tab::Timeline,
             View::Log => Tab::Log,
+            View::Comparison => Tab::Comparison,
         }
+    }
+
+    /// Whether it has columns for peers or runs, which need the width of the window.
+    pub(crate) fn is_wide(self) -> bool {
+        matches!(self, View::Log | View::Comparison)
     }
 
     /// The view that a tab shows, if it is one.
     pub(crate) fn of(tab: Tab) -> Option<View> {
-        [View::Story, View::Timeline, View::Log].into_iter().find(|view| view.tab() == tab)
+        [View::Story, View::Timeline, View::Log, View::Comparison].into_iter().find(|view| view.tab() == tab)
     }
 }
 
@@ -39,14 +47,18 @@ pub(crate) enum SourceCommand {
     ToggleStory,
     /// Switches between the log in the whole window and the timeline.
     ToggleFullLog,
+    /// Switches between the comparison with the passing run and the timeline.
+    ToggleComparison,
+    /// Goes to other events of that comparison.
+    Compare(Position),
     Show(View),
     /// Opens a tab, and brings it to the front.
     Open(Tab),
     Close(Tab),
     /// Returns to the default tabs, in their default places.
     ResetLayout,
-    /// Gives the log the whole window, or shows the other panels again.
-    LogAlone(bool),
+    /// Gives the log or the comparison the whole window, or shows the other panels again.
+    Alone(bool),
     /// Shows the selection in the log, with all events if it is not one of the user's lines.
     ShowInLog,
     /// Switches off the peer or topic with this name, or all others.
@@ -73,6 +85,8 @@ pub(crate) enum SourceCommand {
     PreviousStatement,
     /// Selects a statement.
     Select(StepId),
+    /// Selects the step in this row of the finding's story. It is a statement or an operation, which has no event.
+    SelectStep(usize),
     /// Selects the statement that wrote a value, given as its statement and its index there.
     GoToWriter(StepId, usize),
     /// Selects the line with this number in the pane's file.
@@ -96,10 +110,11 @@ pub(crate) enum SourceCommand {
 }
 
 /// How many of [`SOURCE_COMMANDS`] are in the Show menu. The others are in the Code menu.
-pub(crate) const IN_SHOW_MENU: usize = 5;
+pub(crate) const IN_SHOW_MENU: usize = 6;
 
 /// The title, command and keys of each entry in the menus and the help. A key with Shift precedes the same key without.
 pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] = &[
+    ("Failing and passing run", SourceCommand::ToggleComparison, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::Y)]),
     ("Story or timeline", SourceCommand::ToggleStory, &[key(Key::Y)]),
     ("Diagram of the time range", SourceCommand::DrawRange, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::Z)]),
     ("Diagram of what led to the event", SourceCommand::DrawPast, &[key(Key::Z)]),

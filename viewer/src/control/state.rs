@@ -9,6 +9,7 @@ mod bookmarking;
 mod causes;
 mod cursor;
 mod filtering;
+mod first_view;
 mod folding;
 mod following;
 mod grouping;
@@ -50,6 +51,7 @@ use crate::control::bookmarks::Bookmark;
 use crate::control::command::Command;
 use crate::control::recent::Recent;
 use crate::control::source::View;
+use crate::data::comparison::Position;
 use crate::render::arrangement::Arrangement;
 use crate::render::layout::{Folded, Layout};
 use crate::time::axis::Axis;
@@ -185,6 +187,8 @@ pub struct State {
     preferred: View,
     /// The diagram that the user has asked for. It takes the place of the finding's story.
     pub(crate) question: Option<Question>,
+    /// The page of the comparison with the passing run.
+    pub(crate) comparison: Position,
     pub(crate) filter: Filter,
     /// Whether the log has only the user's lines. Until the user chooses, it does if any of them match.
     wants_own_lines: Option<bool>,
@@ -279,6 +283,7 @@ impl State {
             tabs: Tabs::default(),
             preferred: View::Timeline,
             question: None,
+            comparison: Position::default(),
             filter: Filter::default(),
             wants_own_lines: None,
             stepped: None,
@@ -326,7 +331,7 @@ impl State {
             self.finding = report.findings.iter().position(|finding| finding.id == id);
         } else if !self.touched && !self.live {
             self.open_first_view(loaded);
-            self.begin_with_story(loaded);
+            self.choose_first_view(loaded);
         }
         self.update_rows(loaded);
     }

@@ -7,13 +7,15 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use peerscope_detect::facts::Facts;
-use peerscope_report::report::twin::{Comparison, Flaky};
+use peerscope_report::report::twin::Flaky;
 use peerscope_report::report::values::Replay;
 use peerscope_report::words::filter::Texts;
+use peerscope_report::words::plumbing::Plumbing;
 use peerscope_trace::model::Trace;
 use peerscope_trace::read::Problem;
 
 use crate::data::classes::Classes;
+use crate::data::comparison::Parting;
 use crate::time::axis::{Idle, Times};
 
 /// The result of reading the trace files.
@@ -39,11 +41,13 @@ pub(crate) enum Details {
     Folder(PathBuf),
 }
 
-/// What a search has left beside a flaky failure.
-pub(crate) struct Explained {
-    pub(crate) flaky: Flaky,
-    /// The passing run, unless it is missing or damaged.
-    pub(crate) twin: Option<(Box<Run>, Comparison)>,
+/// The passing run that the open one is compared with.
+pub(crate) struct Compared {
+    pub(crate) passing: Box<Run>,
+    pub(crate) paths: Vec<PathBuf>,
+    pub(crate) parting: Parting,
+    /// Whether the user has named it. Otherwise it is the twin of a flaky failure.
+    pub(crate) is_requested: bool,
 }
 
 /// A trace, the problems found while reading it, and its facts.
@@ -53,8 +57,10 @@ pub struct Run {
     classes: OnceLock<Classes>,
     texts: OnceLock<Texts>,
     details: OnceLock<Details>,
-    /// The cause and the twin, if the run is a flaky failure.
-    pub(crate) explained: Option<Explained>,
+    has_own_lines: OnceLock<bool>,
+    /// The cause, if the run is a flaky failure.
+    pub(crate) explained: Option<Flaky>,
+    pub(crate) compared: Option<Compared>,
 }
 
 impl Run {
@@ -62,7 +68,7 @@ impl Run {
     pub fn new(trace: Trace, problems: Vec<Problem>) -> Run {
         let cell = Cell::new(Read { trace, problems }, |read| Facts::new(&read.trace, &read.problems));
         let (idle, classes, texts, details) = Default::default();
-        Run { cell, idle, classes, texts, details, explained: None }
+        Run { cell, idle, classes, texts, details, has_own_lines: OnceLock::new(), explained: None, compared: None }
     }
 
     /// The trace.
@@ -79,6 +85,14 @@ impl Run {
     /// events.
     pub fn is_idle(&self) -> bool {
         *self.idle.get_or_init(|| Idle::is_any(Times::new(self.trace(), 0)))
+    }
+
+    /// Whether the program has logged a line, or an event of its own kind. The first call may scan all events.
+    pub(crate) fn has_own_lines(&self) -> bool {
+        *self.has_own_lines.get_or_init(|| {
+            let plumbing = Plumbing::of(self.trace());
+            self.trace().events().any(|event| plumbing.is_own_line(event))
+        })
     }
 
     /// The peer and topic of each event. The first call scans all events.
@@ -110,11 +124,6 @@ impl Run {
             Details::Own(_) => None,
             Details::Folder(folder) => Some(folder),
         }
-    }
-
-    /// The passing twin of this run, and the events of both side by side.
-    pub(crate) fn twin(&self) -> Option<&(Box<Run>, Comparison)> {
-        self.explained.as_ref()?.twin.as_ref()
     }
 
     /// Calls `use_facts` with the facts.

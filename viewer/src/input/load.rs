@@ -78,18 +78,19 @@ impl Loading {
     /// Starts loading `paths` as one run, on `axis` if the run supports it. If `outline` is set, a long run first
     /// yields an outline. Calls `wake` whenever a step is ready.
     pub fn start(paths: Vec<PathBuf>, axis: Axis, outline: bool, wake: impl Fn() + Send + Sync + 'static) -> Loading {
-        Loading::with_settings(paths, None, axis, outline, wake)
+        Loading::with_settings(paths, Vec::new(), None, axis, outline, wake)
     }
 
-    /// The same with the value of `--settings`.
+    /// The same with the values of `--compare` and `--settings`.
     pub(crate) fn with_settings(
         paths: Vec<PathBuf>,
+        passing: Vec<PathBuf>,
         settings: Option<PathBuf>,
         axis: Axis,
         outline: bool,
         wake: impl Fn() + Send + Sync + 'static,
     ) -> Loading {
-        Loading::spawn(wake, move |job| job.load(&paths, settings.as_deref(), axis, outline))
+        Loading::spawn(wake, move |job| job.load(&paths, &passing, settings.as_deref(), axis, outline))
     }
 
     /// Starts rebuilding the scene of `run` for another axis.
@@ -170,7 +171,14 @@ impl Job {
         }
     }
 
-    fn load(&self, paths: &[PathBuf], file: Option<&Path>, axis: Axis, outline: bool) -> Result<(), String> {
+    fn load(
+        &self,
+        paths: &[PathBuf],
+        passing: &[PathBuf],
+        file: Option<&Path>,
+        axis: Axis,
+        outline: bool,
+    ) -> Result<(), String> {
         self.begin(Stage::Reading);
         let (findings, paths): (Vec<_>, Vec<_>) =
             paths.iter().cloned().partition(|path| custom::is_findings_file(path));
@@ -203,12 +211,15 @@ impl Job {
         if stopped() {
             return Ok(());
         }
-        let explained = twin::find(&paths, &reading.trace, &mut notes);
-        let notes = reading.notes.iter().chain(&notes).map(|note| one_line(note)).collect();
         let mut trace = reading.trace;
         settings.complete(&mut trace);
         let mut run = Run::new(trace, reading.problems);
-        run.explained = explained;
+        run.explained = twin::cause(&paths, &mut notes);
+        run.compared = match passing {
+            [] => twin::of_flaky(&run, &mut notes),
+            _ => Some(twin::requested(passing, &run, &settings, progress)?),
+        };
+        let notes = reading.notes.iter().chain(&notes).map(|note| one_line(note)).collect();
         let run = Arc::new(run);
         self.begin(Stage::Analyzing);
         run.facts(|facts| facts.compute_for_view());
@@ -223,6 +234,8 @@ impl Job {
         self.begin(Stage::Checking);
         // Compute this now, in the background, so that switching the axis later does not block the UI.
         run.is_idle();
+        // The same for the choice of the first view.
+        run.has_own_lines();
         if let Some(details) = replay::find(run.trace()) {
             run.set_details(details);
         }
@@ -234,7 +247,7 @@ impl Job {
             if findings.is_empty() {
                 custom::kept::add(&paths, run.trace(), &mut report, &options).map_err(|error| error.to_string())?;
             }
-            run.explained.iter().for_each(|explained| explained.flaky.explain(&mut report));
+            run.explained.iter().for_each(|flaky| flaky.explain(&mut report));
             self.send_step(Step::Checked(Box::new(report)));
         }
         Ok(())

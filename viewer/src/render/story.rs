@@ -47,9 +47,27 @@ pub(crate) struct Diagram {
 impl Diagram {
     /// Lays out `story` for the width of `room`. It is higher than that only if the smallest text does not fit.
     pub(crate) fn new(painter: &Painter, story: &Story, room: Vec2, palette: Palette) -> Diagram {
+        Diagram::with_times(painter, story, &[], room, palette)
+    }
+
+    /// The same with the time of each step on the left, in place of the gaps.
+    pub(crate) fn with_times(
+        painter: &Painter,
+        story: &Story,
+        times: &[String],
+        room: Vec2,
+        palette: Palette,
+    ) -> Diagram {
+        let times = Vec::from_iter(times.iter().map(|time| line(painter, time, SMALL_TEXT, room.x, palette.text())));
+        let left = match times.iter().map(|time| time.size().x).reduce(f32::max) {
+            Some(widest) => widest + 2.0 * MARGIN,
+            None if story.steps.iter().any(|step| step.gap.is_some()) => GAPS,
+            None => MARGIN,
+        };
         let count = story.headings.len();
-        let lane_width = (room.x * LANES_SHARE / count as f32).clamp(NARROWEST_LANE, WIDEST_LANE);
-        let left = if story.steps.iter().any(|step| step.gap.is_some()) { GAPS } else { MARGIN };
+        // Beside times, the diagram has half of the window, and the words need most of that.
+        let lanes_width = if times.is_empty() { room.x * LANES_SHARE } else { (room.x - left) * LANES_SHARE };
+        let lane_width = (lanes_width / count as f32).clamp(NARROWEST_LANE, WIDEST_LANE);
         let lanes = (0..count).map(|lane| (left + (lane as f32 + 0.5) * lane_width).round()).collect();
         let band = Rangef::new(left, left + count as f32 * lane_width);
         let size = vec2(room.x.max(band.max + NARROWEST_WORDS), room.y);
@@ -58,12 +76,20 @@ impl Diagram {
         diagram.headings = std::mem::take(&mut diagram.labels);
         // Small text gains nothing if the diagram has to scroll anyway.
         let [.., medium, _, (_, lowest)] = DENSITIES;
-        let densities = if story.steps.len() as f32 * lowest > room.y { &[medium][..] } else { &DENSITIES };
+        // Diagrams with times are shown in pairs, which need the same size of text.
+        let is_fixed = !times.is_empty() || story.steps.len() as f32 * lowest > room.y;
+        let densities = if is_fixed { &[medium][..] } else { &DENSITIES };
         for &density in densities {
             diagram.set_rows(painter, story, band.max + MARGIN, density, palette);
             if diagram.size.y <= room.y {
                 break;
             }
+        }
+        if times.is_empty() {
+            diagram.label_gaps(painter, story, palette);
+        }
+        for (time, row) in times.into_iter().zip(diagram.rows.clone()) {
+            diagram.put(time, Align2::RIGHT_CENTER, pos2(left - MARGIN, row.center()));
         }
         diagram.label_shapes(painter, story, band, palette);
         diagram
@@ -105,12 +131,17 @@ impl Diagram {
             let galley = painter.layout_job(job);
             let row = Rangef::new(self.size.y, self.size.y + (galley.size().y + 5.0).max(least).round());
             self.put(galley, Align2::LEFT_CENTER, pos2(left, row.center()));
+            self.rows.push(row);
+            self.size.y = row.max;
+        }
+    }
+
+    fn label_gaps(&mut self, painter: &Painter, story: &Story, palette: Palette) {
+        for (step, row) in story.steps.iter().zip(self.rows.clone()) {
             if let Some(gap) = &step.gap {
                 let galley = line(painter, gap, SMALL_TEXT, GAPS - MARGIN, palette.text_strong());
                 self.put(galley, Align2::LEFT_TOP, pos2(MARGIN, row.min + 2.0));
             }
-            self.rows.push(row);
-            self.size.y = row.max;
         }
     }
 

@@ -110,6 +110,8 @@ pub struct App {
     diagram: Option<(Tab, Rect)>,
     /// The open menu of a right click.
     menu: Option<Menu>,
+    /// The passing run that `--compare` names. It belongs to the first run that is opened.
+    passing: Vec<PathBuf>,
     searching: Searching,
     /// The results of the `peerscope search` that the run belongs to.
     search: Option<Search>,
@@ -156,6 +158,7 @@ impl App {
             dock: Dock::default(),
             diagram: None,
             menu: None,
+            passing: Vec::new(),
             searching: Searching::default(),
             search: None,
             following: None,
@@ -180,6 +183,7 @@ impl App {
             Ok(search) => self.search = search,
             Err(why) => return self.message = Some(Message::refused(&why)),
         }
+        self.passing = std::mem::take(&mut self.extras.compare);
         self.following = None;
         self.state.set_live(false);
         self.load(context, Attempt { paths, at, ..Attempt::default() });
@@ -349,7 +353,8 @@ impl App {
         let wants_outline = !attempt.again && !self.is_patient && self.axis == Axis::Real;
         let (paths, settings) = (attempt.paths.clone(), self.extras.settings.clone());
         let wake = move || wake.request_repaint();
-        self.loading = Some(Loading::with_settings(paths, settings, self.axis, wants_outline, wake));
+        self.loading =
+            Some(Loading::with_settings(paths, self.passing.clone(), settings, self.axis, wants_outline, wake));
         self.attempt = attempt;
     }
 
@@ -440,6 +445,10 @@ impl App {
         if self.at.is_none() && !self.attempt.again {
             self.at = wanted.filter(|id| report.position_of(id).is_ok()).map(At::Finding);
         }
+        // The other causes of a search are listed in the sidebar, which a wide view would hide.
+        if !self.attempt.again && self.search.as_ref().is_some_and(|search| search.index.causes.len() > 1) {
+            self.state.tabs.is_alone = false;
+        }
         loaded.judge(report);
         if self.attempt.is_live {
             // Reselect the finding before the next paint, or everything that depends on it would jump.
@@ -471,7 +480,7 @@ impl App {
             Err(why) => self.message = Some(Message::refused(&why)),
         }
         if matches!(self.at.take(), Some(At::Finding(_))) {
-            self.state.begin_with_story(loaded);
+            self.state.choose_first_view(loaded);
         }
         true
     }

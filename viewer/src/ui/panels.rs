@@ -4,6 +4,7 @@
 pub mod bar;
 pub(crate) mod causes;
 pub mod cluster;
+pub(crate) mod comparison;
 pub mod details;
 pub mod events;
 pub mod findings;

@@ -40,8 +40,9 @@ pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
 #[doc(hidden, alias = "internal")]
 pub fn take_with(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(), String> {
     // Check the output paths first, so that a typo is reported without waiting for the load.
+    let inputs = [&wish.traces[..], &extras.compare].concat();
     let target = |(file, format): &(PathBuf, Format)| {
-        let target = target::of(file, &wish.traces).map_err(|error| describe(file, &error))?;
+        let target = target::of(file, &inputs).map_err(|error| describe(file, &error))?;
         Ok((target, *format))
     };
     let files = screenshot.files.iter().map(target).collect::<Result<Vec<_>, String>>()?;

@@ -54,6 +54,22 @@ fn bad_arguments_give_a_one_line_error() {
 }
 
 #[test]
+fn two_runs_are_drawn_side_by_side_from_where_they_part() {
+    let folder = Folder::new();
+    let path = |name: &str| folder.path(name).display().to_string();
+    folder.file("bad.jsonl", COMMIT);
+    folder.file("good.jsonl", COMMIT.replace("false", "true"));
+    let output = viewer(&["--compare", &path("good.jsonl"), &path("bad.jsonl"), "--svg", &path("both.svg")]);
+    assert!(output.status.success(), "{output:?}");
+    let drawing = fs::read_to_string(path("both.svg")).expect("it was written");
+    for part in ["Failing run", "Passing run", "The runs part at step 1 of peer 3."] {
+        assert!(drawing.contains(part), "{part}");
+    }
+    let missing = viewer(&["--compare", &path("gone.jsonl"), &path("bad.jsonl"), "--svg", &path("both.svg")]);
+    assert_refused(&missing, &["gone.jsonl"]);
+}
+
+#[test]
 fn missing_display_gives_a_one_line_error() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS).display().to_string();

@@ -210,21 +210,6 @@ fn the_question_is_about_the_test_of_the_selected_event() {
 }
 
 #[test]
-fn the_twin_of_a_flaky_failure_makes_way_for_the_marks() {
-    let folder = Folder::new();
-    fs::create_dir(folder.path("passing")).expect("a folder");
-    folder.file("passing/run.jsonl", TRACE.replace("third", "other"));
-    folder.file("run.jsonl", TRACE);
-    folder.file("cause.json", r#"{"version":1,"kind":"pause","text":"the goroutine is late","remedy":"Wait."}"#);
-    let mut viewer = Viewer::open(&[&folder.path("")], Some(At::Event(0)));
-    assert!(viewer.shows("failing #"));
-    viewer.press_with(Modifiers::ALT, Key::E);
-    assert!(!viewer.shows("failing #"));
-    viewer.click("Close list");
-    assert!(viewer.shows("failing #"));
-}
-
-#[test]
 fn keys_list_and_step_through_executions() {
     let mut lab = Lab::new(&[("print.json", &two_executions("n"))]);
     lab.viewer.press_with(Modifiers::ALT, Key::E);

@@ -9,6 +9,7 @@ mod diagrams;
 mod executions;
 mod filter;
 mod findings;
+mod first_screen;
 mod following;
 mod guides;
 mod hostile;

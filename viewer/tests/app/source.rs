@@ -5,8 +5,10 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
+use peerscope_report::report::values::{Replay, StepId};
+use peerscope_trace::model::EventId;
 
-use super::common::{Folder, Viewer};
+use super::common::{Folder, TWO_LEADERS, Viewer};
 
 const TRACE: &str = r#"{"peerscope":1,"unit":"ns"}
 {"ts":1,"test":"TestVote","task":1,"kind":"test.begin"}
@@ -81,4 +83,80 @@ fn a_run_leads_to_its_detailed_replay_where_keys_step() {
     assert!(shows(&viewer, "Source: shop.go:34"));
     viewer.press(Key::F8);
     assert!(shows(&viewer, "Source: shop.go:35"));
+}
+
+/// Whether the source pane is at `src`, and the number of that line is painted in full.
+fn shows_line(viewer: &Viewer, src: &str) -> bool {
+    let (_, line) = src.split_once(':').expect("file:line");
+    let Some(row) = viewer.0.query_by_label(&format!("line {line}")) else { return false };
+    let is_painted = viewer.0.output().shapes.iter().any(|clipped| match &clipped.shape {
+        eframe::egui::Shape::Text(text) if text.galley.text() == line => {
+            let rect = text.visual_bounding_rect();
+            row.rect().intersects(rect) && clipped.clip_rect.contains_rect(rect)
+        }
+        _ => false,
+    });
+    shows(viewer, &format!("Source: {src}")) && is_painted
+}
+
+#[test]
+fn the_line_of_each_witness_is_visible_in_the_story_and_on_the_timeline() {
+    // Neighboring events are in a long and in a short file.
+    let places = ["src/ui/app.rs:300", "src/main.rs:5", "src/args.rs:250", "src/ui.rs:3", "src/ui/app.rs:20"];
+    let (header, events) = TWO_LEADERS.split_once('\n').expect("a header");
+    let located = events.lines().zip(places.iter().cycle()).map(|(event, src)| {
+        let own =
+            event.split_once(r#","src":""#).and_then(|(start, rest)| Some(start.to_owned() + rest.split_once('"')?.1));
+        own.as_deref().unwrap_or(event).replacen('{', &format!(r#"{{"src":"{src}","#), 1) + "\n"
+    });
+    let mut viewer = Viewer::laptop(&format!("{header}\n{}", String::from_iter(located)));
+    for key in [Key::Period, Key::Period, Key::Period, Key::Y, Key::Comma, Key::Y, Key::Comma] {
+        viewer.press(key);
+        let loaded = viewer.app().loaded.as_ref().expect("it is open");
+        let src = loaded.run.trace().event(viewer.app().state.event.expect("a witness")).src().expect("a place");
+        assert!(shows_line(&viewer, src), "{src} after {key:?}");
+    }
+}
+
+/// The sample replay, with these rows in its story of values. Each follows event 19.
+fn replay_with_story(rows: impl FnOnce(&Replay) -> Vec<(String, u32)>) -> (Folder, Viewer) {
+    let folder = Folder::new();
+    for name in ["shop.jsonl", "values.records", "values.statements", "values.types"] {
+        fs::copy(format!("../analyzer/report/tests/replay/values/{name}"), folder.path(name)).expect("a copy");
+    }
+    let rows = rows(&Replay::open(&folder.path("")).expect("a replay")).into_iter().enumerate();
+    let rows = Vec::from_iter(rows.map(|(row, (src, step))| {
+        let words = format!(r#""code":"code{row}()","facts":"n = {row}""#);
+        format!(r#"{{"event":19,"event_ts":8046,"src":"{src}","step":{step},{words}}}"#)
+    }));
+    folder.file("values.story", format!("[{}]", rows.join(",")));
+    let mut viewer = Viewer::of_size([1280.0, 720.0]);
+    viewer.load(&[&folder.path("shop.jsonl")], None);
+    (folder, viewer)
+}
+
+#[test]
+fn a_click_on_a_statement_selects_it_and_shows_its_line() {
+    let places = ["src/ui/app.rs:300", "src/main.rs:5"];
+    let (_folder, mut viewer) = replay_with_story(|_| places.map(|src| (src.to_owned(), 0)).into());
+    for (row, src) in places.into_iter().enumerate() {
+        viewer.click(&format!(": code{row}()"));
+        assert!(shows_line(&viewer, src), "{src}");
+        assert!(shows(&viewer, &format!("n = {row}")) && !viewer.shows("#20 · "), "the details are the statement's");
+        assert_eq!(viewer.app().state.event, Some(EventId(19)), "the other panels are at its task's last event");
+    }
+    viewer.press(Key::Backspace);
+    assert!(shows_line(&viewer, places[0]));
+}
+
+#[test]
+fn keys_step_on_from_a_statement_of_the_story() {
+    let (_folder, mut viewer) = replay_with_story(|replay| {
+        let is_wanted = |id: &u32| replay.step(StepId(*id)).src == "shop.go:24" && replay.step(StepId(*id)).ts >= 8046;
+        vec![("shop.go:24".to_owned(), (0..10_000).find(is_wanted).expect("the second sale"))]
+    });
+    viewer.click(": code0()");
+    assert!(shows(&viewer, "Source: shop.go:24"));
+    viewer.press(Key::F8);
+    assert!(shows(&viewer, "Source: shop.go:28"));
 }

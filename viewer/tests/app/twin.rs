@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 use peerscope_trace::model::EventId;
 
@@ -38,13 +39,38 @@ fn both_runs_open_where_they_part_and_a_click_selects() {
     assert!(report.is_some_and(|it| it.findings.iter().all(|finding| !finding.fix.contains("cause unknown"))));
     assert_eq!(state.event, Some(EventId(100)));
     assert!(state.view.contains(100_000) && !state.view.contains(50_000), "{:?}", state.view);
-    viewer.tab("Comparison");
-    let [failing, passing] = ["failing #100 pause", "passing #100 on time"].map(|it| viewer.0.get_by_label(it).rect());
-    assert!(failing.top() == passing.top() && failing.left() < passing.left());
-    viewer.0.get_by_label("failing #99 step").click();
-    viewer.0.run_ok();
+    let [failing, passing] = ["Failing #100: ", "Passing #100: "].map(|it| viewer.0.get_by_label_contains(it).rect());
+    assert!((failing.top() - passing.top()).abs() < 1.0 && failing.left() < passing.left());
+    assert!(shows(&viewer, "The runs part after 100 common events.") && !shows(&viewer, "Failing #96"));
+    viewer.click("Failing #99: ");
     assert_eq!(viewer.app().state.event, Some(EventId(99)));
-    assert!(shows(&viewer, "failing #99"), "the selection does not bring another tab to the front");
+    viewer.press(Key::ArrowUp);
+    assert_eq!(viewer.app().state.event, Some(EventId(98)));
+}
+
+#[test]
+fn the_pages_of_the_comparison_leave_out_no_event() {
+    let folder = flaky();
+    let mut viewer = Viewer::open(&[&folder.path("")], None);
+    let ends = |viewer: &Viewer| {
+        let rows = viewer.rows();
+        let numbers = rows.iter().filter_map(|row| row.strip_prefix("Passing #")?.split_once(':')?.0.parse().ok());
+        let numbers: Vec<u32> = numbers.collect();
+        (numbers[0], numbers[numbers.len() - 1])
+    };
+    assert_eq!(ends(&viewer), (97, 156));
+    let clicks = [("Later", (157, 201)), ("Where they part", (97, 156)), ("Earlier", (37, 96)), ("Earlier", (0, 36))];
+    for (button, expected) in clicks {
+        viewer.click(button);
+        assert_eq!(ends(&viewer), expected, "{button}");
+    }
+}
+
+#[test]
+fn times_that_are_a_microsecond_apart_differ() {
+    let folder = flaky();
+    let viewer = Viewer::open(&[&folder.path("")], None);
+    assert!(["0.099 ms", "0.100 ms", "0.101 ms"].iter().all(|time| viewer.painted(time).is_some()));
 }
 
 #[test]
@@ -64,8 +90,8 @@ fn a_damaged_twin_or_cause_is_a_note() {
         let mut viewer = Viewer::open(&[&folder.path("")], None);
         let (message, name) = (viewer.app().message(), file.split('/').next().expect("a name"));
         assert!(message.is_some_and(|it| it.contains(name)) && viewer.app().failure().is_none(), "{message:?}");
-        viewer.press(eframe::egui::Key::Y);
-        assert_eq!((shows(&viewer, HEADLINE), shows(&viewer, "Comparison")), (has_cause, false));
+        viewer.press_with(Modifiers::SHIFT, Key::Y);
+        assert_eq!((shows(&viewer, HEADLINE), shows(&viewer, "Failing #")), (has_cause, false));
     }
 }
 

@@ -214,7 +214,9 @@ fn describe_with_arguments(event: Event<'_>) -> String {
         }
         let separator = if text.is_empty() { "" } else { " " };
         let pair = match value {
-            ValueRef::Text(value) if value.is_empty() || value.contains(' ') => format!("{separator}{name}=\"{value}\""),
+            ValueRef::Text(value) if value.is_empty() || value.contains(' ') => {
+                format!("{separator}{name}=\"{value}\"")
+            }
             _ => format!("{separator}{name}={value}"),
         };
         text.push_str(&without_colors(pair));

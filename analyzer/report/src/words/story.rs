@@ -27,6 +27,7 @@ use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, TaskId};
 use crate::report::twin::Cause;
+use crate::report::values::StepId;
 use crate::report::{Report, duration};
 
 /// A gap between two steps is labelled if it is this long, or at least the minimum and a tenth of the story.
@@ -68,6 +69,8 @@ pub struct Step {
     pub gap: Option<String>,
     /// The task of an operation that has no event.
     actor: Option<TaskId>,
+    /// The step of the replay with values, for a statement.
+    statement: Option<StepId>,
 }
 
 /// Why a step is in a story.
@@ -235,6 +238,18 @@ impl Story {
 }
 
 impl Step {
+    /// Returns the task of a statement or an operation, which has no event of its own.
+    #[doc(hidden, alias = "internal")]
+    pub fn actor(&self) -> Option<TaskId> {
+        self.actor
+    }
+
+    /// Returns the step of a statement in the replay with values.
+    #[doc(hidden, alias = "internal")]
+    pub fn statement(&self) -> Option<StepId> {
+        self.statement
+    }
+
     /// Returns its text with its fields.
     pub fn sentence(&self) -> String {
         if self.fields.is_empty() { self.text.clone() } else { format!("{} ({})", self.text, self.fields) }

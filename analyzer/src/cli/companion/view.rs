@@ -14,9 +14,11 @@ The exit status is the viewer's. `peerscope-viewer --help` lists all its options
   --at finding:ID  Select a finding by its ID in the report
   --at event:N     Select an event by its number
   --at time:T      Go to a time since the start: 12500 (ns), 12.5us, 3ms, 1.5s
+  --compare GOOD   Show this passing run beside the trace, from where they part
 
 Examples:
-  peerscope view run.pscope --at finding:two-leaders-in-term/1";
+  peerscope view run.pscope --at finding:two-leaders-in-term/1
+  peerscope view --compare good.pscope bad.pscope";
 
 /// Open a run or a search in the viewer
 #[derive(clap::Args)]

@@ -50,7 +50,8 @@ fn read(opened: Opened, path: &Path, all: &[PathBuf], rules: &[Rule], progress: 
     {
         let mut origin = Origin::new(path, all);
         if format.name == VECTOR_CLOCKS {
-            origin.other_clock_logs = all.iter().filter(|other| *other != path).filter_map(|it| clock_log(it)).collect();
+            origin.other_clock_logs =
+                all.iter().filter(|other| *other != path).filter_map(|it| clock_log(it)).collect();
         }
         convert(format, buffered(file), origin, rules)?
     } else {

@@ -93,9 +93,11 @@ impl State {
         Some(if self.preferred == View::Log { &self.log(loaded)?.events } else { &loaded.matches()?.events })
     }
 
-    /// Carries out `command` if it moves through the log, a requested diagram or the matches. Returns whether it does.
+    /// Carries out `command` if it moves through the log, a diagram of events or the matches. Returns whether it does.
     pub(super) fn step_in_list(&mut self, command: &Command, loaded: &Loaded) -> bool {
         let story = self.excerpt(loaded).and_then(|_| self.story(loaded));
+        let page = if self.preferred == View::Comparison { loaded.comparison(self.comparison) } else { None };
+        let story = story.as_deref().or_else(|| page.as_ref()?.stories[0].as_ref());
         let has_rows = story.is_some() || self.preferred == View::Log;
         let by = match command {
             Command::NextEvent => 1,

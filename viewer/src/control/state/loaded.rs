@@ -16,6 +16,7 @@ use super::{Chains, FindingGroup, Grouping, Told, grouping, told};
 use crate::analysis::filter::Filtered;
 use crate::analysis::past::Past;
 use crate::control::tab::Tab;
+use crate::data::comparison::{Page, Position};
 use crate::data::lane::{Look, Subject};
 use crate::data::run::Run;
 use crate::data::scene::{Matches, Scene};
@@ -53,6 +54,8 @@ pub struct Loaded {
     stories: Mutex<BTreeMap<Option<usize>, Option<Arc<Story>>>>,
     /// The last diagram that the user asked for, and the version of the scene whose filter it has.
     excerpt: Mutex<Option<(Question, u64, Excerpt)>>,
+    /// The last page of the comparison with the passing run.
+    comparison: Mutex<Option<(Position, Arc<Page>)>>,
     /// The result of the filter. It may briefly still be that of the previous filter.
     pub(crate) filtered: Option<Filtered>,
 }
@@ -88,6 +91,7 @@ impl Loaded {
             answers: Answers::default(),
             stories: Mutex::default(),
             excerpt: Mutex::default(),
+            comparison: Mutex::default(),
             filtered: None,
         }
     }
@@ -95,7 +99,7 @@ impl Loaded {
     /// Returns the story of the finding with this index, or without one that of a short run which has no findings.
     pub(crate) fn story(&self, finding: Option<usize>) -> Option<Arc<Story>> {
         let report = self.report.as_ref()?;
-        let cause = self.run.explained.as_ref().map(|explained| &explained.flaky.cause);
+        let cause = self.run.explained.as_ref().map(|flaky| &flaky.cause);
         let compute = || {
             self.run.facts(|facts| match finding {
                 Some(index) => Stories::new(facts).of_finding(report, index, cause),
@@ -118,7 +122,21 @@ impl Loaded {
 
     /// Whether this run has anything for the tab.
     pub(crate) fn offers(&self, tab: Tab) -> bool {
-        tab != Tab::Comparison || self.run.twin().is_some()
+        tab != Tab::Comparison || self.run.compared.is_some()
+    }
+
+    /// Returns a page of the comparison, if the run has one.
+    pub(crate) fn comparison(&self, position: Position) -> Option<Arc<Page>> {
+        let compared = self.run.compared.as_ref()?;
+        let mut last = self.comparison.lock().unwrap_or_else(PoisonError::into_inner);
+        last.take_if(|(shown, _)| *shown != position);
+        let (_, page) = last.get_or_insert_with(|| {
+            let page = self.run.facts(|failing| {
+                compared.passing.facts(|passing| Page::new(failing, passing, &compared.parting, position))
+            });
+            (position, Arc::new(page))
+        });
+        Some(Arc::clone(page))
     }
 
     /// The events that match the filter, if there is one.

@@ -4,9 +4,8 @@
 use std::collections::BTreeMap;
 
 use peerscope_detect::detect::finding::Severity;
-use peerscope_report::report::twin::Comparison;
 use peerscope_report::report::verdicts::{TestResult, Verdict};
-use peerscope_trace::model::TestId;
+use peerscope_trace::model::{EventId, TestId};
 
 use super::navigation::{Step, whole};
 use super::{Loaded, State};
@@ -15,8 +14,8 @@ use crate::time::timescale::Span;
 
 /// Healthy tests open together if they have no more peers than this.
 const PEERS_IN_VIEW: usize = 7;
-/// How many events are in view before and after the point where a run parts from its twin.
-const AROUND_PARTING: (usize, usize) = (5, 25);
+/// How many events are in view before and after the point where a run parts from the passing one.
+const AROUND_PARTING: (u32, u32) = (5, 25);
 
 impl State {
     /// Opens the first test that failed, or else the first error or warning. A healthy run stays whole, unless its
@@ -37,10 +36,10 @@ impl State {
     }
 
     fn open_parting(&mut self, loaded: &Loaded) {
-        let Some((_, Comparison { failing, common, .. })) = loaded.run.twin() else { return };
-        let Some(&parting) = failing.get(*common) else { return };
-        let first = failing[common.saturating_sub(AROUND_PARTING.0)];
-        let last = failing[(common + AROUND_PARTING.1).min(failing.len() - 1)];
+        let point = loaded.run.compared.as_ref().map(|compared| compared.parting.at[0]);
+        let Some(parting) = point.filter(|point| point.differs).map(|point| point.event) else { return };
+        let first = EventId(parting.0.saturating_sub(AROUND_PARTING.0));
+        let last = EventId(parting.0.saturating_add(AROUND_PARTING.1).min(loaded.run.trace().len() as u32 - 1));
         // The process may end long after the test.
         let last = loaded.failed().iter().find(|end| **end >= parting).map_or(last, |end| last.min(*end));
         let times = loaded.scene.times(loaded.run.trace());

@@ -13,7 +13,7 @@ use crate::control::source::{SourceCommand, View};
 /// A statement that the user stepped to. It stays selected while the event that was selected with it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Stepped {
-    statement: StepId,
+    pub(super) statement: StepId,
     pub(super) event: Option<EventId>,
 }
 
@@ -38,6 +38,9 @@ impl State {
         }
         let replay = loaded.run.replay()?;
         let stepped = self.stepped.map(|stepped| stepped.statement);
+        if self.step_without_event(loaded).is_some() {
+            return stepped;
+        }
         stepped.or_else(|| statement_of(replay, loaded.run.trace(), self.source_event(loaded)?))
     }
 
@@ -65,7 +68,7 @@ impl State {
                 return None;
             }
             (SourceCommand::ToggleStory, _) => return self.toggle_view(View::Story, loaded?),
-            (SourceCommand::ToggleFullLog, _) if self.is_log_alone(loaded?) => {
+            (SourceCommand::ToggleFullLog, _) if self.preferred == View::Log && self.is_alone(loaded?) => {
                 return self.show(View::Timeline, loaded?);
             }
             (SourceCommand::ToggleFullLog, _) => return self.show(View::Log, loaded?),
@@ -75,9 +78,8 @@ impl State {
                 self.reset_tabs();
                 return None;
             }
-            (SourceCommand::LogAlone(true), _) => return self.show(View::Log, loaded?),
-            (SourceCommand::LogAlone(false), _) => {
-                self.tabs.is_log_alone = false;
+            (SourceCommand::Alone(is_alone), _) => {
+                self.tabs.is_alone = *is_alone;
                 return None;
             }
             (SourceCommand::ShowInLog, _) => return self.show_in_log(loaded?),
@@ -87,6 +89,15 @@ impl State {
             }
             (SourceCommand::KeepOnly(facet, name), _) => {
                 self.keep_only(*facet, name, loaded?);
+                return None;
+            }
+            (SourceCommand::ToggleComparison, _) => return self.toggle_view(View::Comparison, loaded?),
+            (SourceCommand::Compare(position), _) => {
+                self.comparison = *position;
+                return None;
+            }
+            (SourceCommand::SelectStep(row), _) => {
+                self.select_step(*row, loaded?);
                 return None;
             }
             (SourceCommand::Show(view), _) => return self.show(*view, loaded?),

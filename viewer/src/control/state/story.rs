@@ -1,4 +1,5 @@
-//! Decides whether a story, the timeline or the log is shown. All have the same selection, so a switch keeps the place.
+//! Decides whether a story, the timeline, the log or a comparison is shown. All have the same selection, so a switch
+//! keeps the place.
 
 use std::sync::Arc;
 
@@ -8,7 +9,6 @@ use peerscope_trace::model::{Dense, EventId};
 use super::{Effect, Loaded, State};
 use crate::control::command::Command;
 use crate::control::source::View;
-use crate::time::axis::Axis;
 use crate::time::timescale::Span;
 
 impl State {
@@ -16,6 +16,7 @@ impl State {
     pub(crate) fn main_view(&self, loaded: &Loaded) -> View {
         match self.preferred {
             View::Story if self.question.is_none() && self.story(loaded).is_none() => View::Timeline,
+            View::Comparison if loaded.run.compared.is_none() => View::Timeline,
             view => view,
         }
     }
@@ -47,13 +48,6 @@ impl State {
         if self.preferred == View::Story { Some(loaded.excerpt(self.question.as_ref()?)) } else { None }
     }
 
-    /// Opens a new run on its story, unless the user has asked for something that only the timeline shows.
-    pub(crate) fn begin_with_story(&mut self, loaded: &Loaded) {
-        if self.axis == Axis::Real && !self.settings.past && !self.live && self.filter.is_empty() {
-            self.enter_story(loaded);
-        }
-    }
-
     pub(super) fn toggle_view(&mut self, view: View, loaded: &Loaded) -> Option<Effect> {
         self.show(if self.main_view(loaded) == view { View::Timeline } else { view }, loaded)
     }
@@ -61,9 +55,12 @@ impl State {
     pub(super) fn show(&mut self, view: View, loaded: &Loaded) -> Option<Effect> {
         self.touched = true;
         self.tabs.raised.push(view.tab());
-        self.tabs.is_log_alone |= view == View::Log;
+        self.tabs.is_alone |= view.is_wide();
         if view == View::Story {
             return self.show_story(loaded);
+        }
+        if view == View::Comparison && loaded.run.compared.is_none() {
+            return Some(Effect::Say("there is no passing run; start the viewer with --compare GOOD BAD"));
         }
         let story = self.story(loaded);
         self.preferred = view;
@@ -141,6 +138,10 @@ impl State {
         use Command::*;
         if matches!(command, SelectFinding(_) | NextFinding | PreviousFinding) {
             self.question = None;
+            // The comparison does not show findings.
+            if self.preferred == View::Comparison {
+                self.preferred = View::Story;
+            }
         }
         let filters = matches!(command, ToggleSearch | NextHit | PreviousHit | ShowFound(_));
         let stays = match (self.preferred, command) {
@@ -156,7 +157,7 @@ impl State {
         }
     }
 
-    fn enter_story(&mut self, loaded: &Loaded) {
+    pub(super) fn enter_story(&mut self, loaded: &Loaded) {
         (self.preferred, self.question) = (View::Story, None);
         if loaded.story(self.finding).is_some_and(|story| !self.is_in(&story)) {
             self.event = None;
@@ -165,7 +166,7 @@ impl State {
     }
 
     fn is_in(&self, story: &Story) -> bool {
-        self.event.is_none_or(|event| story.steps.iter().any(|step| step.event == event))
+        self.event.is_none() || (0..story.steps.len()).any(|row| self.is_step_selected(story, row))
     }
 }
 

@@ -22,13 +22,13 @@ pub(crate) struct Tabs {
     pinned: BTreeSet<Tab>,
     /// The tabs to bring to the front in the next frame. A view stands for the main view.
     pub(crate) raised: Vec<Tab>,
-    /// Whether the log hides the panels while it is the main view.
-    pub(crate) is_log_alone: bool,
+    /// Whether a wide main view hides the panels.
+    pub(crate) is_alone: bool,
 }
 
 impl Default for Tabs {
     fn default() -> Tabs {
-        Tabs { closed: BTreeSet::new(), pinned: BTreeSet::new(), raised: vec![Tab::Timeline], is_log_alone: true }
+        Tabs { closed: BTreeSet::new(), pinned: BTreeSet::new(), raised: vec![Tab::Timeline], is_alone: true }
     }
 }
 
@@ -42,9 +42,9 @@ impl Tabs {
 }
 
 impl State {
-    /// Whether the log has the whole window.
-    pub(crate) fn is_log_alone(&self, loaded: &Loaded) -> bool {
-        self.tabs.is_log_alone && self.main_view(loaded) == View::Log
+    /// Whether the main view has the whole window.
+    pub(crate) fn is_alone(&self, loaded: &Loaded) -> bool {
+        self.tabs.is_alone && self.main_view(loaded).is_wide()
     }
 
     /// Whether a window of this `height` has the tab. It may be behind another.
@@ -52,9 +52,11 @@ impl State {
         let is_closed = self.tabs.closed.contains(&tab);
         let is_pinned = self.tabs.pinned.contains(&tab);
         match tab {
-            Tab::Story | Tab::Timeline | Tab::Log => !is_closed || self.main_view(loaded).tab() == tab,
-            Tab::Comparison => !is_closed && loaded.run.twin().is_some(),
-            _ if self.is_log_alone(loaded) => false,
+            _ if !loaded.offers(tab) => false,
+            Tab::Story | Tab::Timeline | Tab::Log | Tab::Comparison => {
+                !is_closed || self.main_view(loaded).tab() == tab
+            }
+            _ if self.is_alone(loaded) => false,
             Tab::Findings => self.settings.findings,
             // The details of a finding are in the list of findings, while that is open.
             Tab::Details => self.settings.details && (is_pinned || self.event.is_some() || !self.settings.findings),
@@ -73,7 +75,7 @@ impl State {
     /// Whether the source pane is on, and something is selected for it.
     pub(crate) fn wants_source(&self, loaded: &Loaded) -> bool {
         let is_selected = self.event.is_some() || self.finding.is_some() || loaded.answers.list().is_some();
-        self.shows_source && is_selected && !self.is_log_alone(loaded)
+        self.shows_source && is_selected && !self.is_alone(loaded)
     }
 
     /// Once any file is found, the pane stays for every selection, so that the lanes keep their places.
@@ -97,7 +99,7 @@ impl State {
         self.tabs.pinned.insert(tab);
         self.tabs.raised.push(tab);
         let Some(view) = View::of(tab) else {
-            self.tabs.is_log_alone = false;
+            self.tabs.is_alone = false;
             let is_second_log = tab == Tab::LogByPeer && self.main_view(loaded) == View::Log;
             return if is_second_log { self.show(View::Timeline, loaded) } else { None };
         };
@@ -106,7 +108,7 @@ impl State {
         }
         let effect = self.show(view, loaded);
         // A click on a tab must not move the tab away from under the pointer.
-        self.tabs.is_log_alone = false;
+        self.tabs.is_alone = false;
         effect
     }
 
@@ -130,7 +132,7 @@ impl State {
         self.settings = Settings { findings, details, events, waiting, statistics, log, ..self.settings.clone() };
         self.cluster = None;
         self.shows_source = true;
-        self.tabs = Tabs { is_log_alone: false, ..Tabs::default() };
+        self.tabs = Tabs { is_alone: false, ..Tabs::default() };
     }
 
     fn set_open(&mut self, tab: Tab, is_open: bool) {

@@ -1,8 +1,11 @@
-//! Selects a line of the source pane, or one of a line's executions. Neither needs to have an event of its own.
+//! Selects a line of the source pane, one of a line's executions, or a statement of a story. None of them needs to have
+//! an event of its own.
 
+use peerscope_report::words::story::{self, Story};
 use peerscope_trace::model::EventId;
 
 use super::navigation::Step;
+use super::stepping::Stepped;
 use super::{Effect, Loaded, State};
 use crate::control::source::View;
 use crate::input::ask::counts::Counts;
@@ -16,13 +19,50 @@ pub(super) struct Visited {
     pub(super) src: String,
     /// The index of one execution in the list of that line, and its time.
     pub(super) execution: Option<(usize, i64)>,
+    /// The row of the statement in the finding's story.
+    pub(super) row: Option<usize>,
     pub(super) event: Option<EventId>,
 }
 
 impl State {
     /// Whether the source pane shows a line that the user chose, rather than that of an event or a statement.
     pub(crate) fn is_visiting(&self) -> bool {
-        self.visited.is_some()
+        self.visited.as_ref().is_some_and(|visited| visited.row.is_none())
+    }
+
+    /// The selected step of the finding's story, if it has no event of its own.
+    pub(crate) fn step_without_event(&self, loaded: &Loaded) -> Option<story::Step> {
+        let row = self.visited.as_ref()?.row?;
+        loaded.story(self.finding)?.steps.get(row).cloned()
+    }
+
+    /// Whether the step in this row of `story` is selected.
+    pub(crate) fn is_step_selected(&self, story: &Story, row: usize) -> bool {
+        let step = &story.steps[row];
+        match self.visited.as_ref().and_then(|visited| visited.row) {
+            Some(selected) => selected == row && step.actor().is_some(),
+            None => self.event == Some(step.event) && step.actor().is_none(),
+        }
+    }
+
+    /// Selects a statement or an operation of the finding's story. The timeline and the cluster state move to the last
+    /// event of its task before it.
+    pub(super) fn select_step(&mut self, row: usize, loaded: &Loaded) {
+        let Some(story) = loaded.story(self.finding) else { return };
+        let Some(step) = story.steps.get(row) else { return };
+        let (Some(task), Some(src)) = (step.actor(), step.src.clone()) else { return };
+        let before = self.place();
+        let events = loaded.run.trace().task_events(task);
+        let nearest = events.before(step.event).iter().next_back().or_else(|| events.iter().next());
+        self.select(loaded, nearest.unwrap_or(step.event), None);
+        // The story's file may be left over from another replay.
+        let is_recorded = |statement: &_| loaded.run.replay().is_some_and(|replay| replay.step(*statement).src == src);
+        self.stepped = step.statement().filter(is_recorded).map(|statement| Stepped { statement, event: self.event });
+        self.visited = Some(Visited { src, execution: None, row: Some(row), event: self.event });
+        self.moment = None;
+        self.touched = true;
+        self.went(loaded);
+        self.remember(before, Step::Large);
     }
 
     /// The test whose lines the source pane counts: that of the selection.
@@ -52,7 +92,7 @@ impl State {
     pub(super) fn select_line(&mut self, line: usize, loaded: &Loaded) {
         let Some(src) = self.source_location(loaded) else { return };
         let Some((file, _)) = split(&src) else { return };
-        self.visited = Some(Visited { src: format!("{file}:{line}"), execution: None, event: self.event });
+        self.visited = Some(Visited { src: format!("{file}:{line}"), execution: None, row: None, event: self.event });
     }
 
     /// Shows the source pane, which has the list, and the timeline, which has its marks.
@@ -104,7 +144,7 @@ impl State {
             self.center(loaded, place);
         }
         let src = list.listed.src.clone();
-        self.visited = Some(Visited { src, execution: Some((index, execution.ts)), event: self.event });
+        self.visited = Some(Visited { src, execution: Some((index, execution.ts)), row: None, event: self.event });
         self.stepped = None;
         self.moment = None;
         self.shows_source = true;

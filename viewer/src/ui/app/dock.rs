@@ -89,12 +89,12 @@ impl Dock {
     pub(super) fn show(
         &mut self,
         ui: &mut Ui,
-        is_log_alone: bool,
+        is_alone: bool,
         commands: &mut Vec<SourceCommand>,
         content: &mut dyn FnMut(&mut Ui, Tab),
     ) {
         let dragged = self.tree.dragged_id(ui.ctx());
-        let mut chrome = Chrome { content, closed: &self.closed, is_log_alone, commands, added: None };
+        let mut chrome = Chrome { content, closed: &self.closed, is_alone, commands, added: None };
         self.tree.ui(&mut chrome, ui);
         if let Some((tab, group)) = chrome.added
             && let Some(id) = self.tile(tab)

@@ -51,6 +51,9 @@ impl App {
     }
 
     fn selected_as_text(&self, loaded: &Loaded) -> Option<String> {
+        if let Some(step) = self.state.step_without_event(loaded) {
+            return Some(format!("{}\n{}\n", words::plain(&step.sentence()), step.src.unwrap_or_default()));
+        }
         if let Some(event) = self.state.event.filter(|event| event.index() < loaded.run.trace().len()) {
             return Some(loaded.run.facts(|facts| words::event_as_text(facts, loaded.scene.clock(), event)));
         }

@@ -5,7 +5,7 @@ use eframe::egui::{CentralPanel, Frame, Margin, Panel, Rect, ScrollArea, Ui};
 use super::dock::Dock;
 use super::welcome;
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
+use crate::control::source::{SourceCommand, View};
 use crate::control::state::{Loaded, State};
 use crate::control::tab::Tab;
 use crate::input::load::Progress;
@@ -13,7 +13,8 @@ use crate::input::search::Search;
 use crate::render::colors::Palette;
 use crate::render::story::Diagram;
 use crate::ui::panels::{
-    causes, cluster, details, events, findings, focus, log, source, statistics, story, toggles, twin, waiting,
+    causes, cluster, comparison, details, events, findings, focus, log, source, statistics, story, toggles, twin,
+    waiting,
 };
 use crate::ui::timeline;
 
@@ -44,9 +45,10 @@ pub(super) struct Panes<'a> {
 
 impl Panes<'_> {
     pub(super) fn show(mut self, ui: &mut Ui, dock: &mut Dock) -> Measured {
-        let is_log_alone = self.state.is_log_alone(self.loaded);
+        let is_alone = self.state.is_alone(self.loaded);
+        let is_all_log = is_alone && self.state.main_view(self.loaded) == View::Log;
         if let Some(explained) = &self.loaded.run.explained
-            && !is_log_alone
+            && !is_all_log
         {
             Panel::top("cause").show(ui, |ui| twin::cause(ui, explained, self.search.and_then(Search::cause)));
         }
@@ -57,7 +59,7 @@ impl Panes<'_> {
         let above_toggles = if dock.is_in_front(Tab::Log) { Some(Tab::Log) } else { diagram };
         let mut measured = Measured::default();
         let mut from_tabs = Vec::new();
-        dock.show(ui, is_log_alone, &mut from_tabs, &mut |ui, tab| {
+        dock.show(ui, is_alone, &mut from_tabs, &mut |ui, tab| {
             if self.has_toggles && above_toggles == Some(tab) {
                 let show = |ui: &mut Ui| toggles::show(ui, self.state, self.loaded, has_log, self.source_commands);
                 Panel::top("toggles").show(ui, show);
@@ -90,7 +92,7 @@ impl Panes<'_> {
     /// Draws one tab, and returns the area that a picture of it has.
     fn content(&mut self, ui: &mut Ui, tab: Tab, measured: &mut Measured) -> Rect {
         let Panes { state, loaded, .. } = *self;
-        if tab == Tab::Log && state.is_log_alone(loaded) {
+        if tab == state.main_view(loaded).tab() && state.is_alone(loaded) {
             details::below_log(ui, state, loaded, self.commands, self.source_commands);
         }
         let area = ui.available_rect_before_wrap();
@@ -101,7 +103,7 @@ impl Panes<'_> {
                 measured.strip = Some(timeline::show_all(ui, state, loaded, self.commands, self.source_commands));
             }
             Tab::Log | Tab::LogByPeer => log::show(ui, state, loaded, self.commands),
-            Tab::Comparison => twin::show(ui, state, loaded, self.commands),
+            Tab::Comparison => comparison::show(ui, state, loaded, self.commands, self.source_commands),
             Tab::Findings => self.findings(ui),
             Tab::Details if state.settings.findings => {
                 details::of_selected_event(ui, state, loaded, self.commands, self.source_commands);
@@ -131,7 +133,9 @@ impl Panes<'_> {
             return;
         };
         let diagram = Diagram::new(ui.painter(), &story, ui.available_size(), Palette::of(ui.visuals()));
-        let show = |ui: &mut Ui| story::show(ui, (&story, &diagram), self.state, self.loaded, self.commands);
+        let show = |ui: &mut Ui| {
+            story::show(ui, (&story, &diagram), self.state, self.loaded, self.commands, self.source_commands)
+        };
         CentralPanel::no_frame().show(ui, show);
     }
 

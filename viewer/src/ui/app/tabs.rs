@@ -30,9 +30,9 @@ impl App {
     /// Call it before a key toggles `tab`. If the tab is only out of sight, this shows it and returns `true`, and the key
     /// must not close it.
     pub(super) fn uncovers(&mut self, context: &Context, tab: Tab) -> bool {
-        let is_log_alone = self.loaded.as_ref().is_some_and(|loaded| self.state.is_log_alone(loaded));
+        let is_alone = self.loaded.as_ref().is_some_and(|loaded| self.state.is_alone(loaded));
         // The log in the whole window has the details below it.
-        let is_out_of_sight = self.dock.is_covered(tab) || is_log_alone && tab != Tab::Details;
+        let is_out_of_sight = self.dock.is_covered(tab) || is_alone && tab != Tab::Details;
         if is_out_of_sight {
             self.state.apply_source(&SourceCommand::Open(tab), self.loaded.as_ref());
             context.request_repaint();

@@ -5,6 +5,7 @@ mod event;
 mod finding;
 mod rows;
 mod run;
+mod statement;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -107,6 +108,10 @@ fn of_event(
     commands: &mut Vec<Command>,
     source_commands: &mut Vec<SourceCommand>,
 ) {
+    if let Some(step) = state.step_without_event(loaded) {
+        let subject = Id::unique(("statement", event, &step.src));
+        return scrolled(ui, subject, |ui| statement::show(ui, &step, event, loaded, commands, source_commands));
+    }
     scrolled(ui, Id::unique(("event", event)), |ui| {
         loaded.run.facts(|facts| event::show(ui, facts, event, state, loaded, commands, source_commands));
     });

@@ -274,18 +274,20 @@ fn gaps(ui: &mut Ui, report: &Report) {
     }
     ui.add_space(8.0);
     let reasons = report.not_checked();
-    ui.strong(format!("Coverage gaps ({})", reasons.len()));
-    for (gap, blind) in reasons.iter().take(MAX_ROWS) {
-        let whole = gap_text(gap, blind);
-        let mut job = LayoutJob::single_section(
-            format!("? {whole}"),
-            TextFormat::simple(FontId::proportional(12.0), ui.visuals().text_color()),
-        );
-        job.wrap.max_width = ui.available_width();
-        job.wrap.max_rows = GAP_ROWS;
-        ui.label(job).on_hover_text(format!("{whole}\n{}", words::plain(gap.advice)).trim_end());
-    }
-    rest(ui, reasons.len(), "reasons");
+    let title = RichText::new(format!("Coverage gaps ({})", reasons.len())).strong();
+    CollapsingHeader::new(title).id_salt("gaps").show(ui, |ui| {
+        for (gap, blind) in reasons.iter().take(MAX_ROWS) {
+            let whole = gap_text(gap, blind);
+            let mut job = LayoutJob::single_section(
+                format!("? {whole}"),
+                TextFormat::simple(FontId::proportional(12.0), ui.visuals().text_color()),
+            );
+            job.wrap.max_width = ui.available_width();
+            job.wrap.max_rows = GAP_ROWS;
+            ui.label(job).on_hover_text(format!("{whole}\n{}", words::plain(gap.advice)).trim_end());
+        }
+        rest(ui, reasons.len(), "reasons");
+    });
 }
 
 /// Formats a gap with its reason first, so that a long list of detectors cannot push the reason out of view.

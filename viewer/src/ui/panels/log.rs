@@ -8,17 +8,18 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
-use eframe::egui::{Align2, Color32, FontId, Galley, Id, Painter, Pos2, Rect, Ui, pos2, vec2};
+use eframe::egui::{Align2, Color32, FontId, Galley, Id, Label, Painter, Panel, Pos2, Rect, Ui, pos2, vec2};
 use peerscope_detect::facts::Facts;
 use peerscope_report::report::log::describe;
 use peerscope_report::words::field::topic;
 use peerscope_trace::model::{Dense, EventId, PeerId};
 use peerscope_trace::vocabulary::Kind;
 
-use super::events;
 use super::table::{List, MARKS, ROW, Row, Rows};
+use super::{events, prose};
 use crate::analysis::filter::{Facet, peer_name};
 use crate::control::command::Command;
+use crate::control::source::View;
 use crate::control::state::{Loaded, State};
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
@@ -81,6 +82,9 @@ impl Columns {
 
 /// Shows the log.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+    if state.main_view(loaded) == View::Log {
+        headline(ui, state, loaded);
+    }
     let (id, trace, area) = (ui.scope_id().with("log in columns"), loaded.run.trace(), Rows::area_in(ui));
     let palette = Palette::of(ui.visuals());
     ui.painter().rect_filled(ui.available_rect_before_wrap(), 0.0, palette.background());
@@ -109,6 +113,15 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
             page.row(ui, facts, Row { state, loaded, event }, (id.with(event.0), area), commands);
         }
     });
+}
+
+/// Shows the selected finding above the log. A failure is none of the user's lines, so the log itself may lack it.
+fn headline(ui: &mut Ui, state: &State, loaded: &Loaded) {
+    let Some(finding) = state.finding_note(loaded) else { return };
+    let color = Palette::of(ui.visuals()).severity(finding.severity);
+    let mut job = LayoutJob::default();
+    prose::append(&mut job, ui, &names::safe(&finding.title, names::MAX_TEXT), 13.0, color);
+    Panel::top("finding above the log").show(ui, |ui| ui.add(Label::new(job).truncate()));
 }
 
 /// The topics get a column if the user's lines have several.

@@ -1,4 +1,4 @@
-//! Shows a sequence diagram in place of the timeline. A click on a step selects its event.
+//! Shows a sequence diagram in place of the timeline. A click on a step selects its event or its statement.
 
 use eframe::egui::accesskit::Role;
 use eframe::egui::{
@@ -56,7 +56,7 @@ pub(crate) fn caption(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mu
 }
 
 /// Stores `value`, and returns whether it differs from that of the last frame.
-fn has_changed(ui: &Ui, name: &str, value: Id) -> bool {
+pub(super) fn has_changed(ui: &Ui, name: &str, value: Id) -> bool {
     ui.data_mut(|data| data.get_temp_mut_or_default::<Option<Id>>(Id::unique(name)).replace(value)) != Some(value)
 }
 
@@ -66,6 +66,7 @@ pub(crate) fn show(
     state: &State,
     loaded: &Loaded,
     commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
 ) {
     let palette = Palette::of(ui.visuals());
     let severity = state.finding_note(loaded).map_or(Severity::Info, |finding| finding.severity);
@@ -90,11 +91,12 @@ pub(crate) fn show(
             let area = Rect::from_x_y_ranges(0.0..=diagram.size.x, *row).translate(offset);
             let response = ui.interact(area, Id::unique(("step", index)), Sense::click());
             let label = || format!("step {}: {}", index + 1, words::plain(&step.sentence()));
-            response.widget_info(|| WidgetInfo::labeled(Role::Row, true, label()));
+            let is_selected = state.is_step_selected(story, index);
+            response.widget_info(|| WidgetInfo::selected(Role::Row, true, is_selected, label()));
             if step.kind == StepKind::Passing {
                 continue;
             }
-            if state.event == Some(step.event) {
+            if is_selected {
                 ui.painter().rect_stroke(area, 2.0, (1.0, palette.selection()), StrokeKind::Inside);
                 if is_newly_selected {
                     ui.scroll_to_rect(
@@ -104,7 +106,9 @@ pub(crate) fn show(
                 }
             }
             right_click::offer(&response, || Target::Event(step.event));
-            if response.clicked() {
+            if response.clicked() && step.actor().is_some() {
+                source_commands.push(SourceCommand::SelectStep(index));
+            } else if response.clicked() {
                 commands.push(Command::Select(step.event));
             }
         }
@@ -113,7 +117,7 @@ pub(crate) fn show(
 }
 
 /// Keeps the names of the lanes at the `top` of the view, with the roles whose labels have scrolled out of it.
-fn headings(ui: &Ui, (story, diagram): (&Story, &Diagram), offset: Vec2, top: f32) {
+pub(super) fn headings(ui: &Ui, (story, diagram): (&Story, &Diagram), offset: Vec2, top: f32) {
     let (painter, palette) = (ui.painter(), Palette::of(ui.visuals()));
     let edge = top + HEADING - 3.0;
     painter.rect_filled(Rect::from_x_y_ranges(ui.clip_rect().x_range(), top..=edge), 0.0, palette.background());

@@ -24,6 +24,8 @@ pub(crate) struct Row {
     pub(crate) src: String,
     pub(crate) code: String,
     pub(crate) facts: String,
+    /// Its step in the replay. The files of earlier releases lack it.
+    pub(crate) step: Option<u32>,
 }
 
 /// Writes the nearest places of `story`, which is about `trace`, as the contents of [`FILE`].
@@ -33,7 +35,7 @@ pub fn save(story: &Story, trace: &Trace, out: &mut dyn Write) -> io::Result<()>
     let rows = places.into_iter().filter_map(|place| {
         let event = trace.event(place.event?);
         let (src, code, facts) = (place.src.clone(), place.excerpt.clone()?, place.facts());
-        Some(Row { event: event.id().0, event_ts: event.ts(), src, code, facts })
+        Some(Row { event: event.id().0, event_ts: event.ts(), src, code, facts, step: Some(place.step) })
     });
     out.write_all(&serde_json::to_vec(&Vec::from_iter(rows))?)
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::select::Selection;
 use super::{StepKind, Stories, Story, links};
 use crate::facts::PeerStates;
-use crate::model::{Event, EventId};
+use crate::model::{Event, EventId, PeerId};
 use crate::words::plumbing::is_synchronization;
 use peerscope_format::vocabulary::Kind;
 
@@ -70,13 +70,25 @@ impl<'t> Stories<'_, 't> {
         }
         events.extend(target.map(|event| self.facts.trace().event(event)));
         events.extend(self.sends_of(&events));
+        Excerpt { story: self.of_events(&events, target, &[]).map(Arc::new), has_more, limit }
+    }
+
+    /// Draws exactly these `events`, unless there are none, and highlights `target`. Each of `peers` gets a lane.
+    #[doc(hidden, alias = "internal")]
+    pub fn of_events(&self, events: &[Event<'t>], target: Option<EventId>, peers: &[PeerId]) -> Option<Story> {
+        if events.is_empty() {
+            return None;
+        }
         let kind = |event: Event<'_>| match event {
             _ if Some(event.id()) == target => StepKind::Deciding,
             _ if self.plumbing.is_own_line(event) => StepKind::Log,
             _ => StepKind::Context,
         };
-        let arrange = || self.arrange(Selection::of_events(self, &events, kind), self.facts.trace().is_simulated());
-        Excerpt { story: (!events.is_empty()).then(arrange).map(Arc::new), has_more, limit }
+        let mut selection = Selection::of_events(self, events, kind);
+        for peer in peers {
+            selection.add_lane(*peer);
+        }
+        Some(self.arrange(selection, self.facts.trace().is_simulated()))
     }
 
     fn candidates(&self, subject: &Subject) -> Box<dyn Iterator<Item = Event<'t>> + '_> {
@@ -131,7 +143,8 @@ impl<'t> Stories<'_, 't> {
     }
 
     /// Whether `event` would bury the messages and log lines.
-    fn is_internal(&self, event: Event<'_>) -> bool {
+    #[doc(hidden, alias = "internal")]
+    pub fn is_internal(&self, event: Event<'_>) -> bool {
         match event.kind() {
             Some(Kind::Log) => !self.plumbing.is_own_line(event),
             Some(Kind::TimerSet | Kind::TimerStop | Kind::SpanEnter | Kind::SpanExit | Kind::ProcessEnd) => true,

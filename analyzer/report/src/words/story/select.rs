@@ -6,7 +6,7 @@ use super::lanes::{Lanes, MAX_LANES, Owner};
 use super::{Step, StepKind, Stories, links, protocol, text};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::registry;
-use crate::model::{Event, EventId, Trace};
+use crate::model::{Event, EventId, PeerId, Trace};
 use crate::report::twin::{Cause, CauseKind, Operation, Order};
 use crate::report::values::{self, diagram};
 use crate::report::{FindingNote, Report, WitnessNote};
@@ -98,6 +98,11 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         selection
     }
 
+    /// Gives `peer` a lane, even if it has no step.
+    pub(super) fn add_lane(&mut self, peer: PeerId) {
+        self.lanes.add(Owner::Peer(peer));
+    }
+
     /// Returns the steps in order, and their lanes.
     pub(super) fn finish(self) -> (Vec<Step>, Lanes) {
         let Selection { stories, trace, mut lanes, mut steps } = self;
@@ -130,6 +135,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             src: event.src().map(|src| safe(src, MAX_TEXT)),
             gap: None,
             actor: None,
+            statement: None,
         }
     }
 
@@ -190,6 +196,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
                 fields: safe(&row.facts, text::MAX_QUOTE),
                 src: Some(safe(&row.src, MAX_TEXT)),
                 actor: self.trace.event(EventId(row.event)).task(),
+                statement: row.step.map(values::StepId),
                 ..self.step(self.trace.event(EventId(row.event + 1)), StepKind::Statement)
             });
         }

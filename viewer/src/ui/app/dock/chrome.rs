@@ -8,7 +8,7 @@ use eframe::egui::{
 };
 use egui_tiles::{Behavior, ResizeState, SimplificationOptions, TabState, Tabs, TileId, Tiles, UiResponse};
 
-use crate::control::source::SourceCommand;
+use crate::control::source::{SourceCommand, View};
 use crate::control::tab::Tab;
 use crate::render::colors::Palette;
 
@@ -23,8 +23,8 @@ pub(super) struct Chrome<'a> {
     pub(super) content: &'a mut dyn FnMut(&mut Ui, Tab),
     /// The tabs that the `+` buttons offer.
     pub(super) closed: &'a [Tab],
-    /// Whether the log has the whole window.
-    pub(super) is_log_alone: bool,
+    /// Whether the main view has the whole window.
+    pub(super) is_alone: bool,
     pub(super) commands: &'a mut Vec<SourceCommand>,
     /// A tab that was chosen at the `+` of a group.
     pub(super) added: Option<(Tab, TileId)>,
@@ -101,13 +101,14 @@ impl Behavior<Tab> for Chrome<'_> {
     }
 
     fn top_bar_right_ui(&mut self, tiles: &Tiles<Tab>, ui: &mut Ui, _: TileId, group: &Tabs, _: &mut f32) {
-        if group.active.and_then(|front| tiles.get_pane(&front)) != Some(&Tab::Log) {
+        let front = group.active.and_then(|front| tiles.get_pane(&front));
+        if !front.copied().and_then(View::of).is_some_and(View::is_wide) {
             return;
         }
-        let title = if self.is_log_alone { "Show the other panels" } else { "Use the whole window" };
+        let title = if self.is_alone { "Show the other panels" } else { "Use the whole window" };
         ui.add_space(4.0);
         if ui.small_button(RichText::new(title).size(12.0)).on_hover_cursor(CursorIcon::Default).clicked() {
-            self.commands.push(SourceCommand::LogAlone(!self.is_log_alone));
+            self.commands.push(SourceCommand::Alone(!self.is_alone));
         }
     }
 

@@ -139,7 +139,7 @@ fn head(ui: &mut Ui, facts: &Facts<'_>, clock: Clock, event: EventId) {
 }
 
 /// Shows the location and its line, and returns whether the user asked to open it.
-fn source(ui: &mut Ui, loaded: &Loaded, src: Option<&str>) -> bool {
+pub(super) fn source(ui: &mut Ui, loaded: &Loaded, src: Option<&str>) -> bool {
     let Some(src) = src.map(|src| names::safe(src, 300)) else { return false };
     ui.add_space(4.0);
     let mut wants_editor = false;
@@ -219,7 +219,7 @@ fn one_way(event: EventId, facts: &Facts<'_>, loaded: &Loaded) -> Vec<(String, E
 }
 
 /// Shows a clickable row for a related event: the relation `what`, its time, author and description.
-fn link(
+pub(super) fn link(
     ui: &mut Ui,
     facts: &Facts<'_>,
     clock: Clock,

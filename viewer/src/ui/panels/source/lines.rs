@@ -44,6 +44,8 @@ struct Shown {
     /// The scene's version, the file, the line, the statement and the execution.
     selection: (u64, String, usize, Option<StepId>, Option<usize>),
     size: Vec2,
+    /// The pane's place in the window. Each place has a scroll position of its own.
+    place: Option<Id>,
     /// The rows that were visible, counted from 0.
     visible: Range<usize>,
     statements: Statements,
@@ -114,7 +116,11 @@ impl<'a> Lines<'a> {
         // A line that was just clicked must stay under the pointer.
         let is_clicked = state.is_visiting() && execution.is_none();
         let is_under_pointer = is_clicked && shown.selection.1 == name && shown.visible.contains(&shown.row_of(line));
-        let needs_scrolling = shown.size.y != size.y || is_new && !is_in_view && !is_under_pointer;
+        let place = Some(ui.scope_id());
+        let has_moved = shown.place != place || shown.size.y != size.y;
+        // In another width, other lines get a row for their values.
+        let may_be_hidden = is_new || shown.size.x != size.x;
+        let needs_scrolling = has_moved || may_be_hidden && !is_in_view && !is_under_pointer;
         let finding = loaded.report.as_ref().and_then(|report| report.findings.get(state.finding?));
         let finding = finding.filter(|_| !file.is_changed);
         let is_line_stale = file.is_changed && !state.is_visiting();
@@ -127,7 +133,7 @@ impl<'a> Lines<'a> {
             is_line_stale,
             has_count_column,
             counts,
-            shown: Shown { selection, size, ..shown },
+            shown: Shown { selection, size, place, ..shown },
             needs_scrolling,
         }
     }

@@ -1,0 +1,41 @@
+//! What a file opens on, in a window of 1280 × 720.
+
+use super::common::{Folder, TWO_LEADERS, Viewer};
+
+/// The output of a lab's test, in which three peers store 100 entries each.
+fn lab_log(ending: &str) -> Viewer {
+    let line =
+        |number: usize| format!("{:06} LOG1 S{} stores entry {}\n", 10 * number + 10, number % 3, number / 3 + 1);
+    let log = format!("Test: basic (3A) ...\n{}{ending}", String::from_iter((0..300).map(line)));
+    let mut viewer = Viewer::of_size([1280.0, 720.0]);
+    viewer.load(&[&Folder::new().file("raft.log", log)], None);
+    viewer.settle();
+    viewer
+}
+
+fn has_row(viewer: &Viewer, end: &str) -> bool {
+    viewer.rows().iter().any(|row| row.ends_with(end))
+}
+
+#[test]
+fn the_log_of_a_passing_test_opens_at_its_start_with_a_column_for_each_peer() {
+    let viewer = lab_log("  ... Passed --   3.0  3  100   2000    3\nPASS\nok  \t6.5840/raft\t3.1s\n");
+    assert!(has_row(&viewer, "stores entry 1") && viewer.rows().len() > 20, "{:?}", viewer.rows());
+    for peer in 0..3 {
+        assert!(viewer.rows().iter().any(|row| row.starts_with(&format!("peer {peer}: "))));
+    }
+}
+
+#[test]
+fn the_log_of_a_failed_test_opens_at_the_failure() {
+    let viewer = lab_log("--- FAIL: TestBasic3A (3.00s)\n    test_test.go:40: no agreement\nFAIL\nexit status 1\n");
+    assert!(has_row(&viewer, "stores entry 100") && !has_row(&viewer, "stores entry 1"), "{:?}", viewer.rows());
+    assert!(viewer.shows("failed: test_test.go:40: no agreement"));
+}
+
+#[test]
+fn a_proved_bug_opens_on_its_story_even_if_there_are_log_lines() {
+    let line = r#"{"ts":99999999,"peer":0,"kind":"log","msg":"hello"}"#;
+    let viewer = Viewer::laptop(&format!("{TWO_LEADERS}{line}\n"));
+    assert!(viewer.shows("step 1: ") && !viewer.shows("peer 0: hello"));
+}
