@@ -59,7 +59,7 @@ pub fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     }
     if coverage.ends_early {
         let was_stopped = |source: &Source| source.header.stopped().is_some_and(|it| it.why != StopReason::Observed);
-        let are_logs = facts.trace().sources().iter().all(|source| source.header.meta("imported").is_some());
+        let are_logs = facts.trace().sources().iter().all(|source| source.is_imported());
         gaps.push(Gap::everywhere(if are_logs {
             LOG_ENDS
         } else if facts.trace().sources().iter().any(was_stopped) {

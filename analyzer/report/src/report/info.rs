@@ -67,7 +67,7 @@ impl Info {
         let facts = Facts::new(trace, problems);
         let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
         // A log's clock may count from midnight.
-        let are_logs = trace.sources().iter().all(|source| source.header.meta("imported").is_some());
+        let are_logs = trace.sources().iter().all(|source| source.is_imported());
         let (mut ns, mut start) = (0, None);
         for event in trace.events() {
             *kinds.entry(event.kind_name()).or_insert(0) += 1;

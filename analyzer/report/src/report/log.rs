@@ -201,7 +201,7 @@ fn describe_with_arguments(event: Event<'_>) -> String {
     let Body::Log(line) = event.body() else { return text };
     let (Some(msg), Some(arguments)) = (line.msg, line.args) else { return text };
     // An imported line has its fields in its text. Those of a service's step are for detectors.
-    let is_imported = event.trace().source(event.source()).header.meta("imported").is_some();
+    let is_imported = event.trace().source(event.source()).is_imported();
     if is_imported && text.contains('=') || event.topic() == Some("service") {
         return text;
     }

@@ -43,7 +43,7 @@ pub(super) const CHECKABLE_EVENTS: &str = "checkable events";
 
 /// [`CHECKABLE_EVENTS`], if the trace has none.
 pub(super) fn checkable_events(trace: &Trace) -> Option<&'static str> {
-    let is_imported = trace.sources().iter().all(|source| source.header.meta("imported").is_some());
+    let is_imported = trace.sources().iter().all(|source| source.is_imported());
     let has_some = trace.events().any(|event| match event.kind() {
         None | Some(Kind::Log | Kind::Lost | Kind::ProcessEnd | Kind::TestBegin | Kind::TestPhase) => false,
         Some(Kind::OpCall | Kind::OpReturn) => {

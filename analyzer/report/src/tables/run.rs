@@ -78,7 +78,7 @@ fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
                 let mut test =
                     open.remove(&key).unwrap_or_else(|| new(event.test(), first.unwrap_or(event.id()), end.name));
                 // The verdict in a log knows more than the banner and the timestamps before it.
-                if trace.source(event.source()).header.meta("imported").is_some() {
+                if trace.source(event.source()).is_imported() {
                     test.name = end.name.map(Id::Text).or(test.name);
                     test.reported_ns = event.field("seconds").map(|seconds: f64| (seconds * 1e9).round() as u64);
                 }

@@ -30,7 +30,7 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
 
 /// Appends the fields that the program has named itself to the `text` of `event`, unless that shows them already.
 pub fn with_own_fields(text: String, event: Event<'_>) -> String {
-    let is_imported = event.trace().source(event.source()).header.meta("imported").is_some();
+    let is_imported = event.trace().source(event.source()).is_imported();
     let template = match event.body() {
         _ if event.kind().is_none() => return text,
         Body::Fault(_) => return text,

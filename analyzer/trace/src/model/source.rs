@@ -38,6 +38,12 @@ impl Source {
         matches!(self.header.meta("language"), Some(Value::Text(language)) if language == "go")
     }
 
+    /// Whether it was converted from another format, such as a log.
+    #[doc(hidden, alias = "internal")]
+    pub fn is_imported(&self) -> bool {
+        self.header.meta("imported").is_some()
+    }
+
     /// Whether it is marked as a lab of the course.
     #[doc(hidden, alias = "internal")]
     pub fn is_lab(&self) -> bool {

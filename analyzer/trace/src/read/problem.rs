@@ -28,7 +28,7 @@ pub struct Problem {
 /// know that, but the file is complete.
 #[doc(hidden, alias = "internal")]
 pub fn is_end_of_server_log(trace: &Trace, problem: &Problem) -> bool {
-    let is_log = problem.source.is_some_and(|source| trace.source(source).header.meta("imported").is_some());
+    let is_log = problem.source.is_some_and(|source| trace.source(source).is_imported());
     is_log && problem.kind == ProblemKind::CutOff && trace.events_of(&[Kind::TestBegin, Kind::TestEnd]).next().is_none()
 }
 

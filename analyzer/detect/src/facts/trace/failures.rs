@@ -55,7 +55,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
                     panic.filter(|it| it.test() == end.test() && why.is_none_or(|why| why.contains(message(*it))));
                 let mut name = end.test().map(|test| trace.tests().name(test)).or(body.name.map(Cow::from));
                 // In the log of a lab, a test begins with a banner. Only its verdict has the name that `go test -run` takes.
-                if trace.source(end.source()).header.meta("imported").is_some() {
+                if trace.source(end.source()).is_imported() {
                     name = body.name.map(Cow::from).or(name);
                 }
                 let is_reported = |assertion: &Event<'_>| assertion.id() < end.id() && assertion.src() == end.src();

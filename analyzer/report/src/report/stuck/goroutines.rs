@@ -37,7 +37,7 @@ pub(super) fn is_goroutine(event: Event<'_>) -> bool {
 }
 
 pub(super) fn dumps(trace: &Trace, at: EventId) -> Vec<Dump> {
-    if trace.sources().iter().all(|source| source.header.meta("imported").is_none()) {
+    if trace.sources().iter().all(|source| !source.is_imported()) {
         return Vec::new();
     }
     let mut dumps: BTreeMap<_, (Option<u64>, Dump)> = BTreeMap::new();
