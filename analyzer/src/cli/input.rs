@@ -62,8 +62,7 @@ pub(crate) fn open_even_if_empty(paths: &[PathBuf], settings: &Settings) -> Resu
 
 /// Prints the trace's read problems to stderr, for commands whose output has no section for them.
 pub(crate) fn mention(trace: &Trace, problems: &[Problem]) {
-    let mut problems = unexpected_problems(trace, problems);
-    problems.retain(|problem| !read::is_end_of_server_log(trace, problem));
+    let problems = unexpected_problems(trace, problems);
     let words = |problem: &Problem| {
         let file = problem.source.map_or_else(String::new, |source| format!("{}: ", trace.source(source).name));
         format!("{file}{}: {}", problem.kind.name(), problem.detail)

@@ -43,7 +43,7 @@ pub use self::listing::{RunFiles, list_runs};
 pub use self::of_test::{OfTest, Own};
 pub use self::outline::Outline;
 pub use self::outline::outline_of_images;
-pub use self::problem::{Error, Problem, ProblemKind, is_end_of_server_log};
+pub use self::problem::{Error, Problem, ProblemKind};
 pub use self::progress::{Progress, Stage};
 use self::scan::Scan;
 pub use self::slots::slots;

@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 
 use peerscope_detect::facts::Facts;
 use peerscope_report::report::twin::Flaky;
+use peerscope_report::report::unexpected_problems;
 use peerscope_report::report::values::Replay;
 use peerscope_report::words::filter::Texts;
 use peerscope_report::words::plumbing::Plumbing;
@@ -58,6 +59,7 @@ pub struct Run {
     texts: OnceLock<Texts>,
     details: OnceLock<Details>,
     has_own_lines: OnceLock<bool>,
+    unexpected: OnceLock<Vec<Problem>>,
     /// The cause, if the run is a flaky failure.
     pub(crate) explained: Option<Flaky>,
     pub(crate) compared: Option<Compared>,
@@ -67,13 +69,19 @@ impl Run {
     /// Wraps `trace` and the `problems` found while reading it. Facts are computed later, on demand.
     pub fn new(trace: Trace, problems: Vec<Problem>) -> Run {
         let cell = Cell::new(Read { trace, problems }, |read| Facts::new(&read.trace, &read.problems));
-        let (idle, classes, texts, details) = Default::default();
-        Run { cell, idle, classes, texts, details, has_own_lines: OnceLock::new(), explained: None, compared: None }
+        let (idle, classes, texts, details, has_own_lines, unexpected) = Default::default();
+        Run { cell, idle, classes, texts, details, has_own_lines, unexpected, explained: None, compared: None }
     }
 
     /// The trace.
     pub fn trace(&self) -> &Trace {
         &self.cell.borrow_owner().trace
+    }
+
+    /// The problems that the user should know of. The log of a server, for example, is complete without an end.
+    pub(crate) fn unexpected_problems(&self) -> &[Problem] {
+        self.unexpected
+            .get_or_init(|| unexpected_problems(self.trace(), self.problems()).into_iter().cloned().collect())
     }
 
     /// The problems found while reading the trace.

@@ -91,8 +91,10 @@ fn see_who_held_a_lock() {
     viewer.tab("Timeline");
     let lane = viewer.0.get_by_label_contains("lane task 3").rect();
     right_click_at(&mut viewer, pos2(900.0, lane.center().y));
-    viewer.click("Go to the holder: task 1");
-    assert_eq!(viewer.app().state.event, Some(EventId(0)));
+    let [longest, first] = [2, 1].map(|task| viewer.0.get_by_label_contains(&format!("holder: task {task}")).rect());
+    assert!(longest.top() < first.top());
+    viewer.click("Go to the holder: task 2");
+    assert_eq!(viewer.app().state.event, Some(EventId(3)));
 }
 
 #[test]

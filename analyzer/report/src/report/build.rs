@@ -149,12 +149,18 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible
     }
 }
 
-/// Omits the missing end of each Go process that its tester killed on purpose. Go's recorder has no buffer, so nothing
-/// is lost.
+/// Omits the missing end of each file that is complete without one.
 #[doc(hidden)]
 pub fn unexpected_problems<'p>(trace: &Trace, problems: &'p [Problem]) -> Vec<&'p Problem> {
     let killed = killed_processes(trace);
-    let is_whole = |source| killed.contains(&source) && trace.source(source).is_go();
+    let has_tests = trace.events_of(&[Kind::TestBegin, Kind::TestEnd]).next().is_some();
+    let is_whole = |source| {
+        // Go's recorder has no buffer, so nothing is lost if the tester kills a process.
+        let is_killed_go = killed.contains(&source) && trace.source(source).is_go();
+        // A server never logs its exit. The detectors that need one report a gap.
+        let is_log_of_server = trace.source(source).is_imported() && !has_tests;
+        is_killed_go || is_log_of_server
+    };
     problems.iter().filter(|it| it.kind != ProblemKind::CutOff || !it.source.is_some_and(is_whole)).collect()
 }
 

@@ -6,10 +6,9 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire;
 
-use crate::model::{SourceId, Trace};
+use crate::model::SourceId;
 
 /// Damaged or missing data in a trace that could still be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,14 +21,6 @@ pub struct Problem {
     pub offset: Option<u64>,
     /// A description of the problem and its effect.
     pub detail: String,
-}
-
-/// Whether `problem` only says that a log without tests shows no exit, which a server's log never does. Detectors must
-/// know that, but the file is complete.
-#[doc(hidden, alias = "internal")]
-pub fn is_end_of_server_log(trace: &Trace, problem: &Problem) -> bool {
-    let is_log = problem.source.is_some_and(|source| trace.source(source).is_imported());
-    is_log && problem.kind == ProblemKind::CutOff && trace.events_of(&[Kind::TestBegin, Kind::TestEnd]).next().is_none()
 }
 
 /// The kind of a [`Problem`].

@@ -3,6 +3,7 @@
 //! There are three sources: `lost` events, damaged or full files, and a trace that ends before the program did.
 
 use peerscope_detect::facts::Facts;
+use peerscope_report::report::unexpected_problems;
 use peerscope_trace::model::{Dense, Event, Trace};
 use peerscope_trace::read::ProblemKind;
 use peerscope_trace::vocabulary::{Body, Kind};
@@ -93,7 +94,7 @@ fn gap_at_end(facts: &Facts<'_>, span: Span) -> Option<Missing> {
 fn words(facts: &Facts<'_>, of_kind: impl Fn(ProblemKind) -> Option<&'static str>) -> Vec<String> {
     let several = facts.trace().sources().len() > 1;
     let mut why: Vec<String> = Vec::new();
-    for problem in facts.problems() {
+    for problem in unexpected_problems(facts.trace(), facts.problems()) {
         let Some(words) = of_kind(problem.kind) else { continue };
         let words = match problem.source.as_ref().filter(|_| several) {
             Some(source) => format!("{}: {words}", shown(&facts.trace().source(*source).name)),

@@ -4,7 +4,6 @@ use eframe::egui::containers::menu::menu_style;
 use eframe::egui::{
     Align, Context, Id, LayerId, Layout, Popup, PopupAnchor, PopupKind, Pos2, ScrollArea, SetOpenCommand, TextWrapMode,
 };
-use peerscope_detect::facts::WaitOn;
 use peerscope_report::words::field::topic;
 use peerscope_trace::model::{Dense, EventId};
 
@@ -147,12 +146,11 @@ fn of_event(event: EventId, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
 fn holders(event: EventId, loaded: &Loaded) -> Vec<Entry> {
     loaded.run.facts(|facts| {
         let Some(wait) = facts.waits().began_at(event) else { return Vec::new() };
-        let WaitOn::Lock(lock) = wait.on else { return Vec::new() };
         let entry = |acquire: EventId| {
             let title = format!("Go to the holder: {}", names::author(facts.trace(), acquire));
             (title, vec![Action::Command(Command::Select(acquire))])
         };
-        facts.holds().holders_at(lock, wait.begin).take(MAX_HOLDERS).map(|hold| entry(hold.acquire)).collect()
+        facts.holders(&wait).all.iter().take(MAX_HOLDERS).map(|holder| entry(holder.hold.acquire)).collect()
     })
 }
 

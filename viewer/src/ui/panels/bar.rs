@@ -329,7 +329,7 @@ fn chips(ui: &mut Ui, loaded: &Loaded, commands: &mut Vec<Command>) {
             commands.push(Command::Select(*first));
         }
     }
-    let problems = loaded.run.problems();
+    let problems = loaded.run.unexpected_problems();
     if let Some(first) = problems.first() {
         let more = if problems.len() > 1 { format!(" and {} more", problems.len() - 1) } else { String::new() };
         let chip =

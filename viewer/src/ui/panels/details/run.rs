@@ -48,7 +48,7 @@ pub(super) fn show(ui: &mut Ui, loaded: &Loaded, lists_detectors: bool) {
         }
     }
     more(ui, trace.sources().len());
-    let problems = loaded.run.problems();
+    let problems = loaded.run.unexpected_problems();
     if !problems.is_empty() {
         heading(ui, "Trace problems");
         for problem in problems.iter().take(MAX_LISTED) {
