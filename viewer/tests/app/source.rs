@@ -88,7 +88,8 @@ fn a_run_leads_to_its_detailed_replay_where_keys_step() {
 /// Whether the source pane is at `src`, and the number of that line is painted in full.
 fn shows_line(viewer: &Viewer, src: &str) -> bool {
     let (_, line) = src.split_once(':').expect("file:line");
-    let Some(row) = viewer.0.query_by_label(&format!("line {line}")) else { return false };
+    let label = format!("line {line}");
+    let Some(row) = viewer.0.query_by_label(&label) else { return false };
     let is_painted = viewer.0.output().shapes.iter().any(|clipped| match &clipped.shape {
         eframe::egui::Shape::Text(text) if text.galley.text() == line => {
             let rect = text.visual_bounding_rect();

@@ -132,7 +132,7 @@ pub(super) fn has_invalid_key(record: &Record<'_>) -> bool {
 }
 
 /// Whether enough of the lines of a text begin with a peer for it to be a log.
-pub(super) fn are_named_in(head: &str) -> bool {
+pub(crate) fn are_named_in(head: &str) -> bool {
     let lines = || head.lines().map(str::trim).filter(|line| !line.is_empty());
     let named = lines().filter(|line| guess::subject(line).is_some()).count();
     named >= 2 && 5 * named >= lines().count()

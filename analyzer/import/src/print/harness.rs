@@ -58,10 +58,11 @@ fn marker(line: &str) -> Option<Marker<'_>> {
 }
 
 /// How long a test took, from `--- FAIL: TestA (6.83s)`, `... Passed --  4.8  3` or `... Passed --  time  4.8s`.
-fn seconds(line: &str) -> Option<f64> {
+fn duration_ms(line: &str) -> Option<u64> {
     let mut words = line.split_whitespace().skip(3);
     let number = words.find(|word| word.starts_with(|c: char| c == '(' || c.is_ascii_digit()))?;
-    number.trim_matches(['(', ')', 's']).parse().ok().filter(|seconds: &f64| seconds.is_finite() && *seconds >= 0.0)
+    let seconds: f64 = number.trim_matches(['(', ')', 's']).parse().ok()?;
+    (seconds.is_finite() && seconds >= 0.0).then(|| (seconds * 1e3).round() as u64)
 }
 
 pub(super) fn is_marker(line: &str) -> bool {
@@ -189,13 +190,13 @@ impl Harness {
                 self.begin(name, State::InBanner, test, out);
             }
             Some(Marker::BannerPassed) if self.state == State::InBanner => {
-                self.end(test.clone(), None, "pass", seconds(line), out);
+                self.end(test.clone(), None, "pass", duration_ms(line), out);
                 self.state = State::BetweenTests;
             }
             Some(Marker::End(name, verdict)) => {
                 let scope = if self.runs.0.contains_key(name) { Some(self.runs.scope(name)) } else { test.clone() };
                 let next = if self.state == State::Idle { State::Idle } else { State::BetweenTests };
-                self.end(scope, Some(name), verdict, seconds(line), out);
+                self.end(scope, Some(name), verdict, duration_ms(line), out);
                 self.state = next;
             }
             Some(Marker::SuiteEnd(false)) if !self.failed => {
@@ -207,7 +208,7 @@ impl Harness {
             }
             Some(Marker::Summary(name)) if !self.failed_names.contains(name) => {
                 self.reasons.clear();
-                self.end(None, Some(name), "fail", seconds(line), out);
+                self.end(None, Some(name), "fail", duration_ms(line), out);
             }
             Some(Marker::SuiteEnd(true) | Marker::Summary(_)) => {}
             _ => return false,
@@ -257,14 +258,14 @@ impl Harness {
         scope: Option<String>,
         name: Option<&str>,
         verdict: &str,
-        seconds: Option<f64>,
+        duration_ms: Option<u64>,
         out: &mut Output,
     ) {
         let name = name.or(scope.as_deref());
         let mut event =
             json!({"kind": "test.end", "test": scope, "name": name, "verdict": verdict, "line": out.line()});
-        if let Some(seconds) = seconds {
-            event["seconds"] = seconds.into();
+        if let Some(duration_ms) = duration_ms {
+            event["duration_ms"] = duration_ms.into();
         }
         let reason = self.reasons.remove(&scope);
         self.state = State::Idle;

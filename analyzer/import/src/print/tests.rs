@@ -272,6 +272,6 @@ fn a_failed_test_has_its_go_name_its_duration_and_its_first_failure() {
     ] {
         let mut events = import(&FORMAT, &format!("{start}\n--- FAIL: TestA4B (6.83s)\n{messages}\n")).0;
         events.retain(|event| event["kind"] == "test.end");
-        assert_eq!(columns(&events, &["name", "seconds", "src", "why"]), json!([["TestA4B", 6.83, "a.go:4", why]]));
+        assert_eq!(columns(&events, &["name", "duration_ms", "src", "why"]), json!([["TestA4B", 6830, "a.go:4", why]]));
     }
 }

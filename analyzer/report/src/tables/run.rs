@@ -80,7 +80,7 @@ fn tests<'t>(facts: &Facts<'t>) -> Vec<Test<'t>> {
                 // The verdict in a log knows more than the banner and the timestamps before it.
                 if trace.source(event.source()).is_imported() {
                     test.name = end.name.map(Id::Text).or(test.name);
-                    test.reported_ns = event.field("seconds").map(|seconds: f64| (seconds * 1e9).round() as u64);
+                    test.reported_ns = event.field("duration_ms").map(|ms: u64| ms.saturating_mul(1_000_000));
                 }
                 rows.push(Test { verdict: end.verdict, reason: end.why, end: Some(event.id()), ..test });
             }

@@ -56,7 +56,8 @@ fn read(opened: Opened, path: &Path, all: &[PathBuf], rules: &[Rule], progress: 
         convert(format, buffered(file), origin, rules)?
     } else {
         // Events may start after any amount of other output, so only a file without any is a bare log.
-        match json::read(&mut buffered(&mut file)) {
+        let read = json::read(&mut buffered(&mut file));
+        match read {
             Ok(read) => native(read),
             Err(error) => {
                 let origin = Origin::new(path, all);

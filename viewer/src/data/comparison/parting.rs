@@ -59,8 +59,8 @@ impl Parting {
         let mut lanes: BTreeMap<String, Lane> = BTreeMap::new();
         // Walking both runs at once stops at the first difference, however long they are.
         for index in 0..steps[0].len().max(steps[1].len()) {
-            for side in 0..2 {
-                let Some(&event) = steps[side].get(index) else { continue };
+            for (side, steps) in steps.iter().enumerate() {
+                let Some(&event) = steps.get(index) else { continue };
                 let name = lane(side, event);
                 let own = lanes.entry(name.clone()).or_default();
                 match own.pair(side, event) {

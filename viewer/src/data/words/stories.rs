@@ -281,7 +281,6 @@ fn overtaken(facts: &Facts<'_>, hold: &Hold, grant: EventId) -> Vec<String> {
 /// Lists the tasks that waited for the lock during `hold`. They either acquired it later, or are still waiting when the
 /// trace ends.
 fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
-    let trace = facts.trace();
     let mut waiting: Vec<TaskId> = Vec::new();
     let over = |event: EventId| hold.release.is_some_and(|release| event > release);
     let later = facts.holds().after(hold.acquire);

@@ -107,7 +107,7 @@ fn dropped_load_does_not_wake_the_ui() {
     let job = Job { shared: Arc::default(), send, wake: Box::new(move || *count.lock().expect("not poisoned") += 1) };
     drop(Loading { steps, shared: Arc::clone(&job.shared) });
     assert!(job.shared.reading.is_stopped());
-    job.run(|job| job.load(&[PathBuf::from("never-read.jsonl")], None, Axis::Real, true));
+    job.run(|job| job.load(&[PathBuf::from("never-read.jsonl")], &[], None, Axis::Real, true));
     assert_eq!(*woken.lock().expect("not poisoned"), 0);
 }
 
@@ -121,7 +121,7 @@ fn canceled_check_sends_no_report() {
     let other = Arc::clone(&shared);
     // Cancel on the first step, as if the user had opened another file.
     let job = Job { shared, send, wake: Box::new(move || other.reading.stop()) };
-    job.run(|job| job.load(&[path], None, Axis::Real, true));
+    job.run(|job| job.load(&[path], &[], None, Axis::Real, true));
     let steps: Vec<Step> = steps.iter().collect();
     assert!(matches!(&steps[..], [Step::Opened(..)]), "{} steps", steps.len());
 }

@@ -71,7 +71,7 @@ pub(crate) fn show(
         let area = ScrollArea::both().auto_shrink(false).animated(false).vertical_scroll_offset(scroll);
         let top = ui.cursor().top();
         let shown = area.show(&mut ui, |ui| half.diagram(ui, top, level, height, state, commands));
-        scroll = shown.state.offset.y;
+        scroll = shown.state.clamped_offset().y;
     }
     if scroll != before {
         // The first diagram follows the second in the next frame.

@@ -1,4 +1,4 @@
-//! A virtualized list with one row per event, on which the event table and the log are built.
+//! A virtualized list with one row per event, on which the event table, the log and the executions are built.
 //!
 //! It stores only the index of the first visible row and lays out only the rows that fit, so ten million events cost as
 //! much as twenty. An egui scroll area would be 180 million points high, and its `f32` offset would move in steps of 16
@@ -114,6 +114,18 @@ impl Rows {
         None
     }
 
+    /// Takes the remaining space of `ui` for `len` rows. `wanted` is a version of the list and a row, which is scrolled
+    /// into view whenever either changes.
+    pub(super) fn around(ui: &mut Ui, id: Id, len: usize, wanted: (u64, usize)) -> Rows {
+        Rows::scrolled(ui, id, len, &|_| ROW, |place, extent| {
+            let before = place.wanted.replace(wanted);
+            let is_visible = before.is_some_and(|it| it.0 == wanted.0) && extent.shows(place.first, wanted.1);
+            if before != Some(wanted) && !is_visible {
+                place.first = extent.first_up_to(wanted.1, 0.35);
+            }
+        })
+    }
+
     /// Scrolls by `follow`, and then by the user's input.
     fn scrolled(
         ui: &mut Ui,
@@ -146,7 +158,12 @@ impl Rows {
 
     /// The visible events of `list`, each with the rectangle of its row.
     pub(super) fn events(&self, list: List<'_>) -> impl Iterator<Item = (EventId, Rect)> {
-        self.visible.iter().copied().map(move |(row, area)| (list.event(row), area))
+        self.lines().map(move |(row, area)| (list.event(row), area))
+    }
+
+    /// The indexes of the visible rows, each with its rectangle.
+    pub(super) fn lines(&self) -> impl Iterator<Item = (usize, Rect)> {
+        self.visible.iter().copied()
     }
 }
 
@@ -159,6 +176,8 @@ struct Place {
     rest: f32,
     /// The state that the list last scrolled to.
     followed: Option<Followed>,
+    /// The same for [`Rows::around`].
+    wanted: Option<(u64, usize)>,
 }
 
 impl Place {
