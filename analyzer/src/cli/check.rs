@@ -5,6 +5,7 @@ use std::mem::{self, ManuallyDrop};
 use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
+use peerscope_analyzer::detect::registry;
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::html::Page;
 use peerscope_analyzer::read::{self, Reading};
@@ -160,7 +161,10 @@ fn check(
         input::say(&[format!("ignored: {error}")]);
     }
     flaky.iter().for_each(|flaky| flaky.explain(&mut report));
-    if invocation.detail.verbose {
+    // A rule says only what is wrong. The messages that led to it are its explanation.
+    let is_rule_first =
+        report.groups().first().is_some_and(|group| registry::find(report.findings[group.shown].detector).is_none());
+    if invocation.detail.verbose || is_rule_first {
         crate::words::story::Stories::new(&facts).annotate(&mut report);
     }
     if let Some(page) = page {

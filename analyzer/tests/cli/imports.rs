@@ -240,3 +240,18 @@ fn vector_clocks_order_the_lines_of_several_files() {
     let places = ["ping", "msg.send", "msg.recv", "pong"].map(|text| out.find(text));
     assert!(places[0].is_some() && places.is_sorted(), "{out}");
 }
+
+#[test]
+fn the_report_of_a_rule_has_the_message_between_its_lines() {
+    let folder = Folder::new();
+    let rule = "[[rule]]\nname = \"one-decision\"\neach = \"topic:decide\"\nper = [\"txn\"]\nsame = \"commit\"\n";
+    let events = r#"
+        {"ts":1,"peer":0,"task":1,"kind":"log","topic":"decide","msg":"yes","args":{"txn":1,"commit":true}}
+        {"ts":2,"peer":0,"task":1,"kind":"chan.sent","chan":"orders","seq":1}
+        {"ts":3,"peer":1,"task":2,"kind":"chan.received","chan":"orders","seq":1}
+        {"ts":4,"peer":1,"task":2,"kind":"log","topic":"decide","msg":"no","args":{"txn":1,"commit":false}}
+    "#;
+    let settings = folder.file("rules.toml", rule);
+    let out = peerscope(&["check", "--settings", &settings, &folder.file("run.jsonl", events)]).out;
+    assert!(out.contains("peer 1 receives a message from peer 0 on orders"), "{out}");
+}

@@ -99,7 +99,8 @@ impl Run {
     pub(crate) fn has_own_lines(&self) -> bool {
         *self.has_own_lines.get_or_init(|| {
             let plumbing = Plumbing::of(self.trace());
-            self.trace().events().any(|event| plumbing.is_own_line(event))
+            // Those of the test only repeat its failure.
+            self.trace().events().any(|event| plumbing.is_own_line(event) && event.topic() != Some("test"))
         })
     }
 

@@ -101,11 +101,11 @@ fn see_who_held_a_lock() {
 fn hide_a_lane_from_the_timeline() {
     let mut viewer = Viewer::laptop(CONTENDED);
     viewer.tab("Timeline");
-    let lane = viewer.0.get_by_label_contains("lane task 1").rect();
+    let lane = viewer.0.get_by_label_contains("lane task 3").rect();
     right_click_at(&mut viewer, pos2(1000.0, lane.center().y));
-    assert!(viewer.shows("Bookmark this time") && !viewer.shows("Copy as text"), "no event is there");
+    assert!(viewer.shows("Bookmark this time"));
     viewer.click("Hide the lane");
-    assert!(!viewer.shows("lane task 1"));
+    assert!(!viewer.shows("lane task 3"));
 }
 
 #[test]

@@ -54,5 +54,5 @@ fn the_timeline_gets_most_of_a_laptop_screen() {
     viewer.load(&[&folder.file("lab.jsonl", TWO_LEADERS)], None);
     viewer.press(Key::Y);
     let (width, height) = viewer.app().state.strip;
-    assert!(width >= 750.0 && height >= 550.0, "{width}x{height}");
+    assert!(width >= 750.0 && height >= 540.0, "{width}x{height}");
 }

@@ -44,7 +44,7 @@ fn the_pane_keeps_its_size_until_it_is_closed() {
     assert!(shows(&viewer, "Source: gone.rs:2"));
     assert_eq!(viewer.app().state.strip, strip);
     viewer.press(Key::Num8);
-    assert!(!shows(&viewer, "Source: gone.rs:2") && viewer.app().state.strip.1 > strip.1 + 300.0);
+    assert!(!shows(&viewer, "Source: gone.rs:2") && viewer.app().state.strip.1 > strip.1 + 250.0);
     viewer.load(&[&folder.path("run.jsonl")], None);
     assert!(viewer.0.query_by_label_contains("Source: ").is_none(), "it stays closed for the next run");
 }

@@ -159,8 +159,9 @@ fn each_method_of_a_suite_fails_with_its_own_message_in_every_output_mode() {
     ] {
         let (events, _) = import(format, &text);
         let failures = events.iter().filter(|event| event["verdict"] == "fail").map(|event| {
+            let why = event["why"].as_str().unwrap_or_default();
             let src = event["src"].as_str().map(|src| format!("{src}: ")).unwrap_or_default();
-            (event["name"].as_str().unwrap(), src + event["why"].as_str().unwrap_or_default())
+            (event["name"].as_str().unwrap(), src.clone() + why.trim_start_matches(&src))
         });
         assert_eq!(Vec::from_iter(failures), SUITE.map(|(name, _, why)| (name, why.to_owned())), "{text}");
         assert!(events.iter().all(|event| event["topic"] != GOROUTINE_TOPIC), "{text}");

@@ -145,12 +145,15 @@ fn record(mut fields: Fields) -> Option<Record<'static>> {
     };
     let is_nested = fields.get("fields").is_some_and(Value::is_object);
     // The other libraries call the message `msg`, or have no `timestamp`. For them, `target` is the program's field.
-    let is_tracing = !fields.contains_key("msg") && (is_nested || fields.get("target").is_some_and(Value::is_string));
+    let has_target = fields.get("target").is_some_and(Value::is_string);
+    let has_spans =
+        fields.get("spans").is_some_and(Value::is_array) || fields.get("span").is_some_and(Value::is_object);
+    let is_tracing = !fields.contains_key("msg") && (is_nested || has_target || has_spans);
     if is_tracing {
         flatten_tracing(&mut fields, &mut record);
     }
     let message = take(&mut fields, MESSAGE, |value| Some(text(value)));
-    let parts = [record.time.is_some(), record.level.is_some(), message.is_some() || is_nested];
+    let parts = [record.time.is_some(), record.level.is_some(), message.is_some() || is_tracing];
     if parts.into_iter().filter(|&is_present| is_present).count() < 2 {
         return None;
     }

@@ -40,7 +40,7 @@ proptest! {
     #![proptest_config(crate::test_support::seeded())]
 
     #[test]
-    fn text_is_kept_and_only_rules_make_events(peer in 0..99u64, term: u64, tail in "[a-zé界{}:\" ]{0,20}x") {
+    fn text_is_kept_and_only_rules_make_events(peer in 0..99u64, term in 0..100_000u64, tail in "[a-zé界{}:\" ]{0,20}x") {
         let message = format!("S{peer} leads T{term} {tail}");
         let (template, rules) = (message.replace('{', "{{").replace('}', "}}"), [leader_rule()]);
         for (name, line) in in_each_format(&message) {

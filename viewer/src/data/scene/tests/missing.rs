@@ -141,8 +141,8 @@ fn downtime_in_a_damaged_file_is_known_if_incarnations_are_consecutive() {
         );
         torn(&jsonl, 0).0
     };
-    assert_eq!(jsonl(1), "== peer 0\nrole\nmain: Down 0-1 | OtherRole 1..");
-    assert_eq!(jsonl(2), "== peer 0\nrole\nmain: Down 0 | OtherRole 0-1 | OtherRole 1..");
+    assert_eq!(jsonl(1), "== peer 0\nstarts and stops\nmain: Down 0-1\npoints: Other 1");
+    assert_eq!(jsonl(2), "== peer 0\nstarts and stops\nmain: Down 0\npoints: Other 1");
 }
 
 #[test]
