@@ -36,6 +36,11 @@ impl Origin {
         self.number.is_some()
     }
 
+    /// Whether no other file is named after a node with its number.
+    pub(crate) fn has_own_number(&self) -> bool {
+        !self.shares_number
+    }
+
     /// The id of the peer, if this is the file of one.
     pub(crate) fn peer(&self) -> Option<Value> {
         match self.number {

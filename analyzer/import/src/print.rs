@@ -242,7 +242,8 @@ impl PrintLog {
             event.entry(name).or_insert(value);
         }
         event.insert("kind".into(), "log".into());
-        set_default(&mut event, "msg", Some(template(&record.message)));
+        // A tab only sets off columns, and would be shown as `\t`.
+        set_default(&mut event, "msg", Some(template(&record.message).replace('\t', " ")));
         set_default(&mut event, "args", (!record.fields.is_empty()).then(|| record.fields.clone()));
         if !event.contains_key("peer")
             && let Some(author) = self.authors.as_ref().and_then(|authors| authors.of(line, record))

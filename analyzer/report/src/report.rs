@@ -166,6 +166,15 @@ pub struct ProblemNote {
     pub detail: String,
 }
 
+impl ProblemNote {
+    /// Its kind and its description. A gap in a log is nothing unexpected, so that kind is left out.
+    #[doc(hidden, alias = "internal")]
+    pub fn sentence(&self) -> String {
+        let is_untitled = self.what == crate::read::ProblemKind::Unexpected.name();
+        if is_untitled { self.detail.clone() } else { format!("{}: {}", self.what, self.detail) }
+    }
+}
+
 /// A finding: one occurrence of a bug, with its evidence.
 #[derive(Clone, Debug)]
 pub struct FindingNote {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read::{self, Problem, ProblemKind, Progress, Reading};
-use peerscope_analyzer::report::unexpected_problems;
+use peerscope_analyzer::report::{ProblemNote, unexpected_problems};
 use peerscope_analyzer::settings::Settings;
 
 use super::{Failure, progress};
@@ -65,7 +65,8 @@ pub(crate) fn mention(trace: &Trace, problems: &[Problem]) {
     let problems = unexpected_problems(trace, problems);
     let words = |problem: &Problem| {
         let file = problem.source.map_or_else(String::new, |source| format!("{}: ", trace.source(source).name));
-        format!("{file}{}: {}", problem.kind.name(), problem.detail)
+        let note = ProblemNote { what: problem.kind.name(), detail: problem.detail.clone() };
+        format!("{file}{}", note.sentence())
     };
     // A tester that runs one process per peer kills hundreds of them.
     const MAX_TRUNCATED: usize = 3;

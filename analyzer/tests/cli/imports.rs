@@ -236,7 +236,8 @@ fn fields_are_printed_once_and_reach_filters() {
 
 #[test]
 fn vector_clocks_order_the_lines_of_several_files() {
-    let out = run("log", &["b {\"a\":2, \"b\":1}\npong\n", "a {\"a\":1}\nup\na {\"a\":2}\nping\n"]).out;
+    let Run { out, err, .. } = run("log", &["b {\"a\":2, \"b\":1}\npong\n", "a {\"a\":1}\nup\na {\"a\":2}\nping\n"]);
+    assert!(err.lines().count() == 1 && err.contains("each step is shown as 1 ms"), "{err}");
     let places = ["ping", "msg.send", "msg.recv", "pong"].map(|text| out.find(text));
     assert!(places[0].is_some() && places.is_sorted(), "{out}");
 }
@@ -254,4 +255,14 @@ fn the_report_of_a_rule_has_the_message_between_its_lines() {
     let settings = folder.file("rules.toml", rule);
     let out = peerscope(&["check", "--settings", &settings, &folder.file("run.jsonl", events)]).out;
     assert!(out.contains("peer 1 receives a message from peer 0 on orders"), "{out}");
+}
+
+#[test]
+fn all_lines_of_a_raft_server_have_its_address() {
+    let folder = Folder::new();
+    let log = "starting\n2026-01-01T10:00:00.000Z [INFO]  raft: entering follower state: follower=\"Node at 127.0.0.1:9001 [Follower]\"\n";
+    let run = peerscope(&["log", &folder.file("node1.log", log)]);
+    let first = run.out.lines().find(|line| line.ends_with("starting"));
+    assert!(first.is_some_and(|line| line.contains("….0.0.1:9001")), "{}", run.out);
+    assert!(run.err.contains("do not log their votes") && !run.err.contains("unexpected"), "{}", run.err);
 }

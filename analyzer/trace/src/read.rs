@@ -158,6 +158,8 @@ pub fn open_with(
     });
     notes.extend(import::notes(files.iter().map(|(input, file)| (input.path.as_path(), file))));
     notes.extend(clusters::separate(files.iter_mut().map(|(_, file)| file)));
+    let has_clocks = |image: &Image| image.header.meta("imported") == Some(&peerscope_import::VECTOR_CLOCKS.into());
+    let are_vector_clocks = files.iter().all(|(_, file)| has_clocks(&file.image));
     let starts: Vec<_> = files.iter().map(|(_, file)| clocks::moment(&file.image.header)).collect();
     let offsets = parts::offsets(&Vec::from_iter(files.iter().map(|(_, file)| &file.image)));
     let begins =
@@ -187,7 +189,10 @@ pub fn open_with(
         offset: None,
         detail: format!("{error}; file skipped"),
     }));
-    notes.append(&mut reading.notes);
+    // The importer has ordered those files already, and may have invented their times.
+    if !are_vector_clocks {
+        notes.append(&mut reading.notes);
+    }
     reading.notes = notes;
     Ok(reading)
 }

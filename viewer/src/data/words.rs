@@ -37,5 +37,10 @@ pub use self::time::{duration, moment, on_clock};
 
 /// The label of a problem. A trace without an end is called truncated, as in reports.
 pub(crate) fn problem(kind: ProblemKind) -> &'static str {
-    if kind == ProblemKind::CutOff { ProblemKind::Truncated.name() } else { kind.name() }
+    match kind {
+        ProblemKind::CutOff => ProblemKind::Truncated.name(),
+        // Such as what a log cannot show, or a field with the wrong type.
+        ProblemKind::Unexpected => "not checked",
+        _ => kind.name(),
+    }
 }

@@ -204,6 +204,12 @@ impl Authors {
         }
         if let Some(number) = origin.number {
             let is_this_node = |id: &String| id.trim_start_matches(|c: char| !c.is_ascii_digit()).parse() == Ok(number);
+            // A field that only some lines have may still spell the node's name, as `node1` in `node1.log`.
+            let names = KEYS.iter().filter(|key| key.trust != Trust::Doubtful).flat_map(|key| values[key.name].keys());
+            let mut names = names.filter(|name| is_this_node(name) && origin.has_own_number());
+            if let (None, Some(name)) = (own_key, names.next()) {
+                peer = crate::rules::scalar(name);
+            }
             for key in KEYS.iter().filter(|key| key.trust == Trust::Doubtful) {
                 if !values[key.name].keys().all(is_this_node) {
                     self.remote_keys.insert(key.name);
@@ -278,7 +284,7 @@ impl Texts {
         let mut with_both = 0;
         for record in records {
             let Some(number) = guess::leading_number(prose(record)) else { continue };
-            numbers.insert(number);
+            numbers.insert(number.id);
             match subject(record) {
                 Some(_) => with_both += 1,
                 None => with_number_only += 1,
@@ -313,7 +319,7 @@ impl Texts {
                 let is_author = subject.id <= max_id && has_label(&subject);
                 is_author.then(|| Author { peer: subject.id.into(), group: subject.group, basis: Basis::Text })
             }
-            _ => Some(Author { peer: number?.into(), group: None, basis: Basis::Text }),
+            _ => number.map(|number| Author { peer: number.id.into(), group: number.group, basis: Basis::Text }),
         }
     }
 }

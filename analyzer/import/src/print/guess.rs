@@ -3,6 +3,10 @@
 //!
 //! A message names its author first. A peer that follows any prose, as in `sending entries to S1`, is only mentioned.
 
+use std::sync::LazyLock;
+
+use regex::Regex;
+
 const PEER_LABELS: &[&str] = &[
     "s",
     "n",
@@ -128,12 +132,18 @@ pub(super) fn subject(message: &str) -> Option<Subject<'_>> {
     Some(Subject { label: first[at].label, id: first[at].value, group: group.map(|group| group.value) })
 }
 
-/// The number that starts a message, as in `[1] starts an election`.
-pub(super) fn leading_number(message: &str) -> Option<u64> {
-    let start = message.trim_start_matches(['[', '(', '{', '<']);
-    let (digits, after) = start.split_at(start.bytes().take_while(u8::is_ascii_digit).count());
-    let is_whole = matches!(after.as_bytes(), [b' ' | b']' | b')' | b'}' | b'>', ..] | [b':', b' ', ..]);
-    if is_whole && digits.len() <= 2 { digits.parse().ok() } else { None }
+/// The number that starts a message, as in `[1] starts an election` or `[Vote] 1 votes for 2`. In the lab on shards, its
+/// group may come first, as in `[100 1]`.
+pub(super) fn leading_number(message: &str) -> Option<Subject<'_>> {
+    static LEADING: LazyLock<Regex> = LazyLock::new(|| {
+        let topics = r"(?<topics>(?:\[[A-Za-z]+\]\s*)*)";
+        let in_group = r"[\[({<](?<group>[0-9]{3})[ ,:-](?<member>[0-9]{1,2})[\])}>]";
+        let alone = r"[\[({<]*(?<id>[0-9]{1,2})(?:[ \])}>]|: )";
+        Regex::new(&format!("^{topics}(?:{in_group}|{alone})")).expect("the pattern is valid")
+    });
+    let found = LEADING.captures(message).filter(|found| has_only_tags(&found["topics"]))?;
+    let number = |name| found.name(name)?.as_str().parse().ok();
+    Some(Subject { label: "", id: number("id").or(number("member"))?, group: number("group") })
 }
 
 /// Whether a source location is in a test or the labs' tester, whose lines are about peers but not by them.

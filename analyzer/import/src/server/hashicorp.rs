@@ -26,6 +26,18 @@ fn recognizes(head: &str) -> bool {
     .is_match(head)
 }
 
+/// Whether an address names one node. Every node may listen on the unspecified one.
+fn is_unique(address: &str) -> bool {
+    !["[::]:", "0.0.0.0:", ":"].iter().any(|any| address.starts_with(any))
+}
+
+/// The address of the node that a file is named after, if its start has only one.
+fn only_node(out: &Output) -> Option<String> {
+    let mut addresses = pattern!(r"Node at ([^ ]+) \[").captures_iter(&out.preview).map(|found| found[1].to_owned());
+    let first = addresses.next()?;
+    (out.origin.is_node() && is_unique(&first) && addresses.all(|other| other == first)).then_some(first)
+}
+
 #[derive(Default)]
 struct Hashicorp {
     peers: Peers,
@@ -84,11 +96,17 @@ impl Hashicorp {
 impl Parser for Hashicorp {
     fn line(&mut self, line: &str, out: &mut Output) {
         let line = Line::parse(line);
+        if out.line() == 1
+            && let Some(id) = only_node(out)
+        {
+            // The lines before the first role change belong to that node too.
+            self.peers.get("", &id, None, out);
+        }
         let capture = |regex: &regex::Regex| regex.captures(&line.text).map(|found| found.extract::<1>().1[0]);
         let term = || capture(pattern!(r" (?:term=|in term )([0-9]+)"))?.parse().ok();
         if let Some(role) = capture(pattern!(r"(?i-u)entering (follower|candidate|leader) state")) {
             match capture(pattern!(r"Node at ([^ ]+) \[")) {
-                Some(id) if !["[::]:", "0.0.0.0:", ":"].iter().any(|any| id.starts_with(any)) => {
+                Some(id) if is_unique(id) => {
                     return self.enter(id, &role.to_lowercase(), term(), line.time, out);
                 }
                 _ => out.skip("role change without a unique node address; log as text and set an advertise address"),

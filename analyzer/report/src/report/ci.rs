@@ -106,7 +106,7 @@ pub(crate) fn gaps(report: &Report) -> Vec<String> {
     // A tester that runs one process per peer kills hundreds of them.
     let (truncated, damaged): (Vec<_>, Vec<_>) = problems.partition(|(_, it)| it.what == ProblemKind::CutOff.name());
     let listed = damaged.iter().chain(truncated.first());
-    lines.extend(listed.map(|(path, problem)| format!("{path}: {}: {}", problem.what, problem.detail)));
+    lines.extend(listed.map(|(path, problem)| format!("{path}: {}", problem.sentence())));
     lines.extend((truncated.len() > 1).then(|| count(truncated.len() - 1, "more truncated file")));
     lines.iter().map(|text| line(text)).collect()
 }

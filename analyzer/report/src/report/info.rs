@@ -110,7 +110,7 @@ impl Info {
                 pen.line(Ink::Plain, format_args!("  {:8} {}", "times", corrected(clock)))?;
             }
             for problem in &note.problems {
-                pen.paragraph(Ink::Plain, 2, 110, &format!("problem  {}: {}", problem.what, problem.detail))?;
+                pen.paragraph(Ink::Plain, 2, 110, &format!("problem  {}", problem.sentence()))?;
             }
         }
         for note in &self.notes {

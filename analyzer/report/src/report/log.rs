@@ -496,7 +496,10 @@ impl Heads<'_> {
             Id::Number(number) if *peers.name(peer) == number.to_string() => format!("p{number}"),
             _ => peers.name(peer).into_owned(),
         };
-        escape(&clip(&name, MAX_PEER)).into_owned()
+        // Addresses and container names differ at their ends.
+        let excess = name.chars().count().saturating_sub(MAX_PEER);
+        let name = if excess == 0 { name } else { format!("…{}", String::from_iter(name.chars().skip(excess + 1))) };
+        escape(&name).into_owned()
     }
 
     /// `task 3 election timer`: the id by which other events mention it, and its name.

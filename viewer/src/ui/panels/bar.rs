@@ -338,7 +338,7 @@ fn chips(ui: &mut Ui, loaded: &Loaded, commands: &mut Vec<Command>) {
         if problems.len() > MAX_PROBLEMS {
             all.push(format!("and {} more", problems.len() - MAX_PROBLEMS));
         }
-        ui.label(chip).on_hover_text(format!("The trace is incomplete.\n{}", all.join("\n")));
+        ui.label(chip).on_hover_text(all.join("\n"));
     }
 }
 

@@ -60,6 +60,15 @@ fn a_line_must_follow_the_convention_of_its_file() {
 }
 
 #[test]
+fn a_leading_number_may_follow_topics_or_its_group() {
+    let tagged = "[Vote]\t0 votes for 1\n[Log] [Apply] 1 applies 7\n[Client] 5 retries\n[Get]\tck 5 to server 1";
+    assert_eq!(peers(tagged), json!([0, 1, null, null]));
+    let groups = "[100 1] pulls from 101\n[101-2] replies\n[client] sends to server-100-2";
+    assert_eq!(peers(groups), json!([1, 2, null]));
+    assert_eq!(of_lines("out.log", groups, "cluster"), json!([100, 101, null]));
+}
+
+#[test]
 fn a_field_is_the_peer_only_if_it_is_not_the_remote_one() {
     let peers = |lines: &[&str]| peers(&lines.iter().map(|it| format!("level=INFO msg=m {it}\n")).collect::<String>());
     assert_eq!(peers(&["peer=1", "peer=2"]), json!([1, 2]));
@@ -77,6 +86,8 @@ fn the_file_of_a_node_is_its_peer() {
     assert_eq!(of_lines("node1.log", log, "peer"), json!([1, 1, 1]));
     assert_eq!(of_lines("alpha.log beta.log", "listening\nnode 2 has joined", "peer"), json!(["alpha", "alpha"]));
     assert_eq!(of_lines("node1.log", "up\nlevel=INFO msg=a node=n1", "peer"), json!(["n1", "n1"]));
+    let rarely_named = "level=INFO msg=a\nlevel=INFO msg=b\nlevel=INFO msg=c node=node1";
+    assert_eq!(of_lines("node1.log", rarely_named, "peer"), json!(["node1", "node1", "node1"]));
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub(super) fn write(pen: &mut Pen<'_>, report: &Report, verbose: bool) -> io::Re
     for trace in &report.traces {
         // A truncation that matters is listed as a gap.
         for problem in trace.problems.iter().filter(|problem| verbose || problem.what != ProblemKind::CutOff.name()) {
-            lines.push(format!("{}: {}: {}", trace.path, problem.what, clip(&problem.detail, MAX_TITLE)));
+            lines.push(format!("{}: {}", trace.path, clip(&problem.sentence(), MAX_TITLE)));
         }
     }
     lines.extend(report.not_checked().iter().map(|(note, detectors)| gap(note, detectors, verbose)));
