@@ -447,7 +447,7 @@ impl App {
         }
         // The other causes of a search are listed in the sidebar, which a wide view would hide.
         if !self.attempt.again && self.search.as_ref().is_some_and(|search| search.index.causes.len() > 1) {
-            self.state.tabs.is_alone = false;
+            self.state.apply_source(&SourceCommand::Alone(false), Some(loaded));
         }
         loaded.judge(report);
         if self.attempt.is_live {

@@ -126,6 +126,10 @@ impl State {
         self.open_tab(other, loaded)
     }
 
+    pub(crate) fn restore_closed_tabs(&mut self, closed: BTreeSet<Tab>) {
+        self.tabs.closed = closed;
+    }
+
     /// Opens the tabs that a new user has, and closes the others.
     pub(super) fn reset_tabs(&mut self) {
         let Settings { findings, details, events, waiting, statistics, log, .. } = Settings::default();

@@ -24,7 +24,7 @@ impl App {
 
     pub(crate) fn restore(&mut self, layout: Layout) {
         self.dock = Dock::new(layout.plan);
-        self.state.tabs.closed = layout.closed;
+        self.state.restore_closed_tabs(layout.closed);
     }
 
     /// Call it before a key toggles `tab`. If the tab is only out of sight, this shows it and returns `true`, and the key
