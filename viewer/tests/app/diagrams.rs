@@ -44,7 +44,10 @@ fn a_marked_range_is_drawn_under_the_filter() {
 fn a_long_past_opens_at_its_end_with_its_headings_and_has_pages() {
     let lines = (0..70).map(|n| format!("{{\"ts\":{n},\"peer\":0,\"kind\":\"tick\",\"n\":{n}}}\n"));
     let mut viewer = Viewer::laptop(&format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{}", String::from_iter(lines)));
-    [Key::Num1, Key::Num2, Key::Num9].into_iter().chain([Key::PageDown; 5]).for_each(|key| viewer.press(key));
+    [Key::Num9, Key::Num1, Key::Num2, Key::Num9]
+        .into_iter()
+        .chain([Key::PageDown; 5])
+        .for_each(|key| viewer.press(key));
     assert!(viewer.painted("tick n=69").is_some());
     viewer.press(Key::Z);
     assert!(

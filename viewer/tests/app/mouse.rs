@@ -103,7 +103,7 @@ fn hide_a_lane_from_the_timeline() {
     viewer.tab("Timeline");
     let lane = viewer.0.get_by_label_contains("lane task 3").rect();
     right_click_at(&mut viewer, pos2(1000.0, lane.center().y));
-    assert!(viewer.shows("Bookmark this time"));
+    assert!(viewer.shows("Zoom in here"));
     viewer.click("Hide the lane");
     assert!(!viewer.shows("lane task 3"));
 }
