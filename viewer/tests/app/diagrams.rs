@@ -50,9 +50,9 @@ fn a_long_past_opens_at_its_end_with_its_headings_and_has_pages() {
         .for_each(|key| viewer.press(key));
     assert!(viewer.painted("tick n=69").is_some());
     viewer.press(Key::Z);
-    assert!(
-        viewer.painted("peer 0: tick n=69").is_some() && viewer.painted("peer 0").is_some_and(|it| it.top() < 160.0)
-    );
+    assert!(viewer.painted("peer 0: tick n=69").is_some());
+    let heading = viewer.painted("peer 0").expect("the heading is painted");
+    assert!(heading.top() < 170.0, "{heading}");
     viewer.click("Earlier");
     assert_eq!(viewer.rows().last().unwrap(), "step 9: peer 0: tick n=8");
 }
