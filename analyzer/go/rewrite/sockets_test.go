@@ -43,3 +43,18 @@ func TestSimulatedSocketsHaveNoRaces(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+func TestWritesBetweenServersAreMessages(t *testing.T) {
+	f := &fixture{t: t, dir: "testdata/messages"}
+	_, events := simulatedBinaryOf(t, f.dir)("PEERSCOPE_SEED=1")
+	// The test itself is no peer.
+	expectEvents(t, events, 2, traceEvent{"kind": "msg.send", "method": "TCP"})
+	for _, pattern := range []traceEvent{
+		{"kind": "msg.send", "context": "TestChain//s0", "to": "s1", "bytes": "6", "src": f.lineOf("messages_test.go", "Fprint(next")},
+		{"kind": "msg.recv", "context": "TestChain//s1", "from": "s0"},
+		{"kind": "msg.send", "context": "TestChain//s1", "to": "s0", "bytes": "4"},
+		{"kind": "msg.recv", "context": "TestChain//s0", "from": "s1"},
+	} {
+		expectEvents(t, events, 1, pattern)
+	}
+}

@@ -38,12 +38,6 @@ var (
 	faultsOfEachProtocol = [2][]effect{{resets, partitions, arrivesLate, isSplit}, {partitions, isLost, arrivesLate, isRepeated}}
 )
 
-func init() {
-	if plan != nil {
-		runtime.PeerscopeOnSend = chooseFault
-	}
-}
-
 // serverOf returns the server that a socket belongs to, or nil.
 func serverOf(s *runtime.PeerscopeSocket) *server {
 	if s.Listener != nil {

@@ -90,7 +90,7 @@ func (w *world) onSocket(event runtime.PeerscopeSocketEvent, s *runtime.Peerscop
 	onSocket(event, s)
 	w.noteSocketGaps(event, s)
 	if event == runtime.PeerscopeRead {
-		if recordArrivals(s); s.Node == &w.clients.simulated && s.Peer != nil {
+		if s.Node == &w.clients.simulated && s.Peer != nil {
 			w.answering = hostOf(s.Peer.Node)
 		} else if socketOf(s).isOfClient {
 			Current().isRequested = true
@@ -106,7 +106,9 @@ func (w *world) onSocket(event runtime.PeerscopeSocketEvent, s *runtime.Peerscop
 }
 
 func (w *world) onSend(from, to *runtime.PeerscopeSocket, bytes []byte) (fault runtime.PeerscopeFault) {
-	fault.Tag = recordMessage(from, to, bytes)
+	if from.Node != nil && to.Node != nil && from.Node != to.Node {
+		fault.Tag = recordMessage(from, processOf(from.Node).scope.Peer, processOf(to.Node).scope.Peer, bytes)
+	}
 	if a, b, ok := linkOf(from.Node, to.Node); ok {
 		fault.Late, fault.IsLost = int64(w.latency(a, b)), w.isCut[a][b]
 		wakeAfter(to, fault.Late)

@@ -97,6 +97,7 @@ func onSocket(event runtime.PeerscopeSocketEvent, socket *runtime.PeerscopeSocke
 		s.use(receiving, false)
 	case runtime.PeerscopeRead:
 		s.use(receiving, false)
+		recordArrivals(socket)
 	case runtime.PeerscopeWrote:
 		s.use(sending, false)
 	case runtime.PeerscopeWaitsToRead:

@@ -28,7 +28,7 @@ type PeerscopeFault struct {
 	Tag                any   // See TakeTag.
 }
 
-// PeerscopeOnSend is set by the recorder in a provoked run.
+// PeerscopeOnSend is set by the recorder.
 var PeerscopeOnSend func(from, to *PeerscopeSocket, bytes []byte) PeerscopeFault
 
 func (s *PeerscopeSocket) faultOf(to *PeerscopeSocket, bytes []byte) (fault PeerscopeFault) {
@@ -207,9 +207,7 @@ func (s *PeerscopeSocket) Receive(buffer []byte, peek bool) (n, size int, from P
 	if peek && s.hasPacket() {
 		return simCopy(buffer, s.inbox.bytes), size, from, 0
 	}
-	if s.Node != nil {
-		s.tagged = s.inbox
-	}
+	s.tagged = s.inbox
 	for s.hasPacket() {
 		p := s.inbox
 		p.isBegun = p.isBegun || n < len(buffer)
