@@ -3,14 +3,20 @@
 //! Two runs of a program interleave their peers differently without any consequence, so each peer's steps are compared
 //! with those of the same peer in the other run. Steps match if they have the same words. Times are ignored.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use peerscope_detect::facts::Facts;
+use peerscope_report::report::log::describe;
 use peerscope_report::report::twin::Comparison;
 use peerscope_report::words::story::{Stories, sentence};
+use peerscope_report::words::with_own_fields;
 use peerscope_trace::model::{Dense, EventId, Trace};
+use peerscope_trace::vocabulary::Kind;
 
 use crate::data::words::names;
+
+/// The tasks of a peer also interleave, so a step matches one that is up to this many places away.
+const NEARBY: usize = 4;
 
 /// Where a run parts from the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,29 +61,20 @@ impl Parting {
     pub(crate) fn of_runs(failing: &Facts<'_>, passing: &Facts<'_>) -> Parting {
         let steps = [steps(failing), steps(passing)];
         let lane = |side: usize, event| lane_of([failing.trace(), passing.trace()][side], event);
-        let matches = |[ours, theirs]: [EventId; 2]| words(failing, ours) == words(passing, theirs);
         let mut lanes: BTreeMap<String, Lane> = BTreeMap::new();
-        // Walking both runs at once stops at the first difference, however long they are.
-        for index in 0..steps[0].len().max(steps[1].len()) {
-            for (side, steps) in steps.iter().enumerate() {
-                let Some(&event) = steps.get(index) else { continue };
-                let name = lane(side, event);
-                let own = lanes.entry(name.clone()).or_default();
-                match own.pair(side, event) {
-                    Some(pair) if matches(pair) => own.accept(pair),
-                    Some(pair) => {
-                        let summary = format!("The runs part at step {} of {name}.", names::grouped(own.matched + 1));
-                        return Parting { at: pair.map(Point::differing), summary };
-                    }
-                    None => {}
-                }
+        for (side, steps) in steps.iter().enumerate() {
+            for event in steps {
+                lanes.entry(lane(side, *event)).or_default().steps[side].push(*event);
             }
         }
-        if lanes.values().all(|lane| lane.matched == 0) {
+        if !lanes.values().any(Lane::is_in_both_runs) {
             return Parting::nowhere("The runs cannot be aligned, because no peer or task has steps in both.");
         }
-        if let Some(parting) = Parting::at_extra_step(&lanes) {
-            return parting;
+        let words = |side: usize, event| if side == 0 { words(failing, event) } else { words(passing, event) };
+        let differences = lanes.iter().filter_map(|(name, lane)| Some((name, lane.first_difference(&words)?)));
+        // Another order is often harmless, so it counts only if nothing else differs.
+        if let Some((name, difference)) = differences.min_by_key(|(_, it)| (it.is_only_order, it.earliest())) {
+            return Parting { at: difference.at, summary: difference.summary(name) };
         }
         let mut pairs = steps[0].iter().zip(&steps[1]).map(|(ours, theirs)| [*ours, *theirs]);
         match pairs.find(|[ours, theirs]| lane(0, *ours) != lane(1, *theirs)) {
@@ -89,54 +86,87 @@ impl Parting {
         }
     }
 
-    /// The earliest step that a lane takes in only one run, after all its others have matched.
-    fn at_extra_step(lanes: &BTreeMap<String, Lane>) -> Option<Parting> {
-        let extras = lanes.iter().filter_map(|(name, lane)| Some((name, lane, lane.first_unpaired()?)));
-        let (name, lane, (side, event)) = extras.min_by_key(|(.., (_, event))| *event)?;
-        let mut at = [Point::START; 2];
-        at[side] = Point::differing(event);
-        if let Some(last) = lane.last_match {
-            at[1 - side].event = EventId(last[1 - side].0 + 1);
-        }
-        let run = ["failing", "passing"][side];
-        let number = names::grouped(lane.matched + 1);
-        Some(Parting {
-            at,
-            summary: format!("The runs part at step {number} of {name}, which only the {run} run has."),
-        })
-    }
-
     fn nowhere(why: &str) -> Parting {
         Parting { at: [Point::START; 2], summary: format!("{why} Both are shown from their start.") }
     }
 }
 
-/// The progress of one peer or task through both runs.
+/// The steps of one peer or task, in the failing and in the passing run.
 #[derive(Default)]
 struct Lane {
-    /// For each run, the steps whose counterparts have not been reached.
-    unpaired: [VecDeque<EventId>; 2],
-    matched: usize,
-    last_match: Option<[EventId; 2]>,
+    steps: [Vec<EventId>; 2],
+}
+
+/// Where a lane first differs.
+struct Difference {
+    /// The position of the step in its lane.
+    index: usize,
+    at: [Point; 2],
+    /// Whether both runs have all steps of the lane.
+    is_only_order: bool,
 }
 
 impl Lane {
-    /// Adds the next step of one run. Returns it with its counterpart, if that has been reached.
-    fn pair(&mut self, side: usize, event: EventId) -> Option<[EventId; 2]> {
-        let Some(other) = self.unpaired[1 - side].pop_front() else {
-            self.unpaired[side].push_back(event);
-            return None;
+    fn is_in_both_runs(&self) -> bool {
+        self.steps.iter().all(|steps| !steps.is_empty())
+    }
+
+    fn first_difference(&self, words: &dyn Fn(usize, EventId) -> String) -> Option<Difference> {
+        let [ours, theirs] = &self.steps;
+        let mut is_matched = vec![false; theirs.len()];
+        let mut only_ours = None;
+        let mut first_moved = None;
+        for (index, step) in ours.iter().enumerate() {
+            // By then, each nearby step of the other run has had its chance to match.
+            if only_ours.is_some_and(|first| index > first + 2 * NEARBY) {
+                break;
+            }
+            let text = words(0, *step);
+            let mut nearby = index.saturating_sub(NEARBY)..theirs.len().min(index + NEARBY + 1);
+            match nearby.find(|other| !is_matched[*other] && words(1, theirs[*other]) == text) {
+                Some(other) => {
+                    is_matched[other] = true;
+                    first_moved = first_moved.or((other != index).then_some(index));
+                }
+                None => only_ours = only_ours.or(Some(index)),
+            }
+        }
+        let unmatched = [only_ours, is_matched.iter().position(|is_matched| !is_matched)];
+        let Some(index) = unmatched.into_iter().flatten().min() else {
+            let index = first_moved?;
+            return Some(Difference {
+                index,
+                at: [ours[index], theirs[index]].map(Point::differing),
+                is_only_order: true,
+            });
         };
-        Some(if side == 0 { [event, other] } else { [other, event] })
+        let at = [0, 1].map(|side| match unmatched[side] {
+            Some(own) if own <= index + NEARBY => Point::differing(self.steps[side][own]),
+            _ => self.after(side, index),
+        });
+        Some(Difference { index, at, is_only_order: false })
     }
 
-    fn accept(&mut self, pair: [EventId; 2]) {
-        self.matched += 1;
-        self.last_match = Some(pair);
+    /// The place in a run after the first `count` steps of the lane.
+    fn after(&self, side: usize, count: usize) -> Point {
+        let last = self.steps[side].iter().take(count).next_back();
+        last.map_or(Point::START, |last| Point { event: EventId(last.0 + 1), differs: false })
+    }
+}
+
+impl Difference {
+    fn earliest(&self) -> Option<EventId> {
+        self.at.iter().filter(|point| point.differs).map(|point| point.event).min()
     }
 
-    fn first_unpaired(&self) -> Option<(usize, EventId)> {
-        (0..2).find_map(|side| Some((side, *self.unpaired[side].front()?)))
+    fn summary(&self, lane: &str) -> String {
+        let step = format!("step {} of {lane}", names::grouped(self.index + 1));
+        match self.at.map(|point| point.differs) {
+            _ if self.is_only_order => format!("Both runs have the same steps. Their order first differs at {step}."),
+            [true, false] => format!("The runs part at {step}, which only the failing run has."),
+            [false, true] => format!("The runs part at {step}, which only the passing run has."),
+            _ => format!("The runs part at {step}."),
+        }
     }
 }
 
@@ -157,7 +187,12 @@ fn lane_of(trace: &Trace, event: EventId) -> String {
 }
 
 fn words(facts: &Facts<'_>, event: EventId) -> String {
-    sentence(facts, facts.trace().event(event))
+    let event = facts.trace().event(event);
+    match event.kind() {
+        // A sentence has only the start of a long line.
+        None | Some(Kind::Log) => with_own_fields(describe(event), event),
+        _ => sentence(facts, event),
+    }
 }
 
 #[cfg(test)]
@@ -195,6 +230,25 @@ mod tests {
         let (events, summary) = parting("0a 1a", "0a 1a 0b");
         assert_eq!(events, [None, Some(2)]);
         assert_eq!(summary, "The runs part at step 2 of peer 0, which only the passing run has.");
+    }
+
+    #[test]
+    fn a_peer_that_stops_early_comes_before_a_later_difference() {
+        let (events, summary) = parting("0a 1a 1b 1x", "0a 0b 1a 1b 1c");
+        assert!(events == [None, Some(1)] && summary.contains("step 2 of peer 0"), "{summary}");
+    }
+
+    #[test]
+    fn swapped_steps_of_a_peer_count_only_if_nothing_else_differs() {
+        assert_eq!(parting("0b 0a 0c 0x", "0a 0b 0c 0d").0, [Some(3), Some(3)]);
+        let (events, summary) = parting("0c 0b 0a", "0c 0a 0b");
+        assert!(events == [Some(1), Some(1)] && summary.contains("order first differs at step 2"), "{summary}");
+    }
+
+    #[test]
+    fn the_end_of_a_long_line_counts() {
+        let start = "a".repeat(500);
+        assert_eq!(parting(&format!("0{start}1"), &format!("0{start}2")).0, [Some(0), Some(0)]);
     }
 
     #[test]
