@@ -262,13 +262,13 @@ impl<'t> Facts<'t> {
     /// The tasks that held the lock during `wait`, the longest first. Other waits than those for a lock have none.
     #[doc(hidden, alias = "internal")]
     pub fn holders(&self, wait: &Wait) -> Holders {
-        self.holders_on_clock(wait, &|event| self.trace.event(event).ts())
+        Holders::new(self.trace, self.holds(), wait, sync::holders::MAX_HOLDS, &|event| self.trace.event(event).ts())
     }
 
-    /// As [`Facts::holders`], where `time` gives the time of an event in ns.
+    /// As [`Facts::holders`], but examines all holds, so it is for a few waits only. `time` gives the time of an event in ns.
     #[doc(hidden, alias = "internal")]
     pub fn holders_on_clock(&self, wait: &Wait, time: &dyn Fn(EventId) -> u64) -> Holders {
-        Holders::new(self.trace, self.holds(), wait, time)
+        Holders::new(self.trace, self.holds(), wait, usize::MAX, time)
     }
 
     /// How certain it is that `wait` really blocks its task. A wait in a deadlock cycle is certain, because its task

@@ -342,10 +342,9 @@ impl Counter<'_, '_> {
     fn summarize(&self, lock: Waited) -> Contended {
         let Waited { lock, all: waited, waits, endless, longest: (longest, event) } = lock;
         let holders = self.holders(event);
-        let holder = match holders.all[..] {
-            [] => None,
-            [only] if !holders.is_partial => Some(names::author(self.facts.trace(), only.hold.acquire)),
-            _ => Some(names::holders(self.facts.trace(), &holders, MOST_HOLDERS)),
+        let holder = match holders.sole() {
+            Some(only) => Some(names::author(self.facts.trace(), only.hold.acquire)),
+            None => holders.are_several().then(|| names::holders(self.facts.trace(), &holders, MOST_HOLDERS)),
         };
         Contended { lock, name: names::lock(self.facts, lock), waited, waits, endless, longest, event, holder }
     }

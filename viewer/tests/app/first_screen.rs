@@ -39,3 +39,14 @@ fn a_proved_bug_opens_on_its_story_even_if_there_are_log_lines() {
     let viewer = Viewer::laptop(&format!("{TWO_LEADERS}{line}\n"));
     assert!(viewer.shows("step 1: ") && !viewer.shows("peer 0: hello"));
 }
+
+#[test]
+fn a_log_with_a_filter_opens_on_its_matching_lines() {
+    let folder = Folder::new();
+    let log = folder.file("out.log", "10:00:00 S0 votes\n10:00:01 S1 leads\n10:00:02 S0 follows\n");
+    let picture = folder.path("out.svg");
+    let mut viewer = std::process::Command::new(env!("CARGO_BIN_EXE_peerscope-viewer"));
+    assert!(viewer.arg(log).args(["--where", "leads", "--svg"]).arg(&picture).status().unwrap().success());
+    let svg = std::fs::read_to_string(picture).unwrap();
+    assert!(svg.contains("S1 leads") && !svg.contains("S0 votes"));
+}

@@ -50,9 +50,9 @@ struct Distribution {
     /// The tasks that held the lock during the longest wait, the longest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     max_holders: Vec<Holder>,
-    /// Whether that wait has too many holds to examine all.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    max_holders_partial: bool,
+    /// The part of that wait in which the lock was free, if it is the longest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_free_ns: Option<u64>,
     /// The same holders in words.
     #[serde(skip)]
     held_by: String,
@@ -101,7 +101,7 @@ fn distributions<'a>(samples: impl Iterator<Item = Sample<'a>>) -> Vec<Distribut
             max_ns: nearest_rank(100),
             max_event: durations.last().map(|(_, event)| *event),
             max_holders: Vec::new(),
-            max_holders_partial: false,
+            max_free_ns: None,
             held_by: String::new(),
         }
     });
@@ -180,7 +180,7 @@ impl Distribution {
             let acquire = holder.hold.acquire;
             self.max_holders.push(Holder { name: names::author(trace, acquire), event: acquire.0, held_ns: holder.ns });
         }
-        self.max_holders_partial = holders.is_partial;
+        self.max_free_ns = holders.free_ns;
         self.held_by = names::holders(trace, &holders, MOST_HOLDERS);
     }
 

@@ -5,7 +5,7 @@
 
 use std::hash::Hash;
 
-use crate::facts::{Facts, Holder, Holders};
+use crate::facts::{Facts, Holder, Holders, Transfer};
 use crate::model::{
     ChannelId, ClientId, Dense, Event, EventId, LockId, PeerId, RpcId, Table, TaskId, Trace, VariableId,
 };
@@ -86,6 +86,17 @@ pub(crate) fn holders(trace: &Trace, holders: &Holders, most: usize) -> String {
 #[doc(hidden, alias = "internal")]
 pub fn channel(trace: &Trace, channel: ChannelId) -> String {
     thing("channel", &trace.tables().channels, channel)
+}
+
+/// `acceptor.rs:56`. A value in a channel is recorded without its contents, so the line of its send says what it is.
+pub(crate) fn place_of_send(trace: &Trace, transfer: Transfer) -> Option<String> {
+    trace.event(transfer.send).src().map(|src| name(file_name(src)))
+}
+
+/// The label of the arrow of a value in a channel.
+#[doc(hidden, alias = "internal")]
+pub fn transfer(trace: &Trace, transfer: Transfer) -> String {
+    place_of_send(trace, transfer).unwrap_or_else(|| channel(trace, transfer.channel))
 }
 
 /// The short name of a task, for tight spaces: `ticker`, or `task 3`.

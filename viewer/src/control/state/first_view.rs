@@ -17,7 +17,14 @@ impl State {
             return;
         }
         // The user has asked for something that only the timeline shows.
-        if self.axis != Axis::Real || self.settings.past || self.live || !self.filter.is_empty() {
+        if self.axis != Axis::Real || self.settings.past || self.live {
+            return;
+        }
+        // No filter changes a finding's story.
+        if !self.filter.is_empty() {
+            if loaded.run.has_own_lines() {
+                self.preferred = View::Log;
+            }
             return;
         }
         let story = loaded.story(self.finding);

@@ -181,7 +181,7 @@ fn held_by(facts: &Facts<'_>, wait: &Wait) -> Vec<String> {
     let with_time = |holder: &Holder| format!("{} for {}", brief(holder), share(holder));
     let mut lists = match holders.all.len() {
         0 => Vec::new(),
-        1 => vec![holders.list(1, with_peer), holders.list(1, brief)],
+        _ if holders.sole().is_some() => vec![holders.list(1, with_peer), holders.list(1, brief)],
         _ => vec![holders.list(MOST, with_time), holders.list(1, with_time), holders.list(1, brief)],
     };
     lists.dedup();

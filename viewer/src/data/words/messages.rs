@@ -37,10 +37,10 @@ pub fn leg_story(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String> {
     lines
 }
 
-/// Returns the name to write beside an arrow: its method, or its channel.
+/// Returns the name to write beside an arrow: its method, or the line that has sent it to a channel.
 pub(crate) fn leg_name(facts: &Facts<'_>, leg: Leg) -> Option<String> {
     if let Some(transfer) = transfer_of(facts, leg) {
-        return Some(names::channel(facts.trace(), transfer.channel));
+        return Some(names::transfer(facts.trace(), transfer));
     }
     match leg.message {
         Message::Rpc(id) => facts.rpcs().get(id).method.map(name),

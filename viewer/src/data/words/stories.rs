@@ -343,10 +343,11 @@ fn holders_during(facts: &Facts<'_>, times: Times<'_>, lock: LockId, wait: &Wait
     const MOST: usize = 12;
     let holders = facts.holders_on_clock(wait, &|event| u64::try_from(times.at(event)).unwrap_or(0));
     // Of a single hold, it matters more how long it had lasted before the wait.
-    if matches!(holders.all[..], [only] if only.hold.covers(wait.begin)) && !holders.is_partial {
+    if holders.sole().is_some_and(|only| only.hold.covers(wait.begin)) {
         return Vec::from_iter(held_by(facts, times, lock, wait.begin, Some(wait.task)));
     }
-    let mut lines = Vec::new();
+    let free = holders.free_ns.map(|ns| format!("free for {}", duration(i64::try_from(ns).unwrap_or(i64::MAX))));
+    let mut lines = Vec::from_iter(free);
     for holder in holders.all.iter().take(MOST) {
         let acquire = facts.trace().event(holder.hold.acquire);
         let place = acquire.src().map_or_else(String::new, |src| format!(", from {}", names::name(src)));
@@ -354,9 +355,6 @@ fn holders_during(facts: &Facts<'_>, times: Times<'_>, lock: LockId, wait: &Wait
     }
     if holders.all.len() > MOST {
         lines.push(format!("and by {}", names::count(holders.all.len() - MOST, "more task")));
-    }
-    if holders.is_partial {
-        lines.push("later holds were not examined".into());
     }
     lines
 }

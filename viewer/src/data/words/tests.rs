@@ -447,7 +447,7 @@ fn a_wait_names_every_holder_with_the_longest_first() {
     let (own, wait) = (Subject::Tasks(TaskId::from_index(1)), block(1, Some(5), Look::WaitsForLock));
     let labels = labels(&trace, own, wait);
     assert!(labels.starts_with("waits for mu, held by slow for 50 ms and quick for 6 µs\n"), "{labels}");
-    assert!(labels.contains("\nwaits for mu, held by slow and 1 more\n"), "{labels}");
+    assert!(labels.contains("\nwaits for mu, held by slow and 1 more task\n"), "{labels}");
     let story = story(&trace, own, wait);
     assert!(story.contains("held by slow for 50 ms, from a.rs:7\nheld by quick for 6 µs\n"), "{story}");
     let facts = Facts::new(&trace, &[]);

@@ -9,10 +9,10 @@ use rustc_hash::FxHashMap;
 use crate::facts::sync::holds::{Hold, Holds, Mode};
 use crate::facts::sync::waits::{Wait, WaitOn};
 use crate::model::{EventId, Trace};
-use crate::text::enumerate;
+use crate::text::{count, duration, enumerate};
 
-/// How many holds are examined for one wait. A starved task can wait through millions.
-const MAX_HOLDS: usize = 2_000;
+/// How many holds are examined for each of many waits. A starved task can wait through millions.
+pub(crate) const MAX_HOLDS: usize = 2_000;
 
 /// A task that held the lock during a wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,11 +30,20 @@ pub struct Holders {
     pub all: Vec<Holder>,
     /// Whether the wait has later holds that were not examined.
     pub is_partial: bool,
+    /// The part of the wait in which no task held the lock, in ns, if that is longer than any holder's. The waiter was
+    /// then slow to wake up.
+    pub free_ns: Option<u64>,
 }
 
 impl Holders {
-    /// `time` gives the time of an event in ns.
-    pub(crate) fn new(trace: &Trace, holds: &Holds<'_>, wait: &Wait, time: &dyn Fn(EventId) -> u64) -> Holders {
+    /// Examines the first `limit` holds. `time` gives the time of an event in ns.
+    pub(crate) fn new(
+        trace: &Trace,
+        holds: &Holds<'_>,
+        wait: &Wait,
+        limit: usize,
+        time: &dyn Fn(EventId) -> u64,
+    ) -> Holders {
         let WaitOn::Lock(lock) = wait.on else { return Holders::default() };
         let end = wait.lost.or(wait.end);
         let last = end.unwrap_or(EventId(trace.len() as u32 - 1));
@@ -43,13 +52,20 @@ impl Holders {
         let mut during = holds.holders_at(lock, wait.begin).chain(later);
 
         let mut by_line = FxHashMap::default();
-        for hold in during.by_ref().take(MAX_HOLDS) {
+        let mut free_ns = 0;
+        let mut held_until = time(wait.begin);
+        let mut is_complete = wait.lost.is_none() && wait.end.is_some();
+        for hold in during.by_ref().take(limit) {
+            let from = time(hold.acquire.max(wait.begin));
+            let until = time(hold.lost.or(hold.release).map_or(last, |release| release.min(last)));
+            free_ns += from.saturating_sub(held_until);
+            held_until = held_until.max(from).max(until);
+            is_complete &= hold.lost.is_none();
             // An earlier reader keeps a reader waiting behind a writer. One that is admitted meanwhile does not.
             if hold.acquire > wait.begin && hold.mode.goes_with(wanted) {
                 continue;
             }
-            let until = hold.lost.or(hold.release).map_or(last, |release| release.min(last));
-            let ns = time(until).saturating_sub(time(hold.acquire.max(wait.begin)));
+            let ns = until.saturating_sub(from);
             let (holder, longest) = by_line.entry(hold.line).or_insert((Holder { hold, ns: 0 }, ns));
             holder.ns = holder.ns.saturating_add(ns);
             if ns > *longest {
@@ -63,7 +79,21 @@ impl Holders {
         if all.first().is_some_and(|longest| longest.ns > 0) {
             all.retain(|holder| holder.ns > 0 || holder.hold.is_open());
         }
-        Holders { all, is_partial: during.next().is_some() }
+        let is_partial = during.next().is_some();
+        free_ns += time(last).saturating_sub(held_until);
+        let is_mostly_free = is_complete && !is_partial && all.first().is_some_and(|longest| free_ns > longest.ns);
+        Holders { all, is_partial, free_ns: is_mostly_free.then_some(free_ns) }
+    }
+
+    /// The holder, if the wait is due to that one alone.
+    pub fn sole(&self) -> Option<Holder> {
+        let is_sole = self.all.len() == 1 && !self.is_partial && self.free_ns.is_none();
+        self.all.first().copied().filter(|_| is_sole)
+    }
+
+    /// Whether it takes a list to say what the wait is due to.
+    pub fn are_several(&self) -> bool {
+        !self.all.is_empty() && self.sole().is_none()
     }
 
     /// The hold that the wait is chiefly due to.
@@ -75,10 +105,11 @@ impl Holders {
     pub fn list(&self, most: usize, describe: impl Fn(&Holder) -> String) -> String {
         let mut names = Vec::from_iter(self.all.iter().take(most).map(describe));
         if self.all.len() > most {
-            names.push(format!("{} more", self.all.len() - most));
+            names.push(count(self.all.len() - most, "more task"));
         }
         let limit = if self.is_partial { format!(" (in the first {MAX_HOLDS} holds)") } else { String::new() };
-        format!("{}{limit}", enumerate(&names))
+        let free = self.free_ns.map(|ns| format!("no task for {}, ", duration::format(ns))).unwrap_or_default();
+        format!("{free}{}{limit}", enumerate(&names))
     }
 }
 
@@ -112,7 +143,7 @@ mod tests {
             {"ts":1090,"task":9,"kind":"lock.acquire","lock":1}
             {"ts":5000,"task":9,"kind":"lock.release","lock":1}
         "#;
-        assert_eq!(holders(events), "#7 50 ns, #5 40 ns and 1 more");
+        assert_eq!(holders(events), "#7 50 ns, #5 40 ns and 1 more task");
     }
 
     #[test]
@@ -128,6 +159,17 @@ mod tests {
             {"ts":99,"task":9,"kind":"lock.acquire","lock":1,"mode":"shared"}
         "#;
         assert_eq!(holders(events), "#0 50 ns and #4 1 ns");
+    }
+
+    #[test]
+    fn a_short_hold_is_not_blamed_for_the_time_in_which_the_lock_was_free() {
+        let events = r#"
+            {"ts":0,"task":1,"kind":"lock.acquire","lock":1}
+            {"ts":10,"task":9,"kind":"lock.wait","lock":1}
+            {"ts":46,"task":1,"kind":"lock.release","lock":1}
+            {"ts":946,"task":9,"kind":"lock.acquire","lock":1}
+        "#;
+        assert_eq!(holders(events), "no task for 900 ns, #0 36 ns");
     }
 
     #[test]

@@ -12,7 +12,7 @@ pub(super) fn connect(facts: &Facts<'_>, lanes: &Lanes, steps: &mut Vec<Step>) -
     for step in std::mem::take(steps) {
         let row = steps.len();
         let mut incoming = incoming(facts, steps, &step);
-        // A value in a channel has no name, so only the place of its receive says what it is.
+        // The text report has no arrows, and a value in a channel has no other sign of its arrival.
         let is_from_channel = facts.transfers().received_at(step.event).is_some();
         let is_immediate = step.kind == StepKind::Context && step.gap.is_none() && !is_from_channel;
         match &mut incoming[..] {
@@ -39,7 +39,7 @@ fn incoming(facts: &Facts<'_>, earlier: &[Step], step: &Step) -> Vec<Arrow> {
             (None, None) if sources.contains(&from.event) => match send.kind() {
                 Some(Kind::RpcSend | Kind::MsgSend) => (ArrowKind::Message, text::label(facts, send)),
                 Some(Kind::ChanSent) if let Some(transfer) = facts.transfers().received_at(step.event) => {
-                    (ArrowKind::Message, names::channel(facts.trace(), transfer.channel))
+                    (ArrowKind::Message, names::transfer(facts.trace(), transfer))
                 }
                 Some(Kind::RpcReply) => (ArrowKind::Reply, text::label(facts, send)),
                 _ => (ArrowKind::Before, String::new()),

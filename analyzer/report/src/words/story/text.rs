@@ -39,17 +39,24 @@ pub(super) fn sentence(facts: &Facts<'_>, event: Event<'_>, owner: Owner) -> Str
         Some(Kind::ChanSent) if let Some(transfer) = facts.transfers().at(event.id()) => {
             let receivers = facts.transfers().sent_at(event.id()).map(|it| names::peer(trace, it.receiver));
             let receivers = names::enumerate(&Vec::from_iter(receivers), MAX_NAMED);
-            format!("{who} sends a message to {receivers} on {}", names::channel(trace, transfer.channel))
+            let place = names::place_of_send(trace, transfer).map(|place| format!(" ({place})")).unwrap_or_default();
+            format!("{who} sends a message to {receivers} on {}{place}", names::channel(trace, transfer.channel))
         }
         Some(Kind::ChanReceived) if let Some(transfer) = facts.transfers().at(event.id()) => {
             let sender = names::peer(trace, transfer.sender);
-            format!("{who} receives a message from {sender} on {}", names::channel(trace, transfer.channel))
+            let place = names::place_of_send(trace, transfer).map(|place| format!(" (sent at {place})"));
+            let channel = names::channel(trace, transfer.channel);
+            format!("{who} receives a message from {sender} on {channel}{}", place.unwrap_or_default())
         }
         Some(Kind::RpcReply) => format!("{who} replies{}", other("to")),
         Some(Kind::RpcReturn) if matches!(event.field("outcome"), None | Some("ok")) => {
             format!("{who} receives the reply to {method}{}", other("from"))
         }
         Some(Kind::RpcReturn) => format!("{who} gets no reply to {method}{}", other("from")),
+        // For the task of a failed test, "ends: ok" would read as its verdict.
+        Some(Kind::TaskEnd) if event.field("how") == Some("ok") && matches!(owner, Owner::Task(_)) => {
+            format!("{who} returns")
+        }
         Some(Kind::Log) => with_own_fields(format!("{who} logs \"{}\"", plain()), event),
         Some(Kind::Fault) if holds_task(event) => match (owner, event.task()) {
             (Owner::Peer(_), Some(task)) => format!("{} of {who} is {}", task_name(trace, task), hold(event)),
@@ -122,7 +129,7 @@ pub(super) fn holders(facts: &Facts<'_>, event: Event<'_>) -> Option<String> {
         return None;
     }
     let holders = facts.holders(&facts.waits().began_at(event.id())?);
-    (holders.all.len() > 1).then(|| format!("held by {}", names::holders(event.trace(), &holders, MAX_NAMED)))
+    holders.are_several().then(|| format!("held by {}", names::holders(event.trace(), &holders, MAX_NAMED)))
 }
 
 /// Returns the label of the arrow that begins at `send`, such as "AppendEntries t2, entries 4-6".

@@ -148,10 +148,13 @@ impl Waiter {
 fn evaluate(facts: &Facts<'_>, waiters: Vec<Waiter>) -> Option<Finding> {
     /// How many of each task's longest waits are examined.
     const MOST: usize = 64;
+    /// How many waits are examined in all. Each costs as much as the queue is long.
+    const BUDGET: usize = 256;
+    let each = (BUDGET / waiters.len().max(1)).clamp(1, MOST);
     let trace = facts.trace();
     let mut lines: BTreeMap<Option<&str>, Vec<Hold>> = BTreeMap::new();
     let (mut all, mut at_work) = (0, 0);
-    for (_, wait) in waiters.iter().flat_map(|waiter| waiter.waits.iter().rev().take(MOST)) {
+    for (_, wait) in waiters.iter().flat_map(|waiter| waiter.waits.iter().rev().take(each)).take(BUDGET) {
         let Some(hold) = facts.holders(wait).longest() else { continue };
         all += 1;
         if !waits_within(facts, &hold) {
@@ -204,7 +207,7 @@ fn report(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
         let mut text = format!("{} ({}; {sum})", words.waiting(facts, &wait), duration::format(ns));
         let holders = facts.holders(&wait);
         // The title already names a sole holder.
-        if holders.all.len() > 1 {
+        if holders.are_several() {
             let share = |it: &Holder| format!("{} for {}", words.author(it.hold.acquire), duration::format(it.ns));
             text.push_str(&format!(", held by {}", holders.list(MOST, share)));
         }
