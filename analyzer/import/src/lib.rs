@@ -49,6 +49,8 @@ pub use origin::Origin;
 pub use output::Summary;
 #[doc(hidden)]
 pub use print::rust_tests::parse_panic;
+#[doc(hidden, alias = "internal")]
+pub use print::structured::is_log_record;
 #[doc(hidden)]
 pub use reader::strip_escapes;
 pub use reader::{MAX_LINE, Reader};

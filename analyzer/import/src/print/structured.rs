@@ -63,10 +63,26 @@ fn is_tracing_record(line: &str) -> bool {
     has_own_names && !object.contains_key("msg") && record(object).is_some()
 }
 
-/// Whether an object is an event of a JSON Lines trace, which may also have a time and a message.
+/// Whether a line is the JSON record of a logger, even if it has a field `kind` as the events of a trace do.
+#[doc(hidden, alias = "internal")]
+pub fn is_log_record(line: &str) -> bool {
+    object(prefix::strip(line.trim())).is_some_and(|object| has_level_and_message(&object) && !is_trace_event(&object))
+}
+
+fn has_level_and_message(object: &Fields) -> bool {
+    [LEVEL, MESSAGE].iter().all(|names| names.iter().any(|&name| object.contains_key(name)))
+}
+
+/// Whether an object is an event of a JSON Lines trace, which may also have a time, a level and a message.
 fn is_trace_event(object: &Fields) -> bool {
-    let names_a_kind = |name| object.get(name).and_then(Value::as_str).and_then(Kind::from_name).is_some();
-    object.contains_key("kind") && object.contains_key("ts") || names_a_kind("type") || names_a_kind("event")
+    let text_of = |name| object.get(name).and_then(Value::as_str);
+    let names_a_kind = |name| text_of(name).and_then(Kind::from_name).is_some();
+    let is_event =
+        object.contains_key("kind") && object.contains_key("ts") || names_a_kind("type") || names_a_kind("event");
+    // A program may well log `kind=vote`. Only a trace has the kind `log`, or one such as `msg.send`.
+    let has_kind_of_trace =
+        ["kind", "type", "event"].into_iter().filter_map(text_of).any(|kind| kind == "log" || kind.contains('.'));
+    is_event && (has_kind_of_trace || !has_level_and_message(object))
 }
 
 /// Parses a JSON object. A map of `serde_json` would keep only the last of two fields with the same name.

@@ -45,7 +45,7 @@ fn read(opened: Opened, path: &Path, all: &[PathBuf], rules: &[Rule], progress: 
         return Err("is empty; expected a trace file".into());
     } else if head.starts_with(MARK) {
         native(Image::read(&mut file).map_err(|error| format!("invalid .pscope file: {error}"))?)
-    } else if !json::is_trace(&head)
+    } else if !is_json_trace(&head)
         && let Some(format) = peerscope_import::detect(&head, rules)
     {
         let mut origin = Origin::new(path, all);
@@ -76,6 +76,19 @@ fn read(opened: Opened, path: &Path, all: &[PathBuf], rules: &[Rule], progress: 
         Some(problem) => Err(format!("contains no usable event: {}", problem.detail)),
         None => Ok(imported),
     }
+}
+
+/// Whether a file that starts with `head` is a JSON Lines trace, and not a log in which some records have a `kind`.
+fn is_json_trace(head: &[u8]) -> bool {
+    if !json::is_trace(head) {
+        return false;
+    }
+    let head = String::from_utf8_lossy(head);
+    let (records, others): (Vec<&str>, Vec<&str>) =
+        head.lines().partition(|line| peerscope_import::is_log_record(line));
+    let are_all_records_events = records.iter().all(|record| json::is_trace(record.as_bytes()));
+    let has_header_or_event = || json::is_trace(others.join("\n").as_bytes());
+    are_all_records_events || has_header_or_event()
 }
 
 fn buffered(file: impl Read) -> impl BufRead {
@@ -142,4 +155,21 @@ fn unknown_format(head: &[u8], json_error: &str) -> String {
         "{cause}. Known formats: .pscope; JSON Lines events; {}. For other text, add a [[rule]] to peerscope.toml",
         known.join("; ")
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_log_in_which_some_records_have_a_kind_is_no_trace() {
+        let plain = r#"{"time":"2024-01-02T15:04:05Z","level":"INFO","msg":"start"}"#;
+        let vote = r#"{"time":"2024-01-02T15:04:05Z","level":"INFO","msg":"got","kind":"vote"}"#;
+        let is_trace = |lines: &[&str]| is_json_trace((lines.join("\n") + "\n").as_bytes());
+        assert!(!is_trace(&[plain, vote]));
+        assert!(is_trace(&[vote]));
+        assert!(is_trace(&[r#"{"peerscope":1}"#, plain, vote]));
+        assert!(is_trace(&[plain, r#"{"ts":1,"kind":"log","level":"info","msg":"m"}"#]));
+        assert!(is_trace(&[plain, r#"{"ts":1,"kind":"vote","for":1}"#]));
+    }
 }

@@ -112,3 +112,10 @@ fn a_role_that_every_line_repeats_is_one_event() {
     let found = columns(&import(&FORMAT, &log).0, &["kind", "term", "guessed_term"]);
     assert_eq!(found, json!([["role", 1, null], ["log", null, 1], ["role", 2, null]]));
 }
+
+#[test]
+fn a_record_may_have_a_field_called_kind() {
+    let line = r#"{"level":"info","ts":1704179045.2,"msg":"recv","kind":"MsgApp"}"#;
+    assert_eq!(detect(line.as_bytes(), &[]).unwrap().name, "json-log");
+    assert!(detect(line.replace("MsgApp", "log").as_bytes(), &[]).is_none());
+}
