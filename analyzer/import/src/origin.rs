@@ -36,6 +36,12 @@ impl Origin {
         self.number.is_some()
     }
 
+    /// Whether `id`, such as `1` or `n1`, has the number of the node that the file is named after.
+    pub(crate) fn is_spelled_by(&self, id: &str) -> bool {
+        let digits = id.trim_start_matches(|c: char| !c.is_ascii_digit());
+        self.number.is_some_and(|number| digits.parse() == Ok(number))
+    }
+
     /// Whether no other file is named after a node with its number.
     pub(crate) fn has_own_number(&self) -> bool {
         !self.shares_number

@@ -159,6 +159,8 @@ pub(crate) struct PrintLog {
     /// What the peers of lines were guessed from.
     bases: BTreeSet<Basis>,
     has_guessed_terms: bool,
+    /// Whether a role or a vote stayed a plain line, because its peer may not be its author.
+    has_remote_roles: bool,
 }
 
 impl PrintLog {
@@ -210,6 +212,7 @@ impl PrintLog {
         let is_structured = events.is_empty();
         if is_structured {
             events = fields::events(record, peer.is_some(), out);
+            self.has_remote_roles |= peer.is_none() && fields::has_role_or_vote(record) && authors::has_key(record);
         }
         for event in &mut events {
             for (name, value) in fields::scope(record) {
@@ -364,6 +367,11 @@ impl Parser for PrintLog {
         }
         if self.structured_lines > 0 {
             out.note(format!("structured fields describe events in {} of {} lines", self.structured_lines, out.line()));
+        }
+        if self.has_remote_roles {
+            out.note(
+                "some roles or votes are not checked, because their peer may be the other end; log the author as `me`",
+            );
         }
         if let Some(guesses) = self.guesses() {
             out.note(guesses);

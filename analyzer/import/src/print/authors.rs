@@ -56,6 +56,9 @@ const MAX_PEERS: usize = 32;
 /// Larger numbers in a text are the ids of clients, unless the file calls its peers by their ports.
 const MAX_SMALL_ID: u64 = 99;
 
+/// How many lines have each value of a key.
+type Counts = BTreeMap<String, usize>;
+
 /// What the peer of a line was guessed from.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Basis {
@@ -121,6 +124,32 @@ fn value<'a>(record: &'a Record<'_>, key: &Key) -> Option<&'a Value> {
     fields::find(&record.context, &[key.name]).or_else(|| fields::find(&record.fields, &[key.name]))
 }
 
+/// Whether the line itself shows that `key` names its author, however few other lines have that key.
+fn is_vouched_for(key: &Key, record: &Record<'_>) -> bool {
+    let is_in_span = fields::find(&record.context, &[key.name]).is_some();
+    // A line with a topic or a kind of event was written for Peerscope, where `peer` is the author.
+    let is_for_peerscope = record.fields.contains_key("topic") || fields::kind(record).is_some();
+    is_in_span || is_for_peerscope
+}
+
+/// Whether `key` may name the author in the file of one peer. Otherwise it names those that the peer talks to.
+fn may_name_author(key: &Key, values: &Counts, lines: usize, origin: &Origin) -> bool {
+    let spells_file = values.keys().all(|id| origin.is_spelled_by(id));
+    let with_same_value = if values.len() == 1 { values.values().sum() } else { 0 };
+    match key.trust {
+        Trust::Certain => true,
+        Trust::Likely => !origin.is_node() || spells_file || is_nearly_all(with_same_value, lines),
+        Trust::Doubtful if origin.is_node() => key.makes_events && spells_file,
+        // The same `peer` on every line is bound to the logger.
+        Trust::Doubtful => key.makes_events && with_same_value == lines,
+    }
+}
+
+/// Whether a line has a field that could name the peer of an event.
+pub(super) fn has_key(record: &Record<'_>) -> bool {
+    KEYS.iter().any(|key| key.makes_events && value(record, key).is_some())
+}
+
 /// Whether a line has a field for its peer that is neither a string nor a number.
 pub(super) fn has_invalid_key(record: &Record<'_>) -> bool {
     let is_key = |name: &str| KEYS.iter().any(|key| key.makes_events && fields::is_named(name, key.name));
@@ -159,12 +188,12 @@ impl Authors {
         let is_composed = services.len() > 1 && is_nearly_all(services.values().sum(), printed.len());
         authors.has_services = is_composed && authors.own_keys.is_empty();
         if !has_tests && !is_composed {
-            authors.survey_file(origin, &values);
+            authors.survey_file(origin, &values, leveled.len());
         }
         authors
     }
 
-    fn survey_keys(&mut self, records: &[&Record<'_>], values: &BTreeMap<&str, BTreeMap<String, usize>>) {
+    fn survey_keys(&mut self, records: &[&Record<'_>], values: &BTreeMap<&str, Counts>) {
         let has_likely_key =
             |record: &Record<'_>| KEYS.iter().any(|key| key.trust != Trust::Doubtful && value(record, key).is_some());
         let with_likely_key = records.iter().filter(|record| has_likely_key(record)).count();
@@ -191,31 +220,30 @@ impl Authors {
         self.own_keys.retain(|name| !self.remote_keys.contains(name));
     }
 
-    /// Decides whether one peer wrote the whole file.
-    fn survey_file(&mut self, origin: &Origin, values: &BTreeMap<&str, BTreeMap<String, usize>>) {
+    /// Decides whether one peer wrote the whole file, of which `lines` were searched for `values`.
+    fn survey_file(&mut self, origin: &Origin, values: &BTreeMap<&str, Counts>, lines: usize) {
         let Some(mut peer) = origin.peer() else { return };
-        let own_key = KEYS.iter().find(|key| key.trust != Trust::Doubtful && self.own_keys.contains(key.name));
+        let (local, remote): (Vec<&Key>, Vec<&Key>) =
+            KEYS.iter().partition(|key| may_name_author(key, &values[key.name], lines, origin));
+        let own_key = local.iter().find(|key| self.own_keys.contains(key.name));
         if let Some(key) = own_key {
             let [(id, _)] = Vec::from_iter(&values[key.name])[..] else { return };
             // Events use the field, so the other lines must call the peer the same.
             peer = crate::rules::scalar(id);
         } else if self.texts.has_several_authors && !origin.is_node() {
             return;
-        }
-        if let Some(number) = origin.number {
-            let is_this_node = |id: &String| id.trim_start_matches(|c: char| !c.is_ascii_digit()).parse() == Ok(number);
+        } else if origin.has_own_number() {
             // A field that only some lines have may still spell the node's name, as `node1` in `node1.log`.
-            let names = KEYS.iter().filter(|key| key.trust != Trust::Doubtful).flat_map(|key| values[key.name].keys());
-            let mut names = names.filter(|name| is_this_node(name) && origin.has_own_number());
-            if let (None, Some(name)) = (own_key, names.next()) {
+            let mut names =
+                KEYS.iter().filter(|key| key.trust != Trust::Doubtful).flat_map(|key| values[key.name].keys());
+            if let Some(name) = names.find(|name| origin.is_spelled_by(name)) {
                 peer = crate::rules::scalar(name);
             }
-            for key in KEYS.iter().filter(|key| key.trust == Trust::Doubtful) {
-                if !values[key.name].keys().all(is_this_node) {
-                    self.remote_keys.insert(key.name);
-                }
-            }
         }
+        // The file's name confirms a key that is too rare to be trusted by itself.
+        let is_confirmed = |key: &&&Key| origin.is_node() && key.makes_events && !values[key.name].is_empty();
+        self.own_keys.extend(local.iter().filter(is_confirmed).map(|key| key.name));
+        self.remote_keys.extend(remote.iter().map(|key| key.name));
         self.file = Some(peer);
     }
 
@@ -223,7 +251,13 @@ impl Authors {
     pub(super) fn named<'a>(&self, record: &'a Record<'_>) -> Option<&'a Value> {
         let usable = || KEYS.iter().filter(|key| !self.remote_keys.contains(key.name));
         let own = usable().filter(|key| self.own_keys.contains(key.name)).find_map(|key| value(record, key));
-        own.or_else(|| usable().filter(|key| key.makes_events).find_map(|key| value(record, key)))
+        let is_reliable =
+            |key: &&Key| key.makes_events && (key.trust != Trust::Doubtful || is_vouched_for(key, record));
+        let rare = || usable().filter(is_reliable).find_map(|key| value(record, key));
+        // In `node1.log`, `node=1` is the author even if other lines use `node` for the remote one.
+        let likely = KEYS.iter().filter(|key| key.makes_events && key.trust == Trust::Likely);
+        let file = || likely.filter_map(|key| value(record, key)).find(|&peer| self.file.as_ref() == Some(peer));
+        own.or_else(rare).or_else(file)
     }
 
     /// The peer that wrote a line, if the conventions of the file show it.
@@ -235,12 +269,9 @@ impl Authors {
         if self.has_services {
             return author(prefix::service(line)?.into(), Basis::Prefix);
         }
-        // A line with a topic was written for Peerscope's rules, where `peer` is the author.
-        let has_topic = record.fields.contains_key("topic");
         for key in KEYS.iter().filter(|key| !self.remote_keys.contains(key.name)) {
-            let is_in_span = fields::find(&record.context, &[key.name]).is_some();
             let is_own = self.own_keys.contains(key.name) || key.trust == Trust::Certain;
-            if (is_own || key.makes_events && (is_in_span || has_topic))
+            if (is_own || key.makes_events && is_vouched_for(key, record))
                 && let Some(peer) = value(record, key)
             {
                 return author(peer.clone(), Basis::Field);

@@ -94,17 +94,32 @@ pub(super) fn term(record: &Record<'_>) -> Option<u64> {
     text(find(&record.fields, TERM).or_else(|| find(&record.context, TERM))?).parse().ok()
 }
 
+/// The standard kind of event that a line names.
+pub(super) fn kind(record: &Record<'_>) -> Option<Kind> {
+    record.fields.get("kind").and_then(Value::as_str).and_then(Kind::from_name)
+}
+
+/// The Raft role in a line's own fields.
+pub(super) fn role(record: &Record<'_>) -> Option<&'static str> {
+    let role = find(&record.fields, &["newrole", "newstate", "role", "state"])?.as_str()?.trim();
+    ROLES.iter().copied().find(|known| known.eq_ignore_ascii_case(role))
+}
+
+/// Whether a line's own fields have a role or a vote, and its term.
+pub(super) fn has_role_or_vote(record: &Record<'_>) -> bool {
+    let has_vote = record.fields.contains_key("voted_for");
+    (role(record).is_some() || has_vote) && find(&record.fields, TERM).is_some()
+}
+
 /// The events that a line's own fields describe. A span's role or term may be out of date, and is not used.
 pub(super) fn events(record: &Record<'_>, has_peer: bool, out: &mut Output) -> Vec<Fields> {
     let fields = &record.fields;
-    if let Some(kind) = fields.get("kind").and_then(Value::as_str).and_then(Kind::from_name)
+    if let Some(kind) = kind(record)
         && (kind.name().contains('.') || kind == Kind::Invariant || has_peer)
     {
         return vec![fields.clone()];
     }
-    let role = find(fields, &["newrole", "newstate", "role", "state"]).and_then(Value::as_str).and_then(|role| {
-        ROLES.iter().find(|known| known.eq_ignore_ascii_case(role.trim())).map(|&known| Value::from(known))
-    });
+    let role = role(record).map(Value::from);
     let vote = fields.get("voted_for").filter(|vote| vote.is_string() || vote.is_number());
     let vote = vote.map(|vote| vote.as_str().map_or_else(|| vote.clone(), scalar));
     let (Some(term), true) = (find(fields, TERM), has_peer) else {

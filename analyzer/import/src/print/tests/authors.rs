@@ -94,7 +94,7 @@ fn the_file_of_a_node_is_its_peer() {
 fn a_file_with_several_authors_is_no_peer() {
     assert_eq!(of_lines("good.log bad.log", "S0 a\nS1 a", "peer"), json!([0, 1]));
     assert_eq!(of_lines("server1.log", "=== RUN   TestA\nS0 a", "peer"), json!([0]));
-    assert_eq!(of_lines("server1.log", "level=INFO msg=a node=2\nlevel=INFO msg=a node=3", "peer"), json!([2, 3]));
+    assert_eq!(of_lines("server1.log", "level=INFO msg=a me=2\nlevel=INFO msg=a me=3", "peer"), json!([2, 3]));
 }
 
 #[test]
@@ -127,4 +127,30 @@ fn text_without_a_prefix_is_a_log_if_it_names_its_peers() {
     let is_log = |text: &str, name: &str| detect_bare_log(text.as_bytes(), &Origin::new(name.as_ref(), &[])).is_some();
     assert!(is_log("[Node 1] up\n[Node 2] up\n", "out.txt") && is_log("up\n", "node1.log"));
     assert!(!is_log("up\n", "notes.txt") && !is_log("{\"ts\":1,\"ki", "node1.jsonl"));
+}
+
+#[test]
+fn the_peers_that_a_leader_talks_to_are_no_leaders() {
+    let beats = "level=INFO msg=beat peer=2 state=leader term=3\nlevel=INFO msg=beat peer=3 state=leader term=3\n";
+    assert_eq!(of_lines("alpha.log beta.log", beats, "peer"), json!(["alpha", "alpha"]));
+    let (events, summary) = import(&FORMAT, &format!("level=INFO msg=up\n{beats}"));
+    assert_eq!(columns(&events, &["kind", "peer"]), json!([["log", null], ["log", null], ["log", null]]));
+    assert!(summary.notes[0].contains("may be the other end"), "{summary:?}");
+    // These are the documented forms, so both lines are events.
+    assert_eq!(peers(beats), json!([]));
+    assert_eq!(
+        of_lines("alpha.log beta.log", &beats.replace("peer=3", "peer=2").replacen("=3", "=1", 1), "peer"),
+        json!([])
+    );
+}
+
+#[test]
+fn a_field_overrules_the_number_of_a_file_only_if_it_is_bound_to_the_logger() {
+    let peers = |log: &str| of_lines("node1.log", &log.replace('T', "level=INFO msg=m"), "peer");
+    assert_eq!(peers("T\nT node=2"), json!([1, 1]));
+    assert_eq!(peers("T node=2\nT node=3"), json!([1, 1]));
+    assert_eq!(peers("T node=2\nT node=2"), json!([2, 2]));
+    // The last line of each is an event.
+    assert_eq!(peers("T node=2\nT node=1 role=leader term=1"), json!([1]));
+    assert_eq!(peers("T\nT peer=1 role=leader term=1"), json!([1]));
 }
