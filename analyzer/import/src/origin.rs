@@ -23,6 +23,9 @@ pub struct Origin {
 impl Origin {
     /// The origin of `path`, which is one of `all`.
     pub fn new(path: &Path, all: &[PathBuf]) -> Self {
+        if is_stream(path) {
+            return Self::default();
+        }
         let own = parts(path);
         // Rotated files differ only in their extensions.
         let others: Vec<_> = all.iter().map(|other| parts(other)).filter(|other| *other != own).collect();
@@ -54,6 +57,13 @@ impl Origin {
             _ => self.name.as_deref().map(crate::rules::scalar),
         }
     }
+}
+
+/// Whether `path` only says how the log is passed, as does the `/dev/fd/63` of a shell's `<(...)`.
+fn is_stream(path: &Path) -> bool {
+    let is_descriptor =
+        path.parent().is_some_and(|folder| folder == Path::new("/dev/fd") || folder.starts_with("/proc"));
+    is_descriptor || path == Path::new("-") || path == Path::new("/dev/stdin")
 }
 
 /// The folders of `path`, and its name without extensions.
@@ -115,6 +125,8 @@ mod tests {
             ("node_127.0.0.1.log", Value::Null),
             ("3node_5.log", Value::Null),
             ("app.log app.log.1", Value::Null),
+            ("/dev/fd/63 /dev/fd/62", Value::Null),
+            ("- beta.log", Value::Null),
             ("alpha.log beta.log", json!("alpha")),
             ("run/a/raft.log run/b/raft.log", json!("a")),
             ("node1.log node1.log.1 node2.log", json!(1)),

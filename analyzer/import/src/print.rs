@@ -77,6 +77,17 @@ impl<'a> Record<'a> {
         }
         record
     }
+
+    /// Adds the fields of a span inside those so far. They replace the outer ones, except for the peer: in
+    /// `node{id=1}:rpc{id=2}`, node 1 logs.
+    fn enter_span(&mut self, fields: Fields) {
+        for (name, value) in fields {
+            let has_outer_peer = authors::is_key(&name) && self.context.contains_key(&name);
+            if !has_outer_peer {
+                self.context.insert(name, value);
+            }
+        }
+    }
 }
 
 /// The `msg` of a `log` event that is printed as `text`.

@@ -145,6 +145,20 @@ fn may_name_author(key: &Key, values: &Counts, lines: usize, origin: &Origin) ->
     }
 }
 
+/// Whether a field of this name may name a peer.
+pub(super) fn is_key(name: &str) -> bool {
+    KEYS.iter().any(|key| fields::is_named(name, key.name))
+}
+
+/// Whether the values of a doubtful key look like those of peers, which log more than once or have small numbers.
+fn are_peers(values: &Counts) -> bool {
+    let is_small = |id: &String| {
+        id.trim_start_matches(|c: char| !c.is_ascii_digit()).parse().is_ok_and(|id: u64| id <= MAX_SMALL_ID)
+    };
+    let repeated = values.values().filter(|&&count| count > 1).sum();
+    values.len() <= MAX_PEERS && (is_most(repeated, values.values().sum()) || values.keys().all(is_small))
+}
+
 /// Whether a line has a field that could name the peer of an event.
 pub(super) fn has_key(record: &Record<'_>) -> bool {
     KEYS.iter().any(|key| key.makes_events && value(record, key).is_some())
@@ -202,7 +216,12 @@ impl Authors {
             let is_own = match key.trust {
                 Trust::Certain => true,
                 Trust::Likely => is_most(with_likely_key, records.len()),
-                Trust::Doubtful => values.len() <= MAX_PEERS && is_nearly_all(values.values().sum(), records.len()),
+                Trust::Doubtful => {
+                    let with_key: usize = values.values().sum();
+                    // `peer` on every line is documented to name the author, whatever its values are.
+                    let is_documented = key.makes_events && with_key == records.len() && values.len() <= MAX_PEERS;
+                    is_documented || is_nearly_all(with_key, records.len()) && are_peers(values)
+                }
             };
             if is_own && !values.is_empty() {
                 self.own_keys.insert(key.name);

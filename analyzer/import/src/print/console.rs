@@ -79,7 +79,7 @@ fn time_first(line: &str) -> Option<Record<'_>> {
     let mut rest = skip_thread(rest).trim_start();
     let spans = rest;
     while let Some((fields, after)) = span(rest) {
-        record.context.extend(fields::trailing(fields));
+        record.enter_span(fields::trailing(fields));
         rest = after;
     }
     let spans = &spans[..spans.len() - rest.len()];

@@ -47,6 +47,8 @@ const ARROWS: &[&str] = &["->", "<-", "=>", "→", "←"];
 
 /// How many numbers of a message are searched for its author.
 const MAX_NUMBERS: usize = 8;
+/// Fewer letters than those of `node` may be part of a hash.
+const MIN_WORD: usize = 4;
 
 /// A number in a message.
 struct Number<'a> {
@@ -63,6 +65,11 @@ struct Number<'a> {
 impl Number<'_> {
     fn is_labeled(&self, labels: &[&str]) -> bool {
         is_one_of(self.label, labels)
+    }
+
+    /// Whether it ends a key of printed data, as in the vector clock `{"node0": 2}`.
+    fn is_json_key(&self) -> bool {
+        self.after.strip_prefix('"').is_some_and(|rest| rest.trim_start().starts_with(':'))
     }
 }
 
@@ -92,7 +99,12 @@ fn numbers(text: &str) -> impl Iterator<Item = Number<'_>> {
         let is_negative = separator.len() > 1 && separator.ends_with('-');
         let starts_time = matches!(after.as_bytes(), [b':', b'0'..=b'5', b'0'..=b'9', b':', b'0'..=b'5', ..]);
         let follows_date = between == "T" && matches!(text.as_bytes()[..previous], [.., b'0'..=b'9', b'0'..=b'9']);
-        if continues || is_negative || starts_time || follows_date || is_in_hash(text, end) {
+        // A path has the same characters as base64, which rarely has a whole word between a slash and its end.
+        let ends_path = words[..label_start].ends_with('/')
+            && words.len() - label_start >= MIN_WORD
+            && !after.starts_with(|c: char| c.is_ascii_alphanumeric() || "+/=".contains(c));
+        let is_hash = !ends_path && is_in_hash(text, end);
+        if continues || is_negative || starts_time || follows_date || is_hash {
             return None;
         }
         let value = text[start..end].parse().ok()?;
@@ -121,7 +133,8 @@ pub(super) struct Subject<'a> {
 pub(super) fn subject(message: &str) -> Option<Subject<'_>> {
     let first: Vec<Number<'_>> = numbers(message).take(MAX_NUMBERS).collect();
     let is_peer = |number: &Number<'_>| {
-        number.is_labeled(PEER_LABELS) || matches!((number.label, number.separator), ("L" | "F" | "C", "["))
+        let is_role = matches!((number.label, number.separator), ("L" | "F" | "C", "["));
+        (number.is_labeled(PEER_LABELS) || is_role) && !number.is_json_key()
     };
     let at = match first.iter().position(|number| number.label == "me" && number.separator.contains([':', '='])) {
         Some(at) => at,

@@ -187,7 +187,7 @@ fn flatten_tracing(fields: &mut Fields, record: &mut Record<'_>) {
     let spans = fields.remove("spans");
     let current = fields.remove("span");
     for span in spans.iter().filter_map(Value::as_array).flatten().chain(&current).filter_map(Value::as_object) {
-        record.context.extend(span.clone());
+        record.enter_span(span.clone());
     }
     take_origin(fields, ["target", "filename", "line_number"], record);
     if let Some(Value::Object(own)) = fields.remove("fields") {

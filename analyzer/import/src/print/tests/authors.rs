@@ -154,3 +154,12 @@ fn a_field_overrules_the_number_of_a_file_only_if_it_is_bound_to_the_logger() {
     assert_eq!(peers("T node=2\nT node=1 role=leader term=1"), json!([1]));
     assert_eq!(peers("T\nT peer=1 role=leader term=1"), json!([1]));
 }
+
+#[test]
+fn data_and_inner_spans_name_no_author() {
+    assert_eq!(peers(r#"[akka://Broadcast/user/node1] {"node0" : 2, "node1" : 1} Received"#), json!([1]));
+    assert_eq!(peers(r#"[main] {"node0": 2} Received"#), json!([null]));
+    assert_eq!(peers("INFO node{id=1}:rpc{id=2}: t: hi"), json!([1]));
+    assert_eq!(peers("level=INFO msg=created id=501\nlevel=INFO msg=created id=502"), json!([null, null]));
+    assert_eq!(peers("level=INFO msg=up id=501\nlevel=INFO msg=down id=501"), json!([501, 501]));
+}
