@@ -17,6 +17,7 @@ pub(crate) mod rust_tests;
 pub(crate) mod structured;
 #[cfg(test)]
 mod tests;
+mod trailing;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -116,6 +117,23 @@ fn level(word: &str) -> Option<&'static str> {
     };
     let (level, _) = LEVELS.iter().find(|(_, names)| names.iter().any(|known| known.eq_ignore_ascii_case(name)))?;
     Some(level)
+}
+
+/// Replaces the no-break spaces that text copied from a web page has. Those in a quoted value are the program's.
+fn with_plain_spaces(line: &str) -> Cow<'_, str> {
+    const NO_BREAK: char = '\u{a0}';
+    if !line.contains(NO_BREAK) {
+        return line.into();
+    }
+    let mut plain = String::new();
+    let mut rest = line;
+    while !rest.is_empty() {
+        let (piece, after) = structured::token(rest, |c| c == '"').unwrap_or((rest, ""));
+        let is_quoted = piece.starts_with('"') && piece.ends_with('"');
+        plain += &if is_quoted { piece.to_owned() } else { piece.replace(NO_BREAK, " ") };
+        rest = after;
+    }
+    plain.into()
 }
 
 /// Splits off the first word.
@@ -314,8 +332,7 @@ impl PrintLog {
 
 impl Parser for PrintLog {
     fn line(&mut self, line: &str, out: &mut Output) {
-        // Text copied from a web page has no-break spaces.
-        let plain = if line.contains('\u{a0}') { line.replace('\u{a0}', " ").into() } else { Cow::from(line) };
+        let plain = with_plain_spaces(line);
         if out.interruption.is_none()
             && let Some(how) = interruption(if self.embedded { &plain } else { prefix::strip(&plain) })
         {
@@ -323,7 +340,7 @@ impl Parser for PrintLog {
             out.interruption = Some(how);
         }
         let printed = if self.embedded { &plain } else { self.printed(&plain, out) };
-        let line = if printed.len() == plain.len() { line } else { printed }.trim();
+        let line = printed.trim();
         if line.is_empty() {
             return;
         }

@@ -107,9 +107,9 @@ impl<R: BufRead> Read for Reader<R> {
     }
 }
 
-/// Decodes the start of a file to lines that end with line feeds and have no colors.
+/// Decodes the start of a file to lines that end with line feeds, and have no colors or no-break spaces.
 pub(crate) fn lines_of(head: &[u8]) -> String {
-    let head = String::from_utf8_lossy(head);
+    let head = String::from_utf8_lossy(head).replace('\u{a0}', " ");
     let head = strip_escapes(head.trim_start_matches('\u{feff}'));
     if head.contains('\n') { head.into_owned() } else { head.replace('\r', "\n") }
 }

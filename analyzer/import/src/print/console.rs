@@ -8,7 +8,7 @@
 //! | logrus | `LEVL[seconds] message key=value` |
 //! | zap | `time LEVEL logger file:line message {"key": value}`, with tabs between the columns |
 
-use super::{Record, fields, level, location, parser, structured, word};
+use super::{Record, fields, level, location, parser, structured, trailing, word};
 use crate::format::Format;
 use crate::{prefix, time};
 
@@ -64,7 +64,7 @@ fn level_first(line: &str) -> Option<Record<'_>> {
         None => return None,
     };
     let message = message.trim_start();
-    let fields = fields::trailing(message);
+    let fields = trailing::fields(message);
     Some(Record { time: Some(time), level: Some(level), message: message.into(), fields, ..Record::default() })
 }
 
@@ -79,7 +79,7 @@ fn time_first(line: &str) -> Option<Record<'_>> {
     let mut rest = skip_thread(rest).trim_start();
     let spans = rest;
     while let Some((fields, after)) = span(rest) {
-        record.enter_span(fields::trailing(fields));
+        record.enter_span(trailing::fields(fields));
         rest = after;
     }
     let spans = &spans[..spans.len() - rest.len()];
@@ -93,7 +93,7 @@ fn time_first(line: &str) -> Option<Record<'_>> {
         rest = after.strip_prefix("> ").unwrap_or(after);
     }
     let message = rest.trim_start();
-    record.fields = fields::trailing(message);
+    record.fields = trailing::fields(message);
     record.message = if spans.is_empty() { message.into() } else { format!("{spans} {message}").into() };
     (time.is_some() || record.topic.is_some()).then_some(record)
 }

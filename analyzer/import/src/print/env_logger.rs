@@ -1,7 +1,7 @@
 //! Parses the log lines of Rust's `env_logger` crate: `[time LEVEL module file:line target] message key=value`. Of the
 //! parts in brackets, only the level is required.
 
-use super::{Record, fields, level, location, parser, word};
+use super::{Record, level, location, parser, trailing, word};
 use crate::format::Format;
 use crate::{prefix, time};
 
@@ -24,7 +24,7 @@ pub(super) fn parse(line: &str) -> Option<Record<'_>> {
         topic: names.split_whitespace().rfind(|name| location(name).is_none()).map(str::to_owned),
         src: names.split_whitespace().find_map(location),
         message: message.trim_start().into(),
-        fields: fields::trailing(message),
+        fields: trailing::fields(message),
         ..Record::default()
     })
 }

@@ -1,4 +1,4 @@
-//! Parses the structured `key=value` fields of a log line, and derives trace events from them.
+//! Interprets the structured fields of a log line, and derives trace events from them.
 //!
 //! For example, `node=1 term=2 role=Leader` becomes a Raft role change of peer 1.
 
@@ -12,38 +12,6 @@ use crate::rules::scalar;
 const CLUSTER: &[&str] = &["cluster", "clusterid", "groupid", "gid", "shard", "shardid", "regionid"];
 const TERM: &[&str] = &["currentterm", "term"];
 const ROLES: &[&str] = &["follower", "candidate", "precandidate", "leader", "learner"];
-
-/// Parses the `key=value` pairs that end `text`. Values may contain spaces inside quotes or brackets.
-pub(super) fn trailing(text: &str) -> Fields {
-    let (mut depth, mut quoted, mut escaped) = (0usize, false, false);
-    let words = text.split(|c| {
-        match c {
-            _ if escaped => escaped = false,
-            '\\' => escaped = quoted,
-            '"' => quoted = !quoted,
-            '(' | '[' | '{' if !quoted => depth += 1,
-            ')' | ']' | '}' if !quoted => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-        c == ' ' && depth == 0 && !quoted
-    });
-    let is_name = |name: &str| {
-        !name.is_empty() && !name.starts_with('-') && name.chars().all(|c| c.is_alphanumeric() || "_.-".contains(c))
-    };
-    let mut fields = Fields::new();
-    for word in words {
-        match word.split_once('=') {
-            // A comma shows that the pair was formatted into the message.
-            Some((name, value)) if is_name(name) && !value.ends_with(',') => {
-                fields.insert(name.to_owned(), scalar(value));
-            }
-            // The body of a struct's `Debug` output.
-            _ if word.starts_with('{') => {}
-            _ => fields.clear(),
-        }
-    }
-    fields
-}
 
 /// A value as it is printed: a string has no quotes.
 pub(crate) fn text(value: &Value) -> String {

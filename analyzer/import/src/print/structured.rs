@@ -45,7 +45,11 @@ const LOGGER: &[&str] = &["logger", "@module"];
 
 pub(super) fn parse(line: &str) -> Option<Record<'_>> {
     let line = prefix::strip(line);
-    record(object(line).or_else(|| pairs(line))?)
+    let Some(object) = object(line) else { return record(pairs(line)?) };
+    // zerolog may leave out all but a level or a time. That does not make a file a log, but is a record in one.
+    let has_date = object.get("time").and_then(timestamp).is_some_and(time::is_date);
+    let has_level = object.get("level").and_then(Value::as_str).and_then(level).is_some();
+    record_with(object, if has_date || has_level { 1 } else { 2 })
 }
 
 /// Whether a line that cannot be parsed was meant to be a record.
@@ -122,7 +126,7 @@ fn pairs(line: &str) -> Option<Fields> {
 }
 
 /// Splits off a quoted string with its quotes, or else the text up to a character that `ends` it.
-fn token(text: &str, ends: impl Fn(char) -> bool) -> Option<(&str, &str)> {
+pub(super) fn token(text: &str, ends: impl Fn(char) -> bool) -> Option<(&str, &str)> {
     if !text.starts_with('"') {
         return Some(text.split_at(text.find(ends).unwrap_or(text.len())));
     }
@@ -152,7 +156,12 @@ fn take<T>(fields: &mut Fields, names: &[&str], read: impl Fn(&Value) -> Option<
 }
 
 /// Interprets the fields of a line. It is a log record if it has two of a time, a level and a message.
-fn record(mut fields: Fields) -> Option<Record<'static>> {
+fn record(fields: Fields) -> Option<Record<'static>> {
+    record_with(fields, 2)
+}
+
+/// Like [`record`], if the line has at least `min_parts` of those three.
+fn record_with(mut fields: Fields, min_parts: usize) -> Option<Record<'static>> {
     let mut record = Record {
         time: take(&mut fields, TIME, timestamp),
         level: take(&mut fields, LEVEL, any_level),
@@ -170,7 +179,7 @@ fn record(mut fields: Fields) -> Option<Record<'static>> {
     }
     let message = take(&mut fields, MESSAGE, |value| Some(text(value)));
     let parts = [record.time.is_some(), record.level.is_some(), message.is_some() || is_tracing];
-    if parts.into_iter().filter(|&is_present| is_present).count() < 2 {
+    if parts.into_iter().filter(|&is_present| is_present).count() < min_parts {
         return None;
     }
     record.level = record.level.or(Some("info"));

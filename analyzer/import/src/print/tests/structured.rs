@@ -119,3 +119,20 @@ fn a_record_may_have_a_field_called_kind() {
     assert_eq!(detect(line.as_bytes(), &[]).unwrap().name, "json-log");
     assert!(detect(line.replace("MsgApp", "log").as_bytes(), &[]).is_none());
 }
+
+#[test]
+fn no_text_hides_the_fields_of_a_line() {
+    for line in [
+        "3:04PM INF smile :( node=1",
+        r#"3:04PM INF 5" disk node=1 why="a b""#,
+        r#"3:04PM INF say "hi node=1"#,
+        "3:04PM INF m node=1 !BADKEY=odd",
+        r#"3:04PM INF m node=1 "my key"=5"#,
+        "2024/01/02\u{a0}15:04:05\u{a0}INFO\u{a0}m\u{a0}node=1",
+        r#"{"level":"info","node":1}"#,
+        r#"{"time":1494567715,"node":1}"#,
+    ] {
+        let event = &import(&FORMAT, line).0[0];
+        assert_eq!([&event["peer"], &event["args"]["node"]], [1, 1], "{line}");
+    }
+}
