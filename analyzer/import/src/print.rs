@@ -79,6 +79,18 @@ impl<'a> Record<'a> {
         record
     }
 
+    /// The message without the fields that are printed after it.
+    fn prose(&self) -> &str {
+        if self.fields.is_empty() {
+            return &self.message;
+        }
+        match self.message.strip_suffix(&fields::after_message("", &self.fields)) {
+            Some(prose) => prose.trim_end(),
+            // The logger has printed them itself, in its own order.
+            None => trailing::split(&self.message).0,
+        }
+    }
+
     /// Adds the fields of a span inside those so far. They replace the outer ones, except for the peer: in
     /// `node{id=1}:rpc{id=2}`, node 1 logs.
     fn enter_span(&mut self, fields: Fields) {
@@ -257,12 +269,16 @@ impl PrintLog {
             }
             self.structured_lines += u64::from(!events.is_empty());
         }
-        for event in &mut events {
+        for (index, event) in events.iter_mut().enumerate() {
             if event["kind"] == "log" {
                 *event = self.log_event(line, record, std::mem::take(event));
-            } else {
-                (self.has_events, out.exit) = (true, None);
-                set_default(event, "text", Some(&*record.message));
+                continue;
+            }
+            (self.has_events, out.exit) = (true, None);
+            // A line with a role and a vote is shown, and counted by rules, only once.
+            let is_shown = is_structured && index > 0;
+            if !is_shown {
+                fields::attach_line(record, event);
             }
         }
         events

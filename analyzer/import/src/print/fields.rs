@@ -106,3 +106,16 @@ pub(super) fn events(record: &Record<'_>, has_peer: bool, out: &mut Output) -> V
         .map(|event| event.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
         .collect()
 }
+
+/// Gives an event the text of its line. A role or a vote also gets the line's other fields, for rules and filters.
+pub(super) fn attach_line(record: &Record<'_>, event: &mut Fields) {
+    let is_role_or_vote = event["kind"] == "role" || event["kind"] == "vote";
+    if !is_role_or_vote {
+        return set_default(event, "text", Some(&*record.message));
+    }
+    let mut others = record.fields.clone();
+    others.retain(|name, value| event.get(name).is_none_or(|own| !text(own).eq_ignore_ascii_case(&text(value))));
+    // In `args`, a field such as `task` or `line` is not taken for that of the event.
+    set_default(event, "args", Some(others).filter(|others| !others.is_empty()));
+    set_default(event, "text", Some(record.prose()).filter(|prose| !prose.is_empty()));
+}

@@ -136,3 +136,12 @@ fn no_text_hides_the_fields_of_a_line() {
         assert_eq!([&event["peer"], &event["args"]["node"]], [1, 1], "{line}");
     }
 }
+
+#[test]
+fn a_role_keeps_the_other_fields_of_its_line_once() {
+    for start in ["level=INFO msg=decide", "3:04PM INF decide"] {
+        let events = import(&FORMAT, &format!("{start} txn=1 peer=2 role=Follower term=3 voted_for=1")).0;
+        let expected = json!([["role", "decide", {"txn": 1, "voted_for": 1}], ["vote", null, null]]);
+        assert_eq!(columns(&events, &["kind", "text", "args"]), expected, "{start}");
+    }
+}
