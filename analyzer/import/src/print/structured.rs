@@ -63,8 +63,23 @@ pub(super) fn is_damaged(line: &str) -> bool {
 
 fn is_tracing_record(line: &str) -> bool {
     let Some(object) = object(prefix::strip(line.trim())) else { return false };
-    let has_own_names = object.contains_key("fields") || object.contains_key("target") && object.contains_key("level");
-    has_own_names && !object.contains_key("msg") && record(object).is_some()
+    has_shape_of_tracing(&object) && record(object).is_some()
+}
+
+/// Whether `tracing` wrote an object. For the other libraries, `target` and `fields` are fields of the program.
+fn has_shape_of_tracing(object: &Fields) -> bool {
+    let has = |name, is_right: fn(&Value) -> bool| object.get(name).is_some_and(is_right);
+    let has_own_names = has("fields", Value::is_object)
+        || has("target", Value::is_string)
+        || has("spans", Value::is_array)
+        || has("span", Value::is_object);
+    let has_message = MESSAGE.iter().any(|&name| object.contains_key(name));
+    let is_message_nested = !has_message && has("fields", |fields| fields.get("message").is_some());
+    // zerolog, zap and logrus write the level in small letters, and slog calls the message `msg`.
+    let has_other_level = has("level", |level| text(level).contains(char::is_lowercase));
+    let has_other_message = has_message && !object.contains_key("message");
+    let has_other_time = object.contains_key("time") && !object.contains_key("timestamp");
+    is_message_nested || has_own_names && !(has_other_level || has_other_message || has_other_time)
 }
 
 /// Whether a line is the JSON record of a logger, even if it has a field `kind` as the events of a trace do.
@@ -162,22 +177,19 @@ fn record(fields: Fields) -> Option<Record<'static>> {
 
 /// Like [`record`], if the line has at least `min_parts` of those three.
 fn record_with(mut fields: Fields, min_parts: usize) -> Option<Record<'static>> {
+    let is_tracing = has_shape_of_tracing(&fields);
     let mut record = Record {
         time: take(&mut fields, TIME, timestamp),
         level: take(&mut fields, LEVEL, any_level),
         src: take(&mut fields, SOURCE, source),
         ..Record::default()
     };
-    let is_nested = fields.get("fields").is_some_and(Value::is_object);
-    // The other libraries call the message `msg`, or have no `timestamp`. For them, `target` is the program's field.
-    let has_target = fields.get("target").is_some_and(Value::is_string);
-    let has_spans =
-        fields.get("spans").is_some_and(Value::is_array) || fields.get("span").is_some_and(Value::is_object);
-    let is_tracing = !fields.contains_key("msg") && (is_nested || has_target || has_spans);
     if is_tracing {
         flatten_tracing(&mut fields, &mut record);
     }
-    let message = take(&mut fields, MESSAGE, |value| Some(text(value)));
+    // For `tracing`, `msg` is a field of the program.
+    let names = if is_tracing && fields.contains_key("message") { &["message"] } else { MESSAGE };
+    let message = take(&mut fields, names, |value| Some(text(value)));
     let parts = [record.time.is_some(), record.level.is_some(), message.is_some() || is_tracing];
     if parts.into_iter().filter(|&is_present| is_present).count() < min_parts {
         return None;
@@ -193,14 +205,17 @@ fn record_with(mut fields: Fields, min_parts: usize) -> Option<Record<'static>> 
 
 /// Moves what `tracing` knows about an event to `record`, and leaves the event's own fields.
 fn flatten_tracing(fields: &mut Fields, record: &mut Record<'_>) {
-    let spans = fields.remove("spans");
-    let current = fields.remove("span");
-    for span in spans.iter().filter_map(Value::as_array).flatten().chain(&current).filter_map(Value::as_object) {
+    let spans = take(fields, &["spans"], |spans| spans.as_array().cloned()).unwrap_or_default();
+    let current = take(fields, &["span"], |span| span.as_object().cloned());
+    for span in spans.iter().filter_map(Value::as_object).chain(&current) {
         record.enter_span(span.clone());
     }
     take_origin(fields, ["target", "filename", "line_number"], record);
-    if let Some(Value::Object(own)) = fields.remove("fields") {
-        *fields = own;
+    if let Some(own) = take(fields, &["fields"], |own| own.as_object().cloned()) {
+        // The event's own fields keep their names.
+        for (name, value) in std::mem::replace(fields, own) {
+            add(fields, name, value);
+        }
     }
     // Records of the `log` and `slog` crates carry their origin as fields.
     take_origin(fields, ["log.target", "log.file", "log.line"], record);
@@ -210,13 +225,14 @@ fn flatten_tracing(fields: &mut Fields, record: &mut Record<'_>) {
     }
 }
 
-fn take_origin(fields: &mut Fields, names: [&str; 3], record: &mut Record<'_>) {
-    let [target, file, line] = names.map(|name| fields.remove(name).map(|value| text(&value)));
-    if target.is_some() {
-        record.topic = target;
+fn take_origin(fields: &mut Fields, [target, file, line]: [&str; 3], record: &mut Record<'_>) {
+    if let Some(target) = fields.remove(target) {
+        record.topic = Some(text(&target));
     }
-    if let (Some(file), Some(line)) = (file, line) {
-        record.src = Some(format!("{file}:{line}"));
+    if let (Some(name), Some(number)) = (fields.get(file), fields.get(line)) {
+        record.src = Some(format!("{}:{}", text(name), text(number)));
+        fields.remove(file);
+        fields.remove(line);
     }
 }
 
