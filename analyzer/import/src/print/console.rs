@@ -84,7 +84,12 @@ fn time_first(line: &str) -> Option<Record<'_>> {
     }
     let spans = &spans[..spans.len() - rest.len()];
     let (target, after) = word(rest);
-    if let Some(target) = target.strip_suffix(':').filter(|target| is_path(target)) {
+    // Other libraries have no target, so the `timeout:` of `ERROR timeout: no reply` belongs to the message.
+    let has_time_of_tracing = stamp.is_none() || uptime().is_some() || is_rfc3339(line);
+    let has_level_of_tracing = record.level.is_some_and(|level| level.eq_ignore_ascii_case(first));
+    let is_tracing = has_time_of_tracing && has_level_of_tracing || !spans.is_empty();
+    let is_target = |name: &&str| is_path(name) && (is_tracing || name.contains("::"));
+    if let Some(target) = target.strip_suffix(':').filter(is_target) {
         (record.topic, rest) = (Some(target.to_owned()), after);
     }
     let (src, after) = word(rest);
@@ -96,6 +101,11 @@ fn time_first(line: &str) -> Option<Record<'_>> {
     record.fields = trailing::fields(message);
     record.message = if spans.is_empty() { message.into() } else { format!("{spans} {message}").into() };
     (time.is_some() || record.topic.is_some()).then_some(record)
+}
+
+/// Whether the time that starts `line` has a `T` after its date.
+fn is_rfc3339(line: &str) -> bool {
+    matches!(line.as_bytes(), [_, _, _, _, b'-', _, _, b'-', _, _, b'T', ..])
 }
 
 fn is_path(text: &str) -> bool {

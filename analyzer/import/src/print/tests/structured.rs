@@ -157,3 +157,17 @@ fn the_names_of_tracing_delete_no_other_field() {
         assert_eq!(import(&FORMAT, line).0[0]["msg"], expected);
     }
 }
+
+#[test]
+fn only_tracing_has_a_target_before_the_message() {
+    for (start, topic, message) in [
+        ("2024/01/02 15:04:05 ERROR raft", None, "raft: slow"),
+        ("3:04PM WRN raft", None, "raft: slow"),
+        ("2024-01-02T15:04:05Z WRN raft", None, "raft: slow"),
+        ("2024-01-02T15:04:05.1Z WARN raft", Some("raft"), "slow"),
+        ("15:04:05 WARN lab::raft", Some("lab::raft"), "slow"),
+    ] {
+        let events = import(&FORMAT, &format!("{start}: slow")).0;
+        assert_eq!(columns(&events, &["topic", "msg"]), json!([[topic, message]]), "{start}");
+    }
+}
