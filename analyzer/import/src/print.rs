@@ -18,6 +18,7 @@ pub(crate) mod structured;
 #[cfg(test)]
 mod tests;
 mod trailing;
+mod usage;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -252,16 +253,15 @@ impl PrintLog {
         let peer = self.authors.as_ref().and_then(|authors| authors.named(record));
         let is_structured = events.is_empty();
         if is_structured {
-            events = fields::events(record, peer.is_some(), out);
+            let is_raft = self.structured_lines > 0 || self.authors.as_ref().is_some_and(|it| it.usage.has_raft_roles);
+            events = fields::events(record, peer.is_some(), is_raft, out);
             self.has_remote_roles |= peer.is_none() && fields::has_role_or_vote(record) && authors::has_key(record);
         }
-        for event in &mut events {
+        for event in events.iter_mut().filter(|event| event["kind"] != "log") {
             for (name, value) in fields::scope(record) {
                 event.entry(name).or_insert(value);
             }
-            if event["kind"] != "log" {
-                set_default(event, "peer", peer.cloned());
-            }
+            set_default(event, "peer", peer.cloned());
         }
         if is_structured {
             if !record.fields.contains_key("kind") {
@@ -286,7 +286,7 @@ impl PrintLog {
 
     /// Completes a `log` event. What a rule has put into `event` is not guessed.
     fn log_event(&mut self, line: &str, record: &Record<'_>, mut event: Fields) -> Fields {
-        for (name, value) in fields::scope(record) {
+        for (name, value) in self.authors.iter().flat_map(|authors| authors.usage.scope(record)) {
             event.entry(name).or_insert(value);
         }
         event.insert("kind".into(), "log".into());
@@ -301,7 +301,7 @@ impl PrintLog {
             self.bases.insert(author.basis);
         }
         // Detectors trust `term` on any event, and a printed term may be that of a message or an entry.
-        let term = fields::term(record).or_else(|| guess::term(&record.message));
+        let term = fields::term(record).or_else(|| guess::term_of(record));
         self.has_guessed_terms |= term.is_some() && !event.contains_key("term");
         set_default(&mut event, "guessed_term", term);
         event

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::fields::{self, text};
+use super::usage::Usage;
 use super::{Record, guess, harness, rust_tests};
 use crate::origin::Origin;
 use crate::prefix;
@@ -87,6 +88,7 @@ pub(super) struct Authors {
     /// The keys that are known to name another peer.
     remote_keys: BTreeSet<&'static str>,
     texts: Texts,
+    pub(super) usage: Usage,
 }
 
 /// How the messages of a file name their authors.
@@ -107,7 +109,7 @@ fn is_most(part: usize, whole: usize) -> bool {
     part > 0 && 2 * part >= whole
 }
 
-fn is_nearly_all(part: usize, whole: usize) -> bool {
+pub(super) fn is_nearly_all(part: usize, whole: usize) -> bool {
     part > 0 && 5 * part >= 4 * whole
 }
 
@@ -197,6 +199,7 @@ impl Authors {
             values.insert(key.name, tally(leveled.iter().filter_map(|record| value(record, key)).map(text)));
         }
         authors.survey_keys(&leveled, &values);
+        authors.usage = Usage::new(&leveled);
 
         let services = tally(printed.iter().filter_map(|line| prefix::service(line)));
         let is_composed = services.len() > 1 && is_nearly_all(services.values().sum(), printed.len());

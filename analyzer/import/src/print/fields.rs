@@ -10,6 +10,8 @@ use crate::output::Output;
 use crate::rules::scalar;
 
 const CLUSTER: &[&str] = &["cluster", "clusterid", "groupid", "gid", "shard", "shardid", "regionid"];
+/// The fields of an event that tell peers with the same id apart, and what logs call them.
+pub(super) const SCOPE: &[(&str, &[&str])] = &[("cluster", CLUSTER), ("inc", &["inc"]), ("test", &["test"])];
 const TERM: &[&str] = &["currentterm", "term"];
 const ROLES: &[&str] = &["follower", "candidate", "precandidate", "leader", "learner"];
 
@@ -49,9 +51,14 @@ pub(super) fn find<'a>(fields: &'a Fields, names: &[&str]) -> Option<&'a Value> 
 
 /// The fields that tell the peer that logged a line from others with its id.
 pub(super) fn scope(record: &Record<'_>) -> Fields {
+    scope_in(&[&record.context, &record.fields])
+}
+
+/// Like [`scope`], from the first of `places` that has each field.
+pub(super) fn scope_in(places: &[&Fields]) -> Fields {
     let mut scope = Fields::new();
-    for (field, names) in [("cluster", CLUSTER), ("inc", &["inc"]), ("test", &["test"])] {
-        let value = names.iter().find_map(|name| find(&record.context, &[name]).or(find(&record.fields, &[name])));
+    for &(field, names) in SCOPE {
+        let value = names.iter().find_map(|name| places.iter().find_map(|fields| find(fields, &[name])));
         set_default(&mut scope, field, value.cloned());
     }
     scope
@@ -80,7 +87,7 @@ pub(super) fn has_role_or_vote(record: &Record<'_>) -> bool {
 }
 
 /// The events that a line's own fields describe. A span's role or term may be out of date, and is not used.
-pub(super) fn events(record: &Record<'_>, has_peer: bool, out: &mut Output) -> Vec<Fields> {
+pub(super) fn events(record: &Record<'_>, has_peer: bool, is_raft: bool, out: &mut Output) -> Vec<Fields> {
     let fields = &record.fields;
     if let Some(kind) = kind(record)
         && (kind.name().contains('.') || kind == Kind::Invariant || has_peer)
@@ -98,7 +105,9 @@ pub(super) fn events(record: &Record<'_>, has_peer: bool, out: &mut Output) -> V
         return Vec::new();
     };
     if role.is_none() && find(fields, &["newrole", "role"]).is_some() {
-        out.lose(&format!("invalid `role`; expected one of {}", ROLES.join(", ")));
+        let reason = format!("invalid `role`; expected one of {}; kept as text", ROLES.join(", "));
+        // Among Raft's roles, it may stand for a change that detectors need. Another protocol has its own roles.
+        if is_raft { out.lose(&reason) } else { out.skip(&reason) }
     }
     [("role", "role", role), ("vote", "for", vote.filter(|vote| vote != "None"))]
         .into_iter()

@@ -7,6 +7,8 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::{Record, fields};
+
 const PEER_LABELS: &[&str] = &[
     "s",
     "n",
@@ -74,7 +76,7 @@ impl Number<'_> {
 }
 
 fn is_one_of(word: &str, known: &[&str]) -> bool {
-    known.iter().any(|known| super::fields::is_named(word, known))
+    known.iter().any(|known| fields::is_named(word, known))
 }
 
 /// Yields the whole numbers in `text`, except for those in times, addresses and hashes.
@@ -197,6 +199,12 @@ fn has_only_tags(text: &str) -> bool {
         end += piece.len();
     }
     true
+}
+
+/// The term in the prose of a line, or else in a field such as `myTerm`. A field `t` may be anything.
+pub(super) fn term_of(record: &Record<'_>) -> Option<u64> {
+    let in_field = || fields::find(&record.fields, OWN_TERM_LABELS)?.as_u64();
+    term(record.prose()).or_else(in_field)
 }
 
 /// The term of the message's author: the one that is called current, or else the first.

@@ -171,3 +171,17 @@ fn only_tracing_has_a_target_before_the_message() {
         assert_eq!(columns(&events, &["topic", "msg"]), json!([[topic, message]]), "{start}");
     }
 }
+
+#[test]
+fn a_field_is_not_taken_for_a_scope_a_term_or_a_lost_event() {
+    let of_lines = |lines: &[&str], name| {
+        let log: String = lines.iter().map(|fields| format!("level=INFO msg=m node=1 {fields}\n")).collect();
+        Value::from_iter(import(&FORMAT, &log).0.iter().map(|event| event[name].clone()))
+    };
+    assert_eq!(of_lines(&["shard=4", "shard=5", "test=foo"], "cluster"), json!([null, null, null]));
+    assert_eq!(of_lines(&["", "test=foo"], "test"), json!([null, null]));
+    assert_eq!(of_lines(&["shard=4", "shard=5"], "cluster"), json!([4, 5]));
+    assert_eq!(of_lines(&["term=1", "t=3", "myTerm=2"], "guessed_term"), json!([1, 1, 2]));
+    assert_eq!(of_lines(&["role=proposer term=1"], "kind"), json!(["log"]));
+    assert_eq!(of_lines(&["role=chief term=1", "role=leader term=2"], "kind"), json!(["lost", "log", "role"]));
+}

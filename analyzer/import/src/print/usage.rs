@@ -1,0 +1,37 @@
+//! Finds out what the fields of a log mean, from how its first lines use them.
+//!
+//! One line cannot tell whether `shard=4` is the group of its peer, or only the shard that a request asked for.
+
+use super::authors::is_nearly_all;
+use super::{Fields, Record, fields};
+
+/// How a file uses its fields.
+#[derive(Default)]
+pub(super) struct Usage {
+    /// The fields of a scope that nearly all lines have, as they do when those are bound to the logger.
+    bound: Vec<String>,
+    /// Whether some line has a role of Raft.
+    pub(super) has_raft_roles: bool,
+}
+
+impl Usage {
+    pub(super) fn new(records: &[&Record<'_>]) -> Self {
+        let scopes: Vec<Fields> = records.iter().map(|record| fields::scope(record)).collect();
+        let is_bound = |name: &&str| {
+            let with_field = scopes.iter().filter(|scope| scope.contains_key(*name)).count();
+            is_nearly_all(with_field, records.len())
+        };
+        Self {
+            bound: fields::SCOPE.iter().map(|(name, _)| *name).filter(is_bound).map(str::to_owned).collect(),
+            has_raft_roles: records.iter().any(|record| fields::role(record).is_some()),
+        }
+    }
+
+    /// The scope of a plain log line: that of its spans, and the fields that are bound to the logger.
+    pub(super) fn scope(&self, record: &Record<'_>) -> Fields {
+        let of_spans = fields::scope_in(&[&record.context]);
+        let mut scope = fields::scope(record);
+        scope.retain(|name, _| self.bound.contains(name) || of_spans.contains_key(name));
+        scope
+    }
+}
