@@ -192,6 +192,8 @@ pub(crate) struct PrintLog {
     matches: Vec<u64>,
     /// The latest timestamp, and the offset that compensates for restarts of the clock.
     clock: Option<(u64, u64)>,
+    /// The first line whose time is long before that of an earlier line.
+    first_step_back: Option<u64>,
     text_lines: u64,
     structured_lines: u64,
     has_events: bool,
@@ -230,8 +232,13 @@ impl PrintLog {
             return;
         }
         if latest.saturating_sub(time) > JITTER {
+            let past_midnight = *latest < time::DAY && *latest - time > time::DAY / 2;
+            // Each test may start its own clock.
+            let is_expected = past_midnight || !time::is_date(time) && self.test.is_some();
+            if !is_expected {
+                self.first_step_back.get_or_insert(out.line());
+            }
             if !time::is_date(time) {
-                let past_midnight = *latest < time::DAY && *latest - time > time::DAY / 2;
                 *offset = offset.saturating_add(if past_midnight { time::DAY } else { *latest });
             }
             *latest = time;
@@ -411,6 +418,12 @@ impl Parser for PrintLog {
         }
         if self.structured_lines > 0 {
             out.note(format!("structured fields describe events in {} of {} lines", self.structured_lines, out.line()));
+        }
+        if let Some(line) = self.first_step_back {
+            out.note(format!(
+                "line {line}: the time goes backwards, so later times may be shown wrong; if this log joins several \
+                 files, pass them separately"
+            ));
         }
         if self.has_remote_roles {
             out.note(

@@ -82,7 +82,8 @@ fn timestamps_respect_zones() {
 
 #[test]
 fn time_advances_despite_jitter_and_midnight() {
-    let (events, _) = import(&FORMAT, "23:59:59 a\n23:59:58 b\n00:00:00 c");
+    let (events, summary) = import(&FORMAT, "23:59:59 a\n23:59:58 b\n00:00:00 c");
+    assert!(!summary.notes.concat().contains("backwards"));
     let before = time::DAY - 1_000_000_000;
     assert_eq!(columns(&events, &["ts"]), json!([[before], [before], [time::DAY]]));
 }
@@ -273,5 +274,13 @@ fn a_failed_test_has_its_go_name_its_duration_and_its_first_failure() {
         let mut events = import(&FORMAT, &format!("{start}\n--- FAIL: TestA4B (6.83s)\n{messages}\n")).0;
         events.retain(|event| event["kind"] == "test.end");
         assert_eq!(columns(&events, &["name", "duration_ms", "src", "why"]), json!([["TestA4B", 6830, "a.go:4", why]]));
+    }
+}
+
+#[test]
+fn a_time_that_goes_backwards_is_noted() {
+    for date in ["", "2024/01/02 "] {
+        let summary = import(&FORMAT, &format!("{date}15:04:10 S1 a\n{date}15:04:00 S2 a")).1;
+        assert!(summary.notes[0].starts_with("line 2: the time goes backwards"), "{summary:?}");
     }
 }
