@@ -6,12 +6,12 @@
 mod entries;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 use std::collections::HashMap;
 
-use serde_json::{Value, json};
-
 use self::entries::Entry;
+use self::writer::Writer;
 use crate::format::{Format, Parser};
 use crate::output::Output;
 
@@ -53,13 +53,17 @@ impl Parser for Clocks {
         let graph = Graph::new(&entries);
         let mut order: Vec<usize> = (0..own).collect();
         order.sort_by_key(|&at| (graph.times[at], entries[at].depth()));
+        let mut writer = Writer::default();
         for at in order {
-            out.set_time(graph.times[at]);
-            graph.write(&entries, at, out);
+            writer.write(&graph, &entries, at, out);
         }
+        writer.matches.report(out);
         let mut note = "peers, order and messages are those of the vector clocks".to_owned();
         if entries.iter().any(|entry| entry.time.is_none()) {
             note.push_str("; the log has no times, so each step is shown as 1 ms");
+        }
+        if writer.has_guessed_terms {
+            note.push_str("; guessed terms from the text");
         }
         if graph.lacks_senders {
             note.push_str("; some messages are not shown because their sends are missing: pass the logs of all hosts");
@@ -121,29 +125,5 @@ impl Graph {
             by_tick.insert((entry.execution, &entry.host, entry.tick_of(&entry.host)), at);
         }
         graph
-    }
-
-    /// Writes an entry, after the messages that it receives and before those that it sends.
-    fn write(&self, entries: &[Entry], at: usize, out: &mut Output) {
-        let entry = &entries[at];
-        let message = |kind: &str, from: &Entry, to: &Entry| {
-            let run = if from.execution > 1 { format!("#{}", from.execution) } else { String::new() };
-            let id = format!("{}:{}>{}{run}", from.host, from.tick_of(&from.host), to.host);
-            json!({"kind": kind, "msg": id, "from": from.host, "to": to.host})
-        };
-        let mut line = json!({"kind": "log", "msg": crate::print::template(&entry.text)});
-        if !entry.fields.is_empty() {
-            line["args"] = Value::Object(entry.fields.clone());
-        }
-        let received = self.senders[at].iter().map(|&sender| message("msg.recv", &entries[sender], entry));
-        let sent = self.receivers[at].iter().map(|&receiver| message("msg.send", entry, &entries[receiver]));
-        for mut event in received.chain([line]).chain(sent) {
-            event["peer"] = entry.host.as_str().into();
-            event["line"] = entry.line.into();
-            if entry.execution > 1 {
-                event["test"] = format!("execution {}", entry.execution).into();
-            }
-            out.event(event);
-        }
     }
 }

@@ -12,7 +12,8 @@ pub(crate) mod fields;
 pub(crate) mod go_log;
 mod guess;
 mod harness;
-mod memory;
+pub(crate) mod matches;
+pub(crate) mod memory;
 pub(crate) mod rust_tests;
 pub(crate) mod structured;
 #[cfg(test)]
@@ -27,6 +28,7 @@ use serde_json::{Map, Value};
 
 use self::authors::{Authors, Basis};
 use self::harness::Harness;
+use self::matches::Matches;
 use self::memory::Memory;
 use self::rust_tests::RustTests;
 use crate::format::{Format, Parser};
@@ -47,7 +49,7 @@ pub(crate) const FORMAT: Format = Format {
 /// Threads take the time before they print, so lines can be out of order by up to this many nanoseconds.
 const JITTER: u64 = 2_000_000_000;
 
-type Fields = Map<String, Value>;
+pub(crate) type Fields = Map<String, Value>;
 
 fn parser() -> Box<dyn Parser> {
     Box::new(PrintLog::default())
@@ -92,6 +94,10 @@ impl<'a> Record<'a> {
         }
     }
 
+    fn guessed_term(&self) -> Option<u64> {
+        fields::term(self).or_else(|| guess::term_of(self))
+    }
+
     /// Adds the fields of a span inside those so far. They replace the outer ones, except for the peer: in
     /// `node{id=1}:rpc{id=2}`, node 1 logs.
     fn enter_span(&mut self, fields: Fields) {
@@ -109,7 +115,12 @@ pub(crate) fn template(text: &str) -> String {
     text.replace('{', "{{").replace('}', "}}")
 }
 
-fn set_default(event: &mut Fields, name: &str, value: Option<impl Into<Value>>) {
+/// The term of a line that another format has parsed into its `text` and `fields`. It is only for display.
+pub(crate) fn guessed_term(text: &str, fields: &Fields) -> Option<u64> {
+    Record { message: text.into(), fields: fields.clone(), ..Record::default() }.guessed_term()
+}
+
+pub(crate) fn set_default(event: &mut Fields, name: &str, value: Option<impl Into<Value>>) {
     if let Some(value) = value {
         event.entry(name).or_insert(value.into());
     }
@@ -188,8 +199,7 @@ pub(crate) struct PrintLog {
     harness: Harness,
     rust_tests: RustTests,
     has_started: bool,
-    /// How many lines each rule matched.
-    matches: Vec<u64>,
+    matches: Matches,
     /// The latest timestamp, and the offset that compensates for restarts of the clock.
     clock: Option<(u64, u64)>,
     /// The first line whose time is long before that of an earlier line.
@@ -249,14 +259,7 @@ impl PrintLog {
 
     /// The events that rules or structured fields derive from a line.
     fn events(&mut self, line: &str, record: &Record<'_>, out: &mut Output) -> Vec<Fields> {
-        let mut events = Vec::new();
-        self.matches.resize(out.rules.len(), 0);
-        for (rule, count) in out.rules.iter().zip(&mut self.matches) {
-            if let Some(event) = rule.apply(&record.message).or_else(|| rule.apply(line)) {
-                *count += 1;
-                events.push(event);
-            }
-        }
+        let mut events = self.matches.apply(&[&record.message, line], out);
         let peer = self.authors.as_ref().and_then(|authors| authors.named(record));
         let is_structured = events.is_empty();
         if is_structured {
@@ -308,7 +311,7 @@ impl PrintLog {
             self.bases.insert(author.basis);
         }
         // Detectors trust `term` on any event, and a printed term may be that of a message or an entry.
-        let term = fields::term(record).or_else(|| guess::term_of(record));
+        let term = record.guessed_term();
         self.has_guessed_terms |= term.is_some() && !event.contains_key("term");
         set_default(&mut event, "guessed_term", term);
         event
@@ -408,14 +411,7 @@ impl Parser for PrintLog {
     fn finish(&mut self, out: &mut Output) {
         self.harness.finish(out);
         self.rust_tests.finish(out);
-        for (index, count) in self.matches.iter().enumerate() {
-            let rule = format!("rule {} ({})", index + 1, out.rules[index]);
-            match count {
-                0 => out.gap(format!("{rule} matched 0 lines; check its pattern")),
-                1 => out.note(format!("{rule} matched 1 line")),
-                _ => out.note(format!("{rule} matched {count} lines")),
-            }
-        }
+        self.matches.report(out);
         if self.structured_lines > 0 {
             out.note(format!("structured fields describe events in {} of {} lines", self.structured_lines, out.line()));
         }

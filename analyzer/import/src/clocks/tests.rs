@@ -7,8 +7,8 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::FORMAT;
-use crate::test_support::import;
-use crate::{Origin, Reader, detect};
+use crate::test_support::{import, import_with};
+use crate::{Origin, Reader, Rule, detect};
 
 fn summary(events: &[Value]) -> Vec<String> {
     let part = |event: &Value, name: &str| event[name].as_str().unwrap().to_owned();
@@ -46,6 +46,21 @@ fn invalid_entries_are_reported_and_runs_are_kept_apart() {
     let (events, report) = import(&FORMAT, "a {\"a\":1}\nx\nb {\"b\":-1}\ny\n=== Execution #2 ===\na {\"a\":1}\nz\n");
     assert_eq!(Value::from_iter(events.iter().map(|event| event["test"].clone())), json!([null, "execution 2"]));
     assert!(report.gaps[0].starts_with("line 3 and 1 more: not part of an entry"), "{report:?}");
+}
+
+fn column(events: &[Value], name: &str) -> Value {
+    events.iter().map(|event| event[name].clone()).collect()
+}
+
+#[test]
+fn rules_apply_and_terms_are_guessed() {
+    let rule =
+        |pattern| Rule::new(json!({"pattern": pattern, "kind": "app.got"}).as_object().unwrap().clone()).unwrap();
+    let log = "a {\"a\":1}\nleads term 3\na {\"a\":2}\nidle\na {\"a\":3}\nrecv x\n";
+    let (events, report) = import_with(&FORMAT, log, &[rule("recv (?<v>x)"), rule("never")]);
+    assert_eq!(column(&events, "guessed_term"), json!([3, 3, null]));
+    assert_eq!([&events[2]["kind"], &events[2]["peer"], &events[2]["v"]], ["app.got", "a", "x"]);
+    assert!(report.gaps[0].contains("matched 0 lines"), "{report:?}");
 }
 
 proptest! {

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::Fields;
 
 #[derive(Default)]
-pub(super) struct Memory {
+pub(crate) struct Memory {
     /// The current test, and whether it has ended. The next one has new peers with the same ids.
     period: (Option<String>, bool),
     peers: HashMap<String, Peer>,
@@ -45,7 +45,7 @@ impl Memory {
     }
 
     /// Notes the term of `event`, or gives a log line that has none its peer's last.
-    pub(super) fn carry_term(&mut self, event: &mut Fields) {
+    pub(crate) fn carry_term(&mut self, event: &mut Fields) {
         let Some(peer) = self.peer(event) else { return };
         if event["kind"] == "peer.start" {
             *peer = Peer::default();
