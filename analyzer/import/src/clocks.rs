@@ -4,13 +4,16 @@
 //! which line sent it. A log may list one host after the other, so nothing is written before all of it is read.
 
 mod entries;
+mod graph;
+mod layout;
+mod logs;
+mod runs;
 #[cfg(test)]
 mod tests;
 mod writer;
 
-use std::collections::HashMap;
-
-use self::entries::Entry;
+pub use self::logs::ClockLogs;
+use self::logs::Joined;
 use self::writer::Writer;
 use crate::format::{Format, Parser};
 use crate::output::Output;
@@ -24,8 +27,6 @@ pub(crate) const FORMAT: Format = Format {
 
 /// The most text that is held in memory.
 const MAX_TEXT: usize = 128 << 20;
-/// The nanoseconds between a line without a timestamp and the latest line that precedes it.
-const STEP: u64 = 1_000_000;
 
 #[derive(Default)]
 struct Clocks {
@@ -42,88 +43,40 @@ impl Parser for Clocks {
     }
 
     fn finish(&mut self, out: &mut Output) {
-        let (mut entries, problems) = entries::parse(&self.text);
-        for problem in problems {
-            out.gap(problem);
+        let logs = std::mem::take(&mut out.origin.clock_logs);
+        match logs.find(&out.origin.path) {
+            Some((joined, file)) => write(joined, file, out),
+            None => write(&logs.join_after(&self.text), 0, out),
         }
-        let own = entries.len();
-        for other in &out.origin.other_clock_logs {
-            entries.extend(entries::parse(other).0);
-        }
-        let graph = Graph::new(&entries);
-        let mut order: Vec<usize> = (0..own).collect();
-        order.sort_by_key(|&at| (graph.times[at], entries[at].depth()));
-        let mut writer = Writer::default();
-        for at in order {
-            writer.write(&graph, &entries, at, out);
-        }
-        writer.matches.report(out);
-        let mut note = "peers, order and messages are those of the vector clocks".to_owned();
-        if entries.iter().any(|entry| entry.time.is_none()) {
-            note.push_str("; the log has no times, so each step is shown as 1 ms");
-        }
-        if writer.has_guessed_terms {
-            note.push_str("; guessed terms from the text");
-        }
-        if graph.lacks_senders {
-            note.push_str("; some messages are not shown because their sends are missing: pass the logs of all hosts");
-        }
-        out.note(note);
     }
 }
 
-/// The messages between the entries, and a time for each that is not before any of its causes.
-struct Graph {
-    senders: Vec<Vec<usize>>,
-    receivers: Vec<Vec<usize>>,
-    times: Vec<u64>,
-    lacks_senders: bool,
-}
-
-impl Graph {
-    fn new(entries: &[Entry]) -> Self {
-        let mut graph = Graph {
-            senders: vec![Vec::new(); entries.len()],
-            receivers: vec![Vec::new(); entries.len()],
-            times: vec![0; entries.len()],
-            lacks_senders: false,
-        };
-        let mut order: Vec<usize> = (0..entries.len()).collect();
-        order.sort_by_key(|&at| (entries[at].execution, entries[at].depth()));
-        // Both hold only entries that already have a time, so contradictory clocks cannot make a cycle.
-        let mut by_tick: HashMap<(u64, &str, u64), usize> = HashMap::new();
-        let mut latest: HashMap<(u64, &str), usize> = HashMap::new();
-        for at in order {
-            let entry = &entries[at];
-            let previous = latest.insert((entry.execution, &entry.host), at);
-            let mut causes = Vec::new();
-            for (host, &tick) in &entry.clock {
-                let known = previous.map_or(0, |previous| entries[previous].tick_of(host));
-                if *host != entry.host && tick > known {
-                    causes.push((host, tick, by_tick.get(&(entry.execution, host.as_str(), tick)).copied()));
-                }
-            }
-            for &(host, tick, cause) in &causes {
-                // A host also learns of others through the clock of the one that sent the message.
-                let knows = |other: usize| Some(other) != cause && entries[other].tick_of(host) >= tick;
-                if causes.iter().filter_map(|(_, _, other)| *other).any(knows) {
-                    continue;
-                }
-                match cause {
-                    Some(sender) => {
-                        graph.senders[at].push(sender);
-                        graph.receivers[sender].push(at);
-                    }
-                    None => graph.lacks_senders = true,
-                }
-            }
-            let earliest = graph.senders[at].iter().chain(&previous).map(|&cause| graph.times[cause]).max();
-            graph.times[at] = match entry.time {
-                Some(time) => time.max(earliest.unwrap_or(0)),
-                None => earliest.map_or(0, |time| time.saturating_add(STEP)),
-            };
-            by_tick.insert((entry.execution, &entry.host, entry.tick_of(&entry.host)), at);
-        }
-        graph
+/// Writes the entries of one of the files that are `joined`.
+fn write(joined: &Joined, file: usize, out: &mut Output) {
+    let Joined { entries, graph, files } = joined;
+    for problem in &files[file].problems {
+        out.gap(problem);
     }
+    let mut order: Vec<usize> = files[file].entries.clone().collect();
+    order.sort_by_key(|&at| (graph.times[at], graph.ranks[at]));
+    let mut writer = Writer::default();
+    for at in order {
+        writer.write(graph, entries, at, out);
+    }
+    writer.matches.report(out);
+
+    let mut note = "peers, order and messages are those of the vector clocks".to_owned();
+    if entries.iter().any(|entry| entry.has_clock && entry.time.is_none()) {
+        note.push_str("; the log has no times, so each step is shown as 1 ms");
+    }
+    if entries.iter().any(|entry| entry.life > 1) {
+        note.push_str("; a host whose clock starts again is taken to have restarted");
+    }
+    if writer.has_guessed_terms {
+        note.push_str("; guessed terms from the text");
+    }
+    if graph.lacks_senders {
+        note.push_str("; some messages are not shown because their sends are missing: pass the logs of all hosts");
+    }
+    out.note(note);
 }

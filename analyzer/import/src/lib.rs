@@ -43,6 +43,8 @@ mod server;
 mod test_support;
 mod time;
 
+#[doc(hidden, alias = "internal")]
+pub use clocks::ClockLogs;
 pub use format::Format;
 #[doc(hidden, alias = "internal")]
 pub use origin::Origin;
@@ -83,7 +85,7 @@ pub const FORMATS: &[Format] = &[
 
 const PLAIN: Format = with_go_reports(print::FORMAT);
 
-/// The name of the format whose files must be read together: see [`Origin::other_clock_logs`].
+/// The name of the format whose files must be read together: see [`Origin::clock_logs`].
 #[doc(hidden, alias = "internal")]
 pub const VECTOR_CLOCKS: &str = clocks::FORMAT.name;
 

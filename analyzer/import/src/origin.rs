@@ -1,10 +1,12 @@
 //! What the name of a log file, and the files that are read with it, reveal about the peer that wrote it.
 
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use regex::Regex;
 use serde_json::Value;
+
+use crate::clocks::ClockLogs;
 
 /// Where a log comes from.
 #[doc(hidden, alias = "internal")]
@@ -16,22 +18,29 @@ pub struct Origin {
     name: Option<String>,
     /// Whether another file has the same number, as in `shard1/node1.log` and `shard2/node1.log`.
     shares_number: bool,
-    /// The texts of the other logs with vector clocks, which have the other ends of this file's messages.
-    pub other_clock_logs: Vec<String>,
+    pub(crate) path: PathBuf,
+    /// The logs with vector clocks, which have the other ends of this file's messages.
+    pub clock_logs: Arc<ClockLogs>,
 }
 
 impl Origin {
     /// The origin of `path`, which is one of `all`.
     pub fn new(path: &Path, all: &[PathBuf]) -> Self {
         if is_stream(path) {
-            return Self::default();
+            return Self { path: path.to_owned(), ..Self::default() };
         }
         let own = parts(path);
         // Rotated files differ only in their extensions.
         let others: Vec<_> = all.iter().map(|other| parts(other)).filter(|other| *other != own).collect();
         let number = node_number(&own);
         let shares_number = others.iter().any(|other| node_number(other) == number);
-        Self { number, name: distinction(&own, &others), shares_number, other_clock_logs: Vec::new() }
+        Self {
+            number,
+            name: distinction(&own, &others),
+            shares_number,
+            path: path.to_owned(),
+            clock_logs: Arc::default(),
+        }
     }
 
     /// Whether the file is named after a node.

@@ -39,6 +39,7 @@ use self::files::{Input, inputs};
 pub use self::files::{is_being_written, is_same_file};
 pub use self::follow::{Follow, Writers};
 pub use self::growth::{Grown, Growth};
+use self::import::Siblings;
 pub use self::listing::{RunFiles, list_runs};
 pub use self::of_test::{OfTest, Own};
 pub use self::outline::Outline;
@@ -137,7 +138,7 @@ pub fn open_with(
     let mut scan = Scan::new();
     let mut unusable: Vec<Error> = Vec::new();
     let mut files = Vec::new();
-    let all: Vec<PathBuf> = inputs.iter().map(|input| input.path.clone()).collect();
+    let all = Siblings::new(inputs.iter().map(|input| input.path.clone()).collect());
     for (input, size) in inputs.into_iter().zip(sizes) {
         match import::import(&input.path, &all, rules, progress) {
             _ if progress.is_stopped() => return Err(stopped()),
@@ -222,7 +223,8 @@ pub fn image(path: &Path) -> Result<(Image, Vec<wire::Problem>), Error> {
 /// As [`image`].
 #[doc(hidden)]
 pub fn image_with(path: &Path, rules: &[Rule]) -> Result<(Image, Vec<wire::Problem>, Vec<String>), Error> {
-    import::import(path, &[], rules, &Progress::new()).map(|file| (file.image, file.problems, file.notes))
+    import::import(path, &Siblings::default(), rules, &Progress::new())
+        .map(|file| (file.image, file.problems, file.notes))
 }
 
 /// Builds a trace from files that are already in memory. Each image comes with its file name.

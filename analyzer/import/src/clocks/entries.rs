@@ -1,66 +1,91 @@
 //! Finds the host, the vector clock and the text of each entry of a log.
 //!
-//! The layout is that of the regular expression on the first line, which is how a file tells ShiViz. Without one, it is
-//! GoVector's pair of lines, or one JSON object for each entry.
+//! An entry is a match of the log's [layout](super::layout), or one JSON object.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::LazyLock;
 
-use regex::{Captures, Regex, RegexBuilder};
-use serde_json::{Map, Value};
+use regex::{Captures, Regex};
+use serde_json::Value;
 
-use crate::print::fields;
+use super::layout::{self, CLOCK_FIRST, is_header};
+use crate::print::{Fields, fields, structured};
 use crate::rules::scalar;
 use crate::time;
 
 /// Finding the senders of an entry takes time in the square of this.
 const MAX_HOSTS: usize = 256;
-const MAX_PATTERN_SIZE: usize = 1 << 20;
 
-const CLOCK_LINE: &str = r"(?:(?<timestamp>[0-9]+) )?(?<host>[^ \n]+) (?<clock>\{.*\}) *";
-static CLOCK_FIRST: LazyLock<Regex> = LazyLock::new(|| layout(&format!(r"(?m)^{CLOCK_LINE}\n(?<event>.*)")));
-static TEXT_FIRST: LazyLock<Regex> = LazyLock::new(|| layout(&format!(r"(?m)^(?<event>.*)\n{CLOCK_LINE}$")));
+const CLOCK: &[&str] = &["vectorclock", "vclock", "clock", "vc"];
+const HOST: &[&str] = &["traceridentity", "host", "node", "nodeid", "process", "pid"];
+const MESSAGE: &[&str] = &["tag", "event", "msg", "message"];
 
-fn layout(pattern: &str) -> Regex {
-    Regex::new(pattern).expect("the pattern is valid")
-}
-
+#[derive(Debug, Default)]
 pub(super) struct Entry {
+    /// It is empty for a line that has no clock and names no host.
     pub(super) host: String,
     pub(super) clock: BTreeMap<String, u64>,
+    /// Otherwise, `clock` is that of the host's previous entry.
+    pub(super) has_clock: bool,
     pub(super) text: String,
-    pub(super) fields: Map<String, Value>,
+    pub(super) fields: Fields,
     pub(super) time: Option<u64>,
+    pub(super) level: Option<&'static str>,
     pub(super) line: usize,
+    /// It is the first of its file, or the first after a delimiter.
+    pub(super) starts_section: bool,
     /// Counts the runs that were appended to the log, from 1.
     pub(super) execution: u64,
+    /// Counts the starts of the host in this execution, from 1.
+    pub(super) life: u64,
 }
 
 impl Entry {
+    fn without_clock(line: usize) -> Self {
+        Self { line, execution: 1, life: 1, ..Self::default() }
+    }
+
     /// Returns `None` unless `clock` maps names to numbers, and has one for `host`.
     fn new(host: &str, clock: &Value, line: usize) -> Option<Self> {
         let ticks = clock.as_object().filter(|ticks| ticks.contains_key(host) && ticks.len() <= MAX_HOSTS)?;
         let clock = ticks.iter().map(|(host, tick)| Some((host.clone(), tick.as_u64()?))).collect::<Option<_>>()?;
-        Some(Self { host: host.into(), clock, text: String::new(), fields: Map::new(), time: None, line, execution: 1 })
+        Some(Self { host: host.into(), clock, has_clock: true, ..Self::without_clock(line) })
     }
 
     pub(super) fn tick_of(&self, host: &str) -> u64 {
         self.clock.get(host).copied().unwrap_or(0)
     }
 
-    /// A number that is greater than that of every entry that happened before.
+    /// Whether its host's clock starts here.
+    pub(super) fn is_start(&self) -> bool {
+        self.has_clock && self.tick_of(&self.host) == 1
+    }
+
+    /// Whether no part of its clock is behind that of `other`.
+    pub(super) fn knows_all_of(&self, other: &Entry) -> bool {
+        other.clock.iter().all(|(host, &tick)| self.tick_of(host) >= tick)
+    }
+
+    /// A number that is greater than that of every entry that happened before, unless a host has restarted.
     pub(super) fn depth(&self) -> u128 {
         self.clock.values().map(|&tick| u128::from(tick)).sum()
     }
 }
 
-fn is_header(line: &str) -> bool {
-    line.contains("(?<host>") && line.contains("(?<clock>")
+/// Such as GoVector's `=== Execution #DATE ===` between runs.
+fn is_delimiter(line: &str) -> bool {
+    line.trim_start().starts_with("===")
 }
 
-/// GoVector writes `=== Execution #DATE ===` between runs.
-fn is_filler(line: &str) -> bool {
-    line.trim().is_empty() || line.trim_start().starts_with("===")
+/// The lines that may be part of an entry, with their numbers.
+fn content(text: &str) -> Vec<(&str, usize)> {
+    let lines: Vec<&str> = text.lines().collect();
+    let is_content = |&(line, number): &(&str, usize)| {
+        let precedes_delimiter = lines.get(number).is_some_and(|next| is_delimiter(next));
+        // GoVector logs its delimiter like an entry that has only a timestamp.
+        let is_time_of_delimiter = precedes_delimiter && line.trim().parse().is_ok_and(time::is_date);
+        !(line.trim().is_empty() || is_delimiter(line) || is_time_of_delimiter)
+    };
+    lines.iter().copied().zip(1..).filter(is_content).collect()
 }
 
 fn is_clock_line(line: &str) -> bool {
@@ -68,70 +93,58 @@ fn is_clock_line(line: &str) -> bool {
         && CLOCK_FIRST.captures(&format!("{line}\n")).is_some_and(|found| matched(&CLOCK_FIRST, &found, 0).is_some())
 }
 
+fn is_json_with_clock(line: &str) -> bool {
+    json_entry(line, 0).is_some_and(|entry| entry.has_clock)
+}
+
 pub(super) fn recognizes(head: &str) -> bool {
-    let lines = || head.lines().filter(|line| !is_filler(line));
-    let with_clock = lines().filter(|line| is_clock_line(line) || json_entry(line, 0).is_some()).count();
-    lines().next().is_some_and(is_header) || with_clock > 0 && 3 * with_clock >= lines().count()
+    let lines = content(head);
+    let with_clock = lines.iter().filter(|(line, _)| is_clock_line(line) || is_json_with_clock(line)).count();
+    lines.first().is_some_and(|(line, _)| is_header(line)) || with_clock > 0 && 3 * with_clock >= lines.len()
 }
 
 /// Returns the entries of `text` in the order of the file, and what could not be read.
 pub(super) fn parse(text: &str) -> (Vec<Entry>, Vec<String>) {
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+    let lines = content(&text);
     let mut problems = Vec::new();
-    let mut unread = Vec::new();
-    let mut entries = Vec::new();
-    let lines = || text.lines().zip(1..).filter(|(line, _)| !is_filler(line));
-    if lines().take(2).any(|(line, _)| json_entry(line, 0).is_some()) {
-        for (line, number) in lines() {
-            match json_entry(line, number) {
-                Some(entry) => entries.push(entry),
-                None => unread.push(number),
-            }
-        }
+    let mut is_read = vec![false; text.lines().count() + 2];
+    let has_layout = |line: &str| is_header(line) || is_clock_line(line);
+    let first_clock = lines.iter().find(|(line, _)| has_layout(line) || is_json_with_clock(line));
+    let mut entries = if first_clock.is_some_and(|(line, _)| is_json_with_clock(line)) {
+        json_entries(&lines, &mut is_read)
     } else {
-        let pattern = pattern(&text, &mut problems);
-        let mut is_read = vec![false; text.lines().count() + 2];
-        let mut line = 1;
-        let mut position = 0;
-        for found in pattern.captures_iter(&text) {
-            let whole = found.get_match();
-            line += text[position..whole.start()].matches('\n').count();
-            position = whole.start();
-            if let Some(entry) = matched(&pattern, &found, line) {
-                entries.push(entry);
-                is_read[line..=line + whole.as_str().matches('\n').count()].fill(true);
-            }
-        }
-        unread.extend(lines().filter(|&(line, number)| !is_read[number] && !is_header(line)).map(|(_, number)| number));
-    }
-    if let Some(first) = unread.first() {
+        let texts: Vec<&str> = lines.iter().map(|&(line, _)| line).collect();
+        matched_entries(&layout::choose(&texts, is_clock_line, &mut problems), &text, &mut is_read)
+    };
+
+    let unread: Vec<_> = lines.iter().filter(|&&(line, number)| !is_read[number] && !is_header(line)).collect();
+    if let Some((_, first)) = unread.first() {
         let more = if unread.len() > 1 { format!(" and {} more", unread.len() - 1) } else { String::new() };
         problems
             .push(format!("line {first}{more}: not part of an entry with a host and a valid vector clock; skipped"));
     }
-    number_executions(&mut entries);
+    // The text of an entry may look like a delimiter.
+    let delimiters = text.lines().zip(1..).filter(|&(line, number)| is_delimiter(line) && !is_read[number]);
+    for number in delimiters.map(|(_, number)| number).chain([0]) {
+        let next = entries.partition_point(|entry| entry.line < number);
+        if let Some(entry) = entries.get_mut(next) {
+            entry.starts_section = true;
+        }
+    }
     (entries, problems)
 }
 
-/// The layout of the entries of `text`.
-fn pattern(text: &str, problems: &mut Vec<String>) -> Regex {
-    let lines = || text.lines().filter(|line| !is_filler(line));
-    if let Some(header) = lines().next().filter(|line| is_header(line)) {
-        match RegexBuilder::new(&from_javascript(header.trim())).multi_line(true).size_limit(MAX_PATTERN_SIZE).build() {
-            Ok(pattern) => return pattern,
-            Err(_) => problems.push("the regular expression on the first line is not supported; it is ignored".into()),
+/// The entries that `pattern` finds. Marks their lines in `is_read`.
+fn matched_entries(pattern: &Regex, text: &str, is_read: &mut [bool]) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    for (line, found) in layout::matches(pattern, text) {
+        if let Some(entry) = matched(pattern, &found, line) {
+            entries.push(entry);
+            is_read[line..=line + found.get_match().as_str().matches('\n').count()].fill(true);
         }
     }
-    let starts_with_clock = lines().find(|line| !is_header(line)).is_some_and(is_clock_line);
-    let ends_with_clock = lines().next_back().is_some_and(is_clock_line);
-    if ends_with_clock && !starts_with_clock { TEXT_FIRST.clone() } else { CLOCK_FIRST.clone() }
-}
-
-/// Escapes the braces that JavaScript takes literally, which are those that do not count repetitions.
-fn from_javascript(pattern: &str) -> String {
-    static BRACES: LazyLock<Regex> = LazyLock::new(|| layout(r"\\.|\{[0-9]+(?:,[0-9]*)?\}|([{}])"));
-    let escape = |found: &Captures<'_>| format!("{}{}", if found.get(1).is_some() { "\\" } else { "" }, &found[0]);
-    BRACES.replace_all(pattern, escape).into_owned()
+    entries
 }
 
 fn matched(pattern: &Regex, found: &Captures<'_>, line: usize) -> Option<Entry> {
@@ -148,17 +161,44 @@ fn matched(pattern: &Regex, found: &Captures<'_>, line: usize) -> Option<Entry> 
     Some(entry)
 }
 
+/// An entry for each of `lines`, unless its clock is invalid. Marks their lines in `is_read`.
+fn json_entries(lines: &[(&str, usize)], is_read: &mut [bool]) -> Vec<Entry> {
+    let mut entries: Vec<Entry> = Vec::new();
+    let mut latest: HashMap<String, usize> = HashMap::new();
+    for mut entry in lines.iter().filter_map(|&(line, number)| json_entry(line, number)) {
+        let previous = latest.insert(entry.host.clone(), entries.len());
+        if let Some(previous) = previous.filter(|_| !entry.has_clock) {
+            entry.clock = entries[previous].clock.clone();
+        }
+        is_read[entry.line] = true;
+        entries.push(entry);
+    }
+    // Lines before the first time would otherwise be shown in 1970.
+    let first_time = entries.iter().find_map(|entry| entry.time);
+    for entry in entries.iter_mut().filter(|entry| !entry.has_clock) {
+        entry.time = entry.time.or(first_time);
+    }
+    entries
+}
+
+/// Parses a line of a JSON log. Returns `None` if it has a clock that is invalid.
 fn json_entry(line: &str, number: usize) -> Option<Entry> {
     let line = line.trim();
-    let mut object: Map<String, Value> = line.starts_with('{').then(|| serde_json::from_str(line).ok())??;
+    let Ok(mut object) = serde_json::from_str::<Fields>(line) else {
+        return Some(Entry { text: line.to_owned(), ..Entry::without_clock(number) });
+    };
     let mut take = |names: &[&str]| {
         let name = object.keys().find(|name| names.iter().any(|known| fields::is_named(name, known)))?.clone();
         object.remove(&name)
     };
-    let clock = take(&["vectorclock", "vclock", "clock", "vc"])?;
-    let host = take(&["traceridentity", "host", "node", "nodeid", "process", "pid"])?;
-    let mut entry = Entry::new(&fields::text(&host), &clock, number)?;
-    let message = take(&["tag", "event", "msg", "message"]).map(|message| fields::text(&message));
+    let host = take(HOST).map(|host| fields::text(&host));
+    let mut entry = match take(CLOCK) {
+        Some(clock) => Entry::new(&host?, &clock, number)?,
+        None => Entry { host: host.unwrap_or_default(), ..Entry::without_clock(number) },
+    };
+    let message = take(MESSAGE).map(|message| fields::text(&message));
+    entry.time = structured::take_date(&mut object);
+    entry.level = structured::take_level(&mut object);
     if let Some(Value::Object(body)) = object.get("Body").cloned() {
         object.remove("Body");
         object.extend(body);
@@ -166,14 +206,4 @@ fn json_entry(line: &str, number: usize) -> Option<Entry> {
     entry.text = fields::after_message(&message.unwrap_or_default(), &object);
     entry.fields = object;
     Some(entry)
-}
-
-/// A host's clock starts again in each run.
-fn number_executions(entries: &mut [Entry]) {
-    let mut starts: HashMap<String, u64> = HashMap::new();
-    for entry in entries {
-        let count = starts.entry(entry.host.clone()).or_default();
-        *count += u64::from(entry.tick_of(&entry.host) == 1);
-        entry.execution = (*count).max(1);
-    }
 }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::FORMAT;
 use crate::test_support::{import, import_with};
-use crate::{Origin, Reader, Rule, detect};
+use crate::{ClockLogs, Origin, Reader, Rule, detect};
 
 fn summary(events: &[Value]) -> Vec<String> {
     let part = |event: &Value, name: &str| event[name].as_str().unwrap().to_owned();
@@ -33,11 +33,14 @@ fn every_layout_gives_the_same_conversation() {
 #[test]
 fn a_message_may_end_in_another_file() {
     let logs = ["a {\"a\":1}\nping\n", "b {\"a\":1, \"b\":1}\npong\n"];
-    let mut origin = Origin::default();
-    origin.other_clock_logs.push(logs[1].into());
-    let lines = Reader::new(&FORMAT, logs[0].as_bytes(), &[]).with_origin(origin).lines().skip(1);
-    let events: Vec<Value> = lines.map(|line| serde_json::from_str(&line.unwrap()).unwrap()).collect();
-    assert_eq!(summary(&events), ["a log ping", "a msg.send a:1>b"]);
+    let files = [("a.log".into(), logs[0].to_owned()), ("b.log".into(), logs[1].to_owned())];
+    for (path, files) in [("a.log", &files[..]), ("-", &files[1..])] {
+        let mut origin = Origin::new(path.as_ref(), &[]);
+        origin.clock_logs = ClockLogs::new(files.to_vec()).into();
+        let lines = Reader::new(&FORMAT, logs[0].as_bytes(), &[]).with_origin(origin).lines().skip(1);
+        let events: Vec<Value> = lines.map(|line| serde_json::from_str(&line.unwrap()).unwrap()).collect();
+        assert_eq!(summary(&events), ["a log ping", "a msg.send a:1>b"]);
+    }
     assert!(import(&FORMAT, logs[1]).1.notes[0].contains("their sends are missing"));
 }
 
@@ -61,6 +64,57 @@ fn rules_apply_and_terms_are_guessed() {
     assert_eq!(column(&events, "guessed_term"), json!([3, 3, null]));
     assert_eq!([&events[2]["kind"], &events[2]["peer"], &events[2]["v"]], ["app.got", "a", "x"]);
     assert!(report.gaps[0].contains("matched 0 lines"), "{report:?}");
+}
+
+/// Imports a log in which `'` stands for `"`, and `;` ends a line. It must have no gaps.
+fn read(log: &str) -> Vec<Value> {
+    let (events, report) = import(&FORMAT, &log.replace('\'', "\"").replace(';', "\n"));
+    assert!(report.gaps.is_empty(), "{log}: {report:?}");
+    events
+}
+
+#[test]
+fn executions_follow_each_other() {
+    let appended = read("1700000000000000000  ;=== Execution #1 ===;a {'a':1};x;a {'a':2};y; ;=== #2 ===;a {'a':1};z");
+    assert_eq!(column(&appended, "msg"), json!(["x", "y", "z"]));
+    // Host c takes part only in the second.
+    let delimited = read("=== 1 ===;a {'a':1};x;b {'b':1};y;=== 2 ===;c {'c':1};z;a {'a':1};z");
+    assert_eq!(column(&delimited, "test"), json!([null, null, "execution 2", "execution 2"]));
+}
+
+#[test]
+fn a_host_that_restarts_keeps_its_messages() {
+    let events = read("a {'a':1};up;a {'a':2};ask;b {'b':1,'a':2};reply;a {'a':1};again;a {'a':2,'b':1};got");
+    let expected = json!(["up", "ask", "a:2>b", "a:2>b", "reply", "b:1>a/2", "again", "b:1>a/2", "got"]);
+    assert_eq!(column(&events, "msg"), expected);
+    assert!(events.iter().all(|event| event["test"].is_null()));
+}
+
+#[test]
+fn the_first_lines_decide_the_layout() {
+    let events = import(&FORMAT, "start\na {\"a\":1}\nsend\na {\"a\":2}\ndone.\n").0;
+    assert_eq!(column(&events, "msg"), json!(["start", "send"]));
+    let events = import(&FORMAT, "banner\na {\"a\":1}\nInitialization Complete\n").0;
+    assert_eq!(column(&events, "msg"), json!(["Initialization Complete"]));
+}
+
+#[test]
+fn a_json_log_keeps_its_times_and_its_lines_without_a_clock() {
+    let events = read(
+        "starting;{'time':1700000000,'msg':'up','node':'a','clock':{'a':1}};\
+         {'time':1700000001,'level':'ERROR','msg':'disk full','node':'a'};bye",
+    );
+    assert_eq!(column(&events, "msg"), json!(["starting", "up", "disk full", "bye"]));
+    assert_eq!(column(&events, "peer"), json!([null, "a", "a", null]));
+    assert_eq!((&events[2]["ts"], &events[2]["level"]), (&json!(1_000_000_000), &json!("error")));
+}
+
+#[test]
+fn a_match_is_found_anywhere_but_has_a_limited_length() {
+    let entries: String = (1..=500).map(|tick| format!("a {{'a':{tick}}};")).collect();
+    let gap = ";".repeat(300);
+    let events = read(&format!("(?<host>a) (?<clock>{{[^}}]*}})(?<event>(?s:.*Z)?);{gap}{entries}{gap}=== Z"));
+    assert_eq!((events.len(), &events[0]["line"]), (500, &json!(302)));
 }
 
 proptest! {

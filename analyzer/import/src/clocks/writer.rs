@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::Graph;
 use super::entries::Entry;
+use super::graph::Graph;
 use crate::output::Output;
 use crate::print::matches::Matches;
 use crate::print::memory::Memory;
@@ -25,7 +25,7 @@ impl Writer {
         let own = self.events(entry, out);
         out.set_time(graph.times[at]);
         for mut event in received.chain(own).chain(sent) {
-            set_default(&mut event, "peer", Some(entry.host.as_str()));
+            set_default(&mut event, "peer", Some(entry.host.as_str()).filter(|host| !host.is_empty()));
             set_default(&mut event, "line", Some(entry.line));
             set_default(&mut event, "test", (entry.execution > 1).then(|| format!("execution {}", entry.execution)));
             self.memory.carry_term(&mut event);
@@ -40,6 +40,7 @@ impl Writer {
             events.push(Fields::from_iter([("kind".to_owned(), "log".into())]));
         }
         for event in &mut events {
+            set_default(event, "level", entry.level);
             if event["kind"] != "log" {
                 set_default(event, "text", Some(entry.text.as_str()));
                 continue;
@@ -56,7 +57,10 @@ impl Writer {
 
 fn message(kind: &str, from: &Entry, to: &Entry) -> Fields {
     let run = if from.execution > 1 { format!("#{}", from.execution) } else { String::new() };
-    let id = format!("{}:{}>{}{run}", from.host, from.tick_of(&from.host), to.host);
+    // A host has the same ticks again after a restart.
+    let [sender, receiver] =
+        [from, to].map(|end| if end.life > 1 { format!("{}/{}", end.host, end.life) } else { end.host.clone() });
+    let id = format!("{sender}:{}>{receiver}{run}", from.tick_of(&from.host));
     let fields = [("kind", kind), ("msg", &id), ("from", &from.host), ("to", &to.host)];
     fields.into_iter().map(|(name, value)| (name.to_owned(), Value::from(value))).collect()
 }

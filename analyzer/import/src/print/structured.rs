@@ -170,6 +170,16 @@ fn take<T>(fields: &mut Fields, names: &[&str], read: impl Fn(&Value) -> Option<
     Some(found)
 }
 
+/// Removes the time of a line, if it is a date. Beside a vector clock, a small number may be a Lamport clock.
+pub(crate) fn take_date(fields: &mut Fields) -> Option<u64> {
+    take(fields, TIME, |value| timestamp(value).filter(|&time| time::is_date(time)))
+}
+
+/// Removes the level of a line.
+pub(crate) fn take_level(fields: &mut Fields) -> Option<&'static str> {
+    take(fields, LEVEL, any_level)
+}
+
 /// Interprets the fields of a line. It is a log record if it has two of a time, a level and a message.
 fn record(fields: Fields) -> Option<Record<'static>> {
     record_with(fields, 2)
@@ -180,7 +190,7 @@ fn record_with(mut fields: Fields, min_parts: usize) -> Option<Record<'static>> 
     let is_tracing = has_shape_of_tracing(&fields);
     let mut record = Record {
         time: take(&mut fields, TIME, timestamp),
-        level: take(&mut fields, LEVEL, any_level),
+        level: take_level(&mut fields),
         src: take(&mut fields, SOURCE, source),
         ..Record::default()
     };

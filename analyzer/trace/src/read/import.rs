@@ -3,13 +3,15 @@
 //! The file may be a native `.pscope` trace, JSON Lines events, or a log or other tool output that `peerscope_import`
 //! converts.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use peerscope_format::json;
 use peerscope_format::wire::{Image, Problem, ProblemKind};
-use peerscope_import::{FORMATS, Format, Origin, Reader, Rule, VECTOR_CLOCKS};
+use peerscope_import::{ClockLogs, FORMATS, Format, Origin, Reader, Rule, VECTOR_CLOCKS};
 
 use super::Error;
 use super::content::{MARK, Opened};
@@ -25,13 +27,32 @@ pub(super) struct Imported {
     pub(super) cluster_ids: BTreeSet<String>,
 }
 
+/// The files that are read together.
+#[derive(Default)]
+pub(super) struct Siblings {
+    paths: Vec<PathBuf>,
+    clock_logs: OnceCell<Arc<ClockLogs>>,
+}
+
+impl Siblings {
+    pub(super) fn new(paths: Vec<PathBuf>) -> Self {
+        Self { paths, clock_logs: OnceCell::new() }
+    }
+
+    /// Those that have vector clocks. They are loaded once, when the first of them is imported.
+    fn clock_logs(&self) -> Arc<ClockLogs> {
+        let load = || ClockLogs::new(self.paths.iter().filter_map(|path| Some((path.clone(), clock_log(path)?))));
+        Arc::clone(self.clock_logs.get_or_init(|| load().into()))
+    }
+}
+
 /// Reads the file at `path`, which is one of `all` files of a run; `progress` counts its bytes.
-pub(super) fn import(path: &Path, all: &[PathBuf], rules: &[Rule], progress: &Progress) -> Result<Imported, Error> {
+pub(super) fn import(path: &Path, all: &Siblings, rules: &[Rule], progress: &Progress) -> Result<Imported, Error> {
     let imported = Opened::new(path).and_then(|opened| read(opened, path, all, rules, progress));
     imported.map_err(|detail| Error { path: path.to_owned(), detail })
 }
 
-fn read(opened: Opened, path: &Path, all: &[PathBuf], rules: &[Rule], progress: &Progress) -> Result<Imported, String> {
+fn read(opened: Opened, path: &Path, all: &Siblings, rules: &[Rule], progress: &Progress) -> Result<Imported, String> {
     let Opened { content, head, is_truncated } = opened;
     let mut file = Watched { inner: content, progress };
     let native = |(image, problems)| Imported {
@@ -48,10 +69,9 @@ fn read(opened: Opened, path: &Path, all: &[PathBuf], rules: &[Rule], progress: 
     } else if !is_json_trace(&head)
         && let Some(format) = peerscope_import::detect(&head, rules)
     {
-        let mut origin = Origin::new(path, all);
-        if format.name == VECTOR_CLOCKS {
-            origin.other_clock_logs =
-                all.iter().filter(|other| *other != path).filter_map(|it| clock_log(it)).collect();
+        let mut origin = Origin::new(path, &all.paths);
+        if format.name == VECTOR_CLOCKS && all.paths.len() > 1 {
+            origin.clock_logs = all.clock_logs();
         }
         convert(format, buffered(file), origin, rules)?
     } else {
@@ -60,7 +80,7 @@ fn read(opened: Opened, path: &Path, all: &[PathBuf], rules: &[Rule], progress: 
         match read {
             Ok(read) => native(read),
             Err(error) => {
-                let origin = Origin::new(path, all);
+                let origin = Origin::new(path, &all.paths);
                 let format = peerscope_import::detect_bare_log(&head, &origin);
                 let format = format.ok_or_else(|| unknown_format(&head, &error.to_string()))?;
                 file.rewind().map_err(|error| format!("cannot be read: {error}"))?;
