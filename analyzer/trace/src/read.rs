@@ -137,6 +137,7 @@ pub fn open_with(
     let mut before = 0_u64;
     let mut scan = Scan::new();
     let mut unusable: Vec<Error> = Vec::new();
+    let mut empty: Vec<Error> = Vec::new();
     let mut files = Vec::new();
     let all = Siblings::new(inputs.iter().map(|input| input.path.clone()).collect());
     for (input, size) in inputs.into_iter().zip(sizes) {
@@ -144,10 +145,19 @@ pub fn open_with(
             _ if progress.is_stopped() => return Err(stopped()),
             Ok(file) => files.push((input, file)),
             Err(error) if input.by_folder => unusable.push(error),
+            Err(error) if error.detail == import::EMPTY => empty.push(error),
             Err(error) => return Err(error),
         }
         before = before.saturating_add(size);
         progress.reach(before);
+    }
+    // A node may have logged nothing, but a trace always has a header.
+    let are_logs = !files.is_empty() && files.iter().all(|(_, file)| file.is_foreign);
+    for error in empty {
+        if !are_logs {
+            return Err(error);
+        }
+        notes.push(format!("{}: skipped an empty file", error.path.display()));
     }
     let has_trace = files.iter().any(|(input, file)| input.by_folder && !file.is_foreign);
     files.retain(|(Input { path, by_folder }, file)| {

@@ -17,6 +17,9 @@ use super::Error;
 use super::content::{MARK, Opened};
 use super::progress::{Progress, Watched};
 
+/// The error for a file without any content.
+pub(super) const EMPTY: &str = "is empty; expected a trace file";
+
 /// The result of reading one file.
 pub(super) struct Imported {
     pub(super) image: Image,
@@ -63,7 +66,7 @@ fn read(opened: Opened, path: &Path, all: &Siblings, rules: &[Rule], progress: &
         cluster_ids: BTreeSet::new(),
     };
     let mut imported = if head.is_empty() {
-        return Err("is empty; expected a trace file".into());
+        return Err(EMPTY.into());
     } else if head.starts_with(MARK) {
         native(Image::read(&mut file).map_err(|error| format!("invalid .pscope file: {error}"))?)
     } else if !is_json_trace(&head)

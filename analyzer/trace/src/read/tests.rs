@@ -126,6 +126,18 @@ fn files_are_known_by_their_content_and_folders_hold_files() {
 }
 
 #[test]
+fn an_empty_file_is_skipped_only_among_logs() {
+    let folder = tempfile::tempdir().expect("a place for files");
+    let paths = ["node1.log", "node2.log"].map(|name| folder.path().join(name));
+    fs::write(&paths[0], "").expect("written");
+    fs::write(&paths[1], "10:00:00 up\n").expect("written");
+    assert!(open(&paths).expect("one log").notes[0].ends_with("node1.log: skipped an empty file"));
+    assert!(read(&[folder.path().to_owned()]).expect_err("no trace").to_string().ends_with("*.log"));
+    fs::write(&paths[1], "{\"ts\":1,\"kind\":\"log\"}\n").expect("written");
+    assert!(open(&paths).is_err());
+}
+
+#[test]
 fn a_file_that_is_not_a_trace_gets_an_error_with_advice() {
     let folder = tempfile::tempdir().expect("a place for files");
     let message = |path: &Path| read(&[path.to_owned()]).expect_err("no trace").to_string();
