@@ -98,6 +98,22 @@ fn see_who_held_a_lock() {
 }
 
 #[test]
+fn go_from_the_statistics_to_all_of_the_longest_wait() {
+    let mut lines = Vec::from_iter(CONTENDED.lines());
+    lines.insert(5, r#"{"ts":10,"peer":0,"task":4,"kind":"lock.wait","lock":"mu"}"#);
+    lines.insert(9, r#"{"ts":51,"peer":0,"task":4,"kind":"lock.acquire","lock":"mu","seq":4}"#);
+    let mut viewer = Viewer::laptop(&(lines.join("\n") + "\n"));
+    viewer.0.get_by_label("Panels").click();
+    viewer.0.run_ok();
+    viewer.click("Statistics");
+    viewer.0.get_by_label_contains("the longest 49 ms, held by task 2").scroll_to_me();
+    viewer.0.run_ok();
+    viewer.click("the longest 49 ms, held by task 2");
+    let view = viewer.app().state.view;
+    assert!(view.contains(1_000_000) && view.contains(50_000_000), "{view:?}");
+}
+
+#[test]
 fn hide_a_lane_from_the_timeline() {
     let mut viewer = Viewer::laptop(CONTENDED);
     viewer.tab("Timeline");

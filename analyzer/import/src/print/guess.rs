@@ -116,10 +116,13 @@ fn numbers(text: &str) -> impl Iterator<Item = Number<'_>> {
 
 /// Whether the number that ends at byte `at` is surrounded by many base64 characters.
 fn is_in_hash(text: &str, at: usize) -> bool {
-    const MIN_LENGTH: usize = 14;
-    let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || b"+/".contains(byte);
-    let before = text[..at].bytes().rev().skip_while(u8::is_ascii_digit).take_while(is_base64);
-    before.chain(text[at..].bytes().take_while(is_base64)).nth(MIN_LENGTH - 1).is_some()
+    let is_in_run = |signs: &[u8], length: usize| {
+        let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || signs.contains(byte);
+        let before = text[..at].bytes().rev().skip_while(u8::is_ascii_digit).take_while(is_base64);
+        before.chain(text[at..].bytes().take_while(is_base64)).nth(length - 1).is_some()
+    };
+    // The labs' random values use the alphabet for URLs. Its signs also join words, so it takes a longer run.
+    is_in_run(b"+/", 14) || is_in_run(b"-_", 40)
 }
 
 /// The peer that a message begins with.

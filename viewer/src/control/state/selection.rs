@@ -307,7 +307,11 @@ impl State {
             return;
         };
         let times = loaded.scene.times(loaded.run.trace());
-        let block = block_of(&loaded.scene.lanes[lane], event).filter(|(begin, end)| Some(*begin) != *end);
+        // On the lane of a lock, the block of a wait ends as soon as another task joins the queue.
+        let wait = loaded.run.facts(|facts| facts.waits().began_at(event));
+        let block = wait.and_then(|wait| Some((wait.begin, Some(wait.end?))));
+        let block = block.or_else(|| block_of(&loaded.scene.lanes[lane], event));
+        let block = block.filter(|(begin, end)| Some(*begin) != *end);
         match block {
             Some((begin, end)) => {
                 let span = Span::new(times.at(begin), times.end(end));

@@ -123,6 +123,12 @@ fn no_part_of_a_timestamp_is_a_term() {
 }
 
 #[test]
+fn no_part_of_a_random_value_is_a_term() {
+    let log = "S0 stores nXB9cfkBhS6w79V-D-ZDa6TfU1t8-UKj_OIg2tL2mqTD\nS1 [raft-election-T2]";
+    assert_eq!(of_lines("out.log", log, "guessed_term"), json!([null, 2]));
+}
+
+#[test]
 fn text_without_a_prefix_is_a_log_if_it_names_its_peers() {
     let is_log = |text: &str, name: &str| detect_bare_log(text.as_bytes(), &Origin::new(name.as_ref(), &[])).is_some();
     assert!(is_log("[Node 1] up\n[Node 2] up\n", "out.txt") && is_log("up\n", "node1.log"));
