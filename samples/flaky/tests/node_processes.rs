@@ -167,7 +167,8 @@ fn good_channels_lead_to_the_same_node_or_to_the_test() {
     run(move |_| {
         let (sender, receiver) = std::sync::mpsc::sync_channel(0);
         std::thread::spawn(move || sender.send(()));
-        to_test.send(receiver.recv().unwrap()).unwrap();
+        receiver.recv().unwrap();
+        to_test.send(()).unwrap();
     });
 }
 
