@@ -19,6 +19,7 @@ fn summary(events: &[Value]) -> Vec<String> {
 fn every_layout_gives_the_same_conversation() {
     for log in [
         "(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*)\n\nb {\"a\":1, \"b\":1}\npong\na {\"a\":1}\nping\n",
+        "(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*) \n \na {\"a\":1} \nping \nb {\"a\":1, \"b\":1} \npong \n",
         "1767348000000000009 a {\"a\":1}\r\nping\r\n1767348000000000001 b {\"a\":1, \"b\":1}\r\npong",
         "ping\na {\"a\":1}\npong\nb {\"a\":1,\"b\":1}\n",
         "\\[(?<host>\\w{1,3})\\] (?<event>.*) (?<clock>\\{.*\\})\n\n[a] ping {\"a\":1}\n[b] pong {\"a\":1,\"b\":1}",
