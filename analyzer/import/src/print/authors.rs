@@ -272,7 +272,9 @@ impl Authors {
     /// The peer that a line's fields name. Unlike a guess, it may be the peer of an event.
     pub(super) fn named<'a>(&self, record: &'a Record<'_>) -> Option<&'a Value> {
         let usable = || KEYS.iter().filter(|key| !self.remote_keys.contains(key.name));
-        let own = usable().filter(|key| self.own_keys.contains(key.name)).find_map(|key| value(record, key));
+        // A key such as `server` is only a guess, even if every line has it.
+        let is_own = |key: &&Key| key.makes_events && self.own_keys.contains(key.name);
+        let own = usable().filter(is_own).find_map(|key| value(record, key));
         let is_reliable =
             |key: &&Key| key.makes_events && (key.trust != Trust::Doubtful || is_vouched_for(key, record));
         let rare = || usable().filter(is_reliable).find_map(|key| value(record, key));

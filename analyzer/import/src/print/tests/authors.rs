@@ -69,6 +69,15 @@ fn a_leading_number_may_follow_topics_or_its_group() {
 }
 
 #[test]
+fn a_key_that_is_only_for_display_makes_no_role() {
+    for key in ["server", "replica", "id"] {
+        let line = |peer: u64| format!("level=INFO msg=heartbeat {key}={peer} state=leader term=3\n");
+        let (events, _) = import(&FORMAT, &(line(2) + &line(3)));
+        assert_eq!(columns(&events, &["kind", "peer"]), json!([["log", 2], ["log", 3]]), "{key}");
+    }
+}
+
+#[test]
 fn a_field_is_the_peer_only_if_it_is_not_the_remote_one() {
     let peers = |lines: &[&str]| peers(&lines.iter().map(|it| format!("level=INFO msg=m {it}\n")).collect::<String>());
     assert_eq!(peers(&["peer=1", "peer=2"]), json!([1, 2]));
