@@ -6,6 +6,7 @@
 //! # a remark
 //! error two-leaders-in-term x2: TITLE                             severity, detector, count if not 1, title
 //!   raft.rs:20 TEXT                                               a witness: its source line (else its kind), text
+//!   fix: TEXT                                                     its advice, or `no fix`
 //!   because of stale-reply-acted-on                               the detectors of its causes, if any
 //! gap two-leaders-in-term: WHY (PEERS)                            a gap, and its peers if it names some
 //! clean self-deadlock                                             no findings and no gaps
@@ -13,7 +14,8 @@
 //! told elsewhere stuck-task                                       another detector reports the bug
 //! ```
 //!
-//! The verdict must list exactly what each detector that it names reports. Other detectors are ignored.
+//! The verdict must list exactly what each detector that it names reports. Other detectors are ignored. Advice is
+//! compared only if the verdict has a line about it, and then for every finding.
 
 use std::fmt::Write;
 
@@ -23,6 +25,9 @@ use crate::detect::{self, Verdict, registry};
 use crate::facts::Facts;
 use crate::model::Trace;
 use crate::read::{Problem, ProblemKind};
+
+/// The line of a verdict for a finding without advice.
+const NO_FIX: &str = "no fix";
 
 /// Checks that the detectors' results on a fixture match the verdict in it.
 ///
@@ -50,7 +55,8 @@ pub fn check_with(fixture: &str, thresholds: &Thresholds) {
     let problems = problems(&trace);
     let facts = Facts::new(&trace, &problems);
     let detected = detect::run(&facts, thresholds, |_| true);
-    let actual = render(&trace, &detected, &names);
+    let with_advice = expected.lines().any(|line| line.starts_with("fix: ") || line == NO_FIX);
+    let actual = render(&trace, &detected, &names, with_advice);
     assert!(actual == expected, "the verdict differs\nexpected:\n{expected}\nactual:\n{actual}");
 }
 
@@ -73,7 +79,7 @@ fn problems(trace: &Trace) -> Vec<Problem> {
     vec![Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: "no process.end".into() }]
 }
 
-fn render(trace: &Trace, detected: &Verdict, names: &[&str]) -> String {
+fn render(trace: &Trace, detected: &Verdict, names: &[&str], with_advice: bool) -> String {
     let mut text = String::new();
     for linked in detected.findings.iter().filter(|linked| names.contains(&linked.detector)) {
         let finding = &linked.finding;
@@ -82,6 +88,11 @@ fn render(trace: &Trace, detected: &Verdict, names: &[&str]) -> String {
         for witness in &finding.witnesses {
             let event = trace.event(witness.event);
             let _ = writeln!(text, "{} {}", event.src().unwrap_or(event.kind_name()), witness.text);
+        }
+        if with_advice && finding.fix.is_empty() {
+            let _ = writeln!(text, "{NO_FIX}");
+        } else if with_advice {
+            let _ = writeln!(text, "fix: {}", finding.fix);
         }
         for &cause in &linked.caused_by {
             let _ = writeln!(text, "because of {}", detected.findings[cause].detector);
