@@ -8,7 +8,7 @@ pub(crate) mod raft;
 use peerscope_format::vocabulary::Body;
 
 use crate::facts::{Facts, Socket, Wait, WaitOn};
-use crate::model::{EventId, LockId, PeerId, RpcId, TaskId, Trace};
+use crate::model::{EventId, LockId, PeerId, PeerScope, RpcId, TaskId, Trace};
 use crate::text::enumerate;
 
 /// Formats the objects of a trace as phrases. The documentation of each method shows an example.
@@ -16,9 +16,22 @@ use crate::text::enumerate;
 pub struct Words<'t>(pub &'t Trace);
 
 impl Words<'_> {
-    /// `peer 0`.
+    /// `peer 0`, or `peer 0 of group 100` if another group of its test has a peer 0 too.
     pub fn peer(self, peer: PeerId) -> String {
-        format!("peer {}", self.0.peers().name(peer))
+        format!("peer {}{}", self.0.peers().name(peer), self.group_of(peer))
+    }
+
+    /// ` of group 100`, or nothing if the name of `peer` is enough.
+    fn group_of(self, peer: PeerId) -> String {
+        let (peers, clusters) = (self.0.peers(), self.0.clusters());
+        let PeerScope { test, cluster: Some(own) } = peers.scope(peer) else { return String::new() };
+        let namesake_in = |cluster| peers.get(PeerScope { test, cluster: Some(cluster) }, peers.id(peer));
+        let mut namesakes = clusters.ids().filter(|cluster| *cluster != own).filter_map(namesake_in);
+        if namesakes.any(|other| peers.label(other) == peers.label(peer)) {
+            format!(" of group {}", clusters.name(own))
+        } else {
+            String::new()
+        }
     }
 
     /// `peers 0 and 1`. Adds their clusters or tests if the names alone are ambiguous. A long list is truncated.
@@ -27,15 +40,18 @@ impl Words<'_> {
         let mut peers = peers.to_vec();
         peers.sort_by_key(|peer| self.0.peers().id(*peer));
         let mut names: Vec<_> = peers.iter().map(|peer| self.0.peers().name(*peer).into_owned()).collect();
-        if names.windows(2).any(|pair| pair[0] == pair[1]) {
+        let mut group = peers.first().map(|peer| self.group_of(*peer)).unwrap_or_default();
+        let has_namesakes = names.windows(2).any(|pair| pair[0] == pair[1]);
+        if has_namesakes || peers.iter().any(|peer| self.group_of(*peer) != group) {
             names = peers.iter().map(|peer| self.full_name(*peer)).collect();
+            group.clear();
         }
         let all = names.len();
         if all > MOST {
             names.truncate(MOST);
             names.push(format!("{} more", all - MOST));
         }
-        format!("peer{} {}", if all == 1 { "" } else { "s" }, enumerate(&names))
+        format!("peer{} {}{group}", if all == 1 { "" } else { "s" }, enumerate(&names))
     }
 
     /// ``0 of cluster `x` ``: the name with all of its scope.

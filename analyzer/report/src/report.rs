@@ -7,6 +7,8 @@
 mod build;
 pub mod ci;
 pub mod custom;
+#[doc(hidden, alias = "internal")]
+pub mod digest;
 #[doc(hidden)]
 pub mod escape;
 pub(crate) mod excerpt;
@@ -354,13 +356,6 @@ impl Report {
     #[doc(hidden, alias = "internal")]
     pub fn write_story_before_questions(&self, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
         text::without_coverage(self, aside, text::More::Explanations, out, style)
-    }
-
-    /// As [`Report::write_story_with`], with nothing but the finding at `place`.
-    #[doc(hidden, alias = "internal")]
-    pub fn write_brief(&self, place: usize, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
-        let only = Report { findings: Vec::from_iter(self.findings.get(place).cloned()), ..self.clone() };
-        text::brief(&only, aside, out, style)
     }
 
     /// The lines of the program that [`Report::write_story_with`] shows before its aside, and those of the further

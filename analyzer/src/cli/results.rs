@@ -16,6 +16,7 @@ use peerscope_analyzer::report::twin::Flaky;
 use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{GapNote, Options, Report, duration};
 use peerscope_detect::detect::gaps::inferred;
+use peerscope_report::report::digest::Digest;
 
 use self::next::Next;
 use self::repeat::Repeat;
@@ -260,22 +261,31 @@ impl Results {
         next.write(out, "next:   ")
     }
 
-    /// Writes only what went wrong in the run in `folder`: the findings, or else the end of its output.
-    pub(crate) fn write_story(&self, out: &mut dyn Write, folder: &Path, next: &Next) -> io::Result<()> {
-        if !self.is_explained() {
-            Tail::of_crash(folder).as_ref().unwrap_or(&self.tail).write(out)?;
+    /// Writes the end of the output of the run in `folder`, unless an error explains its failure.
+    pub(crate) fn write_unexplained(&self, out: &mut dyn Write, folder: &Path) -> io::Result<()> {
+        if self.is_explained() {
+            return Ok(());
         }
-        self.write_findings(out, &self.stories(), next)?;
-        writeln!(out)
+        Tail::of_crash(folder).as_ref().unwrap_or(&self.tail).write(out)?;
+        self.detailed.iter().try_for_each(|detailed| detailed.write(out, output::style()))
     }
 
-    /// As [`Results::write_story`], with only the finding that `verdict` names.
+    /// Returns the steps of the finding that `verdict` names, for a caller that has `said` its headline.
+    pub(crate) fn digest<'r>(&'r self, verdict: &engine::Verdict, said: &'r str) -> Option<Digest<'r>> {
+        let (report, finding) = self.finding(verdict.root_cause()?)?;
+        let story = self.detailed.as_ref().and_then(|detailed| detailed.story_of(report, finding));
+        // The other bugs of its run have their own entries.
+        let names_others = verdict.beside.is_empty();
+        Some(Digest { report, finding, story, said, names_others, room: usize::MAX })
+    }
+
+    /// Writes only what went wrong in the run in `folder`: the finding that `verdict` names, or the end of the output.
     pub(crate) fn write_cause(&self, out: &mut dyn Write, folder: &Path, verdict: &engine::Verdict) -> io::Result<()> {
-        let Some((report, index)) = verdict.failure.as_ref().and_then(|(cause, _)| self.finding(cause)) else {
-            return self.write_story(out, folder, &Next::default());
-        };
-        let aside = self.detailed.as_ref().filter(|it| it.is_about(report)).map(|it| it.text(output::style()));
-        report.write_brief(index, &aside.unwrap_or_default(), out, output::style())
+        if let Some(digest) = self.digest(verdict, "") {
+            digest.write_title(out, output::style())?;
+            digest.write(out, output::style())?;
+        }
+        self.write_unexplained(out, folder)
     }
 
     /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows.

@@ -38,7 +38,7 @@ impl Group {
         match self {
             Group::FailsTest => "Fails a test of the course",
             Group::BreaksRule => "Breaks a rule during the course's tests",
-            Group::NeedsFaults => "Not seen without Peerscope's faults",
+            Group::NeedsFaults => "Seen only with faults that Peerscope added",
         }
     }
 }

@@ -20,13 +20,13 @@ fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
     run(&format!("cp -R {sources:?}/lab* ."), &[]).expect(0, &[]);
 
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 -n 4 --for 60min -- cargo test";
-    run(search, &[]).expect(0, &["scenarios: 4 of"]);
+    run(search, &[]).expect(0, &["0 of 4 scenarios failed"]);
     let bug = &[("LAB_BUG", "OnlyNewestApplied")];
     let done = run(search, bug).expect(1, &["fails in a scenario", "leads term", "gets a command every"]);
     run(done.line("replay: "), bug).expect(1, &["applies index"]);
 
     fs::write(directory.path().join("lib.rs"), include_str!("scenarios/ideal.rs")).unwrap();
-    run(&search.replace("-n 4", "-n 20"), &[]).expect(0, &["scenarios: 20 of"]);
+    run(&search.replace("-n 4", "-n 20"), &[]).expect(0, &["0 of 20 scenarios failed"]);
     run(search, &[("IDEAL_BUG", "index")]).expect(1, &["has returned index 2 for command 1", "3 peers"]);
     run(search, &[("IDEAL_BUG", "blocks")]).expect(1, &["peer 0 has blocked the test for 30s"]);
 

@@ -12,7 +12,7 @@ fn sample() -> Project {
 #[ignore = "needs Go"]
 fn each_node_is_a_machine() {
     let project = Project::new(folder("nodes"));
-    project.expect(&format!("{SEARCH} -n 12 -- $TESTS -run Machines"), 0, "^scenarios: 12 ran, and 0 failed");
+    project.expect(&format!("{SEARCH} -n 12 -- $TESTS -run Machines"), 0, "0 of 12 scenarios failed");
     project.expect("peerscope test --simulate -- $TESTS -run Machines", 0, "^not checked: faults");
     project.expect("test -z \"$(git status --porcelain)\"", 0, "");
     project.write("peerscope.toml", "[[rule]]\nname = 'one-name'\neach = 'starts'\nsame = 'name'\n");

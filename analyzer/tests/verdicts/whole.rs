@@ -94,7 +94,7 @@ fn a_file_that_is_named_after_our_clock_fails_no_later_run() {
 fn scenarios_find_the_raft_bugs_of_the_sample() {
     let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
-    lab.expect(&format!("cd raft && {search} -n 30 -- go test -race"), 0, "^scenarios: 30 of");
+    lab.expect(&format!("cd raft && {search} -n 30 -- go test -race"), 0, "0 of 30 scenarios failed");
     for (bug, detector) in BUGS {
         let expected = format!("^fails in a scenario\n{detector}");
         lab.expect(&format!("cd raft && LAB_BUG={bug} {search} -n 500 -- go test"), 1, &expected);
@@ -141,7 +141,7 @@ const BUGS: [(&str, &str); 7] = [
 fn scenarios_find_the_bugs_of_the_sample_service() {
     let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
-    lab.expect(&format!("cd kvraft && {search} -n 8 -- go test"), 0, "^scenarios: 8 of");
+    lab.expect(&format!("cd kvraft && {search} -n 8 -- go test"), 0, "0 of 8 scenarios failed");
     let expected = "^fails in a scenario\nthree clerks read and write";
     lab.expect(&format!("cd kvraft && LAB_BUG=kv-no-duplicate-check {search} -n 100 -- go test"), 1, expected);
 }

@@ -4,6 +4,7 @@
 pub(crate) mod coverage;
 pub(crate) mod finding;
 mod lanes;
+pub(crate) mod steps;
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -67,13 +68,6 @@ pub(super) fn without_coverage(
     findings(&mut pen, report, &groups, false, aside)?;
     pen.end()?;
     next_steps(&mut pen, report, &groups, more)
-}
-
-/// The same, without the counts before the findings and the commands after them.
-pub(super) fn brief(report: &Report, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
-    let mut pen = Pen::new(out, style);
-    findings(&mut pen, report, &report.groups(), false, aside)?;
-    pen.end()
 }
 
 /// The findings alone.

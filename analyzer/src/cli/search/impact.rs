@@ -1,5 +1,6 @@
 //! Answers a student's question: whether the course's tests fail, and what each bug does to them.
 
+use super::headline::plural;
 use super::summary::{Found, Summary, Test};
 use crate::engine::bugs::Group;
 use crate::engine::suite::sightings::Sighted;
@@ -10,8 +11,10 @@ const MAX_NAMES: usize = 3;
 
 pub(super) struct Impact {
     pub(super) group: Group,
-    /// The runs that show it. This is not escaped.
+    /// The runs that show it, for a list. Neither text is escaped.
     pub(super) evidence: String,
+    /// What the group means for this bug.
+    pub(super) sentence: String,
 }
 
 fn course_tests(summary: &Summary) -> impl Iterator<Item = &Test> {
@@ -30,25 +33,36 @@ impl Impact {
                 own.filter_map(|(_, found)| count(test.sightings.of(&found.run.verdict))).max()
             };
             let tests = Vec::from_iter(course_tests(summary).filter_map(|test| Some((test, in_test(test)?))));
-            (!tests.is_empty()).then(|| Impact { group, evidence: counts(tests, 1) })
+            let (clearest, _) = tests.iter().min_by_key(|(_, count)| std::cmp::Reverse(*count))?;
+            let sentence = seen_in(clearest, group);
+            Some(Impact { group, evidence: counts(tests, 1), sentence })
         };
         let unseen = || {
-            let evidence = match course_tests(summary).map(|test| test.sightings.unfaulted.runs).sum() {
-                0_u64 => "the course's tests have not run without them".into(),
-                runs => format!("0 of {runs} runs of the course's tests"),
-            };
-            Impact { group: Group::NeedsFaults, evidence }
+            let runs: u64 = course_tests(summary).map(|test| test.sightings.unfaulted.runs).sum();
+            let mut sentence = "So far, it has happened only with faults that Peerscope added".to_owned();
+            if runs > 0 {
+                sentence += &format!(", and not in {} of the course's tests", plural(runs, "plain run"));
+            }
+            Impact { group: Group::NeedsFaults, evidence: String::new(), sentence: sentence + "." }
         };
         // Sightings cover only the runs of a single test.
         let among_others = || {
             let (test, found) =
                 failures.iter().find(|it| !it.0.id.is_scenario() && !it.1.run.verdict.provocation.has_faults)?;
             let group = if found.results.has_failed_by_itself() { Group::FailsTest } else { Group::BreaksRule };
-            Some(Impact { group, evidence: format!("{}, among other tests", test.id) })
+            Some(Impact { group, evidence: format!("{}, among other tests", test.id), sentence: seen_in(test, group) })
         };
         let impact =
             seen(Group::FailsTest, |it| it.fails_test).or_else(|| seen(Group::BreaksRule, |it| it.is_reported));
         Some(impact.or_else(among_others).unwrap_or_else(unseen))
+    }
+}
+
+/// Says what a bug of this `group` does to a run of `test` to which Peerscope has added no fault.
+fn seen_in(test: &Test, group: Group) -> String {
+    match group {
+        Group::FailsTest => format!("It makes {} fail even if Peerscope adds no faults.", test.id),
+        _ => format!("It happens in {} even if Peerscope adds no faults, but has not made that test fail.", test.id),
     }
 }
 
@@ -64,7 +78,7 @@ fn counts(mut tests: Vec<(&Test, u64)>, most: usize) -> String {
     Vec::from_iter(tests.iter().take(most).map(describe)).join(", ") + &more
 }
 
-/// Returns one line on the course's tests, if the search is of a lab. It is not escaped.
+/// Returns a few sentences on the course's tests, if the search is of a lab. It is not escaped.
 pub(super) fn of_all(summary: &Summary) -> Option<String> {
     course_tests(summary).find(|test| test.is_lab)?;
     let has_failed = |test: &&Test| {
@@ -74,15 +88,18 @@ pub(super) fn of_all(summary: &Summary) -> Option<String> {
     let failed = Vec::from_iter(course_tests(summary).filter(has_failed).map(|it| (it, it.sightings.unfaulted.failed)));
     let finished =
         course_tests(summary).filter(|it| it.runs > 0 && it.sightings.unfaulted.failed == 0 || has_failed(it)).count();
-    let mut line = format!("the course's tests, without Peerscope's faults: {} of {finished} failed", failed.len());
-    if !failed.is_empty() {
-        line += &format!(" ({})", counts(failed, MAX_NAMES));
-    }
-    if let open @ 1.. = course_tests(summary).count() - finished {
-        line += &format!("; no result for {open} more");
+    let of_all = plural(finished as u64, "course test");
+    let mut line = match failed.len() {
+        0 if finished == 0 => "No course test has a result yet.".to_owned(),
+        0 => format!("Without added faults, no test has failed ({of_all} ran)."),
+        count => format!("Without added faults, {count} of {of_all} failed: {}.", counts(failed, MAX_NAMES)),
+    };
+    let open = course_tests(summary).count() - finished;
+    if finished > 0 && open > 0 {
+        line += &format!(" There is no result yet for {open} more.");
     }
     if let Some(bug) = summary.missed.iter().find(|bug| bug.group == Some(Group::FailsTest)) {
-        line += &format!("; bug {} has failed one in an earlier search", bug.number);
+        line += &format!(" Bug {} made a test fail in an earlier search.", bug.number);
     }
     Some(line)
 }

@@ -156,7 +156,17 @@ fn a_failure_of_a_course_test_comes_before_one_that_needs_our_faults() {
     let mut target = Fake::new(&[passing("TestC"), paused, FakeTest::new("TestB", |_| Some(20))]);
     target.mishap = Some((0, Mishap::BreaksRuleAndHangs));
     let (_, text) = search_as(&target, Duration::from_secs(30), true);
-    let list = r"^Fails a test of the course:\n1\. .*:20 \[TestB in \d+ of \d+ runs\]\nBreaks a rule.*\n2\. two-leaders.*\nNot seen without.*\n3\. .*TestA";
-    assert!(regex::Regex::new(list).unwrap().is_match(&text), "{text}");
-    assert!(text.contains("without Peerscope's faults: 1 of 3 failed (TestB in "), "{text}");
+    let first = r"This is bug 1\. It makes TestB fail even if";
+    let second = r"two-leaders.*This is bug 2\. It happens in TestC .* but has not made that test fail";
+    let third = r"TestA .*This is bug 3\. So far, it has happened only with faults";
+    assert!(regex::Regex::new(&format!("(?s){first}.*{second}.*{third}")).unwrap().is_match(&text), "{text}");
+    assert!(text.contains("Without added faults, 1 of 3 course tests failed: TestB in "), "{text}");
+}
+
+#[test]
+fn a_bug_has_its_line_and_its_message_once() {
+    let (_, text) = search(&Fake::new(&[FakeTest::new("TestA", |_| Some(10))]), Duration::from_secs(2));
+    let entry = text.split("\n\n").next().unwrap();
+    assert!(entry.starts_with("fails in every") && entry.lines().count() <= 30, "{text}");
+    assert_eq!(text.matches("test-failed at a_test.go:10").count(), 1, "{text}");
 }

@@ -8,19 +8,18 @@ use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::twin::CauseKind;
 
 use super::causes::{self, Bug};
-use super::headline::{self, counts, headline, is_named_by_finding, is_named_by_request, plural, title};
+use super::entry::{Detail, Entry};
+use super::headline::{self, headline, plural, title};
+use super::names::Names;
 use super::summary::{Found, Kept, NO_TURN, Standing, Stopped, Summary, Test};
 use super::{account, impact};
 use crate::cli::output;
-use crate::cli::results::next::Next;
-use crate::engine::Verdict;
 use crate::engine::bugs::Group;
 use crate::engine::campaign::Done;
 use crate::engine::judge::test::TestResult;
 use crate::explore::fairness::Doubt;
 use crate::explore::tuning::suite::FEW_RUNS;
 use crate::runner::captured::OUTPUT;
-use crate::runner::target::TestId;
 
 /// Further failures get their first lines and their replay, which prints the rest.
 pub(super) const MAX_STORIES: usize = 5;
@@ -28,42 +27,46 @@ pub(super) const MAX_STORIES: usize = 5;
 const MAX_LINES: usize = 15;
 
 pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let (report, bugs) = (Report::new(summary), causes::of(summary));
-    if bugs.len() > 1 {
-        report.write_list(out, &bugs)?;
-        writeln!(out)?;
-    }
-    for (index, bug) in bugs.iter().enumerate() {
-        report.write_bug(out, bug, if index < MAX_STORIES { Detail::All } else { Detail::None })?;
+    let report = Report::new(summary);
+    for (index, bug) in causes::of(summary).iter().enumerate() {
+        let detail = if index < MAX_STORIES { Detail::Short } else { Detail::Headline };
+        Entry::new(bug, report.names, detail).write(out)?;
     }
     write_rest(&report, out)?;
     write_missed(summary, out)?;
     write_totals(summary, out)
 }
 
-/// Writes the report for a terminal: the worst bug, and the list. The `whole` report is in a file.
+/// Writes the report for a terminal: the worst bug, and a list of the others. The `whole` report is in a file.
 pub(super) fn write_short(summary: &Summary, whole: &Path, out: &mut dyn Write) -> io::Result<()> {
     let (report, bugs) = (Report::new(summary), causes::of(summary));
-    let Some(worst) = bugs.first() else { return write(summary, out) };
-    report.write_bug(out, worst, Detail::Cause)?;
+    let Some((worst, others)) = bugs.split_first() else { return write(summary, out) };
+    Entry::new(worst, report.names, Detail::Short).write(out)?;
+    if let Some(next) = others.first() {
+        writeln!(
+            out,
+            "The search found {}; `peerscope bugs {}` shows the next.",
+            plural(others.len() as u64, "more bug"),
+            next.number
+        )?;
+        report.write_list(out, &others[..others.len().min(MAX_LINES)])?;
+        if others.len() > MAX_LINES {
+            writeln!(out, "and {} more; `peerscope bugs` lists all", others.len() - MAX_LINES)?;
+        }
+        writeln!(out)?;
+    }
+    write_missed(summary, out)?;
     write_errors(summary, out)?;
     let gaps = summary.gaps.texts().count() as u64;
     let gaps =
         if gaps > 0 { format!(", with {} on what was not checked", plural(gaps, "note")) } else { String::new() };
     writeln!(out, "the whole report{gaps}: {}", quoted(whole))?;
-    write_totals(summary, out)?;
-    writeln!(out)?;
-    report.write_list(out, &bugs[..bugs.len().min(MAX_LINES)])?;
-    if bugs.len() > MAX_LINES {
-        writeln!(out, "and {} more; `peerscope bugs` lists all", bugs.len() - MAX_LINES)?;
-    }
-    write_missed(summary, out)?;
-    writeln!(out, "all details of a bug: peerscope bugs {}", bugs.get(1).unwrap_or(worst).number)
+    write_totals(summary, out)
 }
 
 /// Writes all that the report can say about one bug.
 pub(super) fn write_details(summary: &Summary, bug: &Bug<'_>, out: &mut dyn Write) -> io::Result<()> {
-    Report { has_listed_numbers: true, ..Report::new(summary) }.write_bug(out, bug, Detail::All)
+    Entry::new(bug, Names::new(summary), Detail::Whole).write(out)
 }
 
 fn write_rest(report: &Report<'_>, out: &mut dyn Write) -> io::Result<()> {
@@ -147,36 +150,16 @@ fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
 
 struct Report<'s> {
     summary: &'s Summary,
-    /// The start of the path that all packages share.
-    common: &'s str,
-    /// Whether its bugs are known to have the numbers of the project's list.
-    has_listed_numbers: bool,
-}
-
-/// Which findings of its run a bug is shown with.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Detail {
-    None,
-    Cause,
-    All,
+    names: Names<'s>,
 }
 
 impl<'s> Report<'s> {
     fn new(summary: &'s Summary) -> Report<'s> {
-        let first = summary.tests.first().map_or("", |test| &test.id.package);
-        let is_common = |start: &&str| summary.tests.iter().all(|test| Path::new(&test.id.package).starts_with(start));
-        let common = Path::new(first).ancestors().filter_map(Path::to_str).find(is_common).unwrap_or_default();
-        Report { summary, common, has_listed_numbers: false }
+        Report { summary, names: Names::new(summary) }
     }
 
     fn name(&self, test: &Test) -> String {
-        self.name_of(&test.id)
-    }
-
-    fn name_of(&self, id: &TestId) -> String {
-        let package = id.package.strip_prefix(self.common).unwrap_or(&id.package).trim_start_matches('/');
-        let package = if package.is_empty() || id.is_doc_tests() { String::new() } else { format!(" in {package}") };
-        Escaped(format!("{}{package}", clip(&id.to_string(), 200))).to_string()
+        self.names.of(&test.id)
     }
 
     fn write_list(&self, out: &mut dyn Write, bugs: &[Bug<'_>]) -> io::Result<()> {
@@ -200,79 +183,9 @@ impl<'s> Report<'s> {
         Ok(())
     }
 
-    fn write_bug(&self, out: &mut dyn Write, bug: &Bug<'_>, detail: Detail) -> io::Result<()> {
-        let most = if detail == Detail::Cause { 1 } else { MAX_LINES };
-        let (test, Found { run, results, .. }) = bug.first();
-        let Verdict { deciding, provocation, replay, .. } = &run.verdict;
-        let is_proved = is_named_by_finding(test, run);
-        let shows_choices = !is_named_by_request(test, run);
-        let deciding = if shows_choices { deciding } else { &None };
-        writeln!(out, "{}", Escaped(headline(test, run)))?;
-        if is_proved && let Some(cause) = deciding {
-            writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
-        }
-        for (index, (test, found)) in bug.failures.iter().take(most).enumerate() {
-            let own = Some(found.run.verdict.cause()).filter(|own| index == 0 || *own != run.verdict.cause());
-            let cause = own.map(|own| format!(": {}", Escaped(own))).unwrap_or_default();
-            writeln!(out, "  {} ({}){cause}", self.name(test), counts(test, found))?;
-        }
-        if bug.failures.len() > MAX_LINES && detail != Detail::Cause {
-            writeln!(out, "  and {} more (see --format json)", bug.failures.len() - MAX_LINES)?;
-        }
-        let impact = bug.impact.as_ref().map(|it| format!(" {}: {}.", it.group.heading(), clip(&it.evidence, 200)));
-        let impact = Escaped(impact.unwrap_or_default());
-        let is_explained = run.verdict.is_proved() || deciding.is_some() || provocation.story.is_some();
-        let has_conditions =
-            deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 || provocation.story.is_some();
-        if has_conditions && shows_choices {
-            provocation.write_conditions(out, "  ", is_explained)?;
-        }
-        if provocation.lacked_time && shows_choices && !is_explained {
-            writeln!(
-                out,
-                "  The time ran out before the cause was found. Search this test alone, with a longer --for."
-            )?;
-        }
-        // A failed assertion with a known cause needs no story.
-        let has_story = detail != Detail::None && (is_proved || deciding.is_none() || results.story().is_some());
-        if !has_story && !title(run).is_empty() {
-            writeln!(out, "  {}", title(run))?;
-        }
-        let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty() && !is_proved);
-        remedy.iter().try_for_each(|remedy| writeln!(out, "  fix: {remedy}"))?;
-        writeln!(out, "  This is bug {}.{impact}", bug.number)?;
-        let next = if detail == Detail::None { Next::default() } else { self.next_questions(bug) };
-        // The other bugs of its run have their own entries.
-        if has_story && (detail == Detail::Cause || !run.verdict.beside.is_empty()) {
-            results.write_cause(out, &run.folder, &run.verdict)?;
-        } else if has_story {
-            results.write_story(out, &run.folder, &next)?;
-        }
-        // A framework such as Ginkgo, or a panic hook, prints its message itself, so the trace lacks that.
-        let has_line = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.finding().1.is_some());
-        let needs_output = !is_proved && (deciding.is_none() || !has_line);
-        let output = Some(run.folder.join(OUTPUT)).filter(|path| needs_output && path.is_file());
-        output.iter().try_for_each(|path| writeln!(out, "  output: {}", quoted(path)))?;
-        replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
-        writeln!(out, "  next: peerscope view {}", quoted(&run.folder))?;
-        next.write(out, "        ")?;
-        writeln!(out)
-    }
-
-    fn next_questions(&self, bug: &Bug<'_>) -> Next {
-        let (_, Found { run, results, number, .. }) = bug.first();
-        if !run.is_simulated {
-            return Next::default();
-        }
-        // A search with a seed numbers its bugs from 1, and the same number can mean another bug to `peerscope print`.
-        let is_listed = self.has_listed_numbers || number.is_some();
-        let name = if is_listed { bug.number.to_string() } else { quoted(&run.folder) };
-        results.next_for(&run.verdict, &name)
-    }
-
     fn write_endless(&self, out: &mut dyn Write) -> io::Result<()> {
         for (runs, story) in self.summary.stopped.iter().filter_map(|it| Some((it, it.story.as_ref()?))) {
-            write!(out, "{} has not finished in the time of the search", self.name_of(&runs.id))?;
+            write!(out, "{} has not finished in the time of the search", self.names.of(&runs.id))?;
             story.write(out, output::style())?;
             writeln!(out)?;
         }
@@ -297,10 +210,11 @@ impl<'s> Report<'s> {
 
     fn write_passed(&self, out: &mut dyn Write) -> io::Result<()> {
         let scenarios = Vec::from_iter(self.summary.tests.iter().filter(|it| it.is_scenario && it.stub.is_none()));
-        for test in &scenarios {
-            let name = if scenarios.len() > 1 { format!(" ({})", self.name(test)) } else { String::new() };
-            let whose = if test.id.is_scenario() { " of Peerscope's own" } else { "" };
-            writeln!(out, "scenarios: {}{whose} ran, and {} failed{name}", test.runs, test.failed)?;
+        // The last line has the sum.
+        if scenarios.len() > 1 {
+            for test in &scenarios {
+                writeln!(out, "{}: {} of {} failed", self.name(test), test.failed, plural(test.runs, "scenario"))?;
+            }
         }
         let (searched, fixed): (Vec<_>, Vec<_>) =
             self.summary.with(TestResult::Passed).filter(|test| !test.is_scenario).partition(|test| test.has_choices);
@@ -391,7 +305,7 @@ impl<'s> Report<'s> {
         } else {
             quoted(folder.join(OUTPUT)).to_string()
         };
-        format!("{}: {which} was stopped after {:.1} s; see {next}", self.name_of(&runs.id), took.as_secs_f64())
+        format!("{}: {which} was stopped after {:.1} s; see {next}", self.names.of(&runs.id), took.as_secs_f64())
     }
 
     /// What looks wrong, but does not fail the search.

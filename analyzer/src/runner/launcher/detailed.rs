@@ -129,6 +129,15 @@ impl Detailed {
         if is_same { self.story() } else { None }
     }
 
+    /// Its story, if that is about the `finding` with this index in `report`. A run can have several bugs, and only the
+    /// first has a story. A story of a failure that blames no line belongs beside any of them.
+    pub(crate) fn story_of(&self, report: &Report, finding: usize) -> Option<&Story> {
+        let groups = report.groups();
+        let first_bug = groups.chunk_by(|_, next| next.depth > 0).next()?;
+        let is_own = first_bug.iter().any(|group| group.occurrences.contains(&finding));
+        if is_own || report.findings[first_bug[0].shown].blames_no_line() { self.story_beside(report) } else { None }
+    }
+
     pub(crate) fn story(&self) -> Option<&Story> {
         self.story.as_ref().ok()
     }

@@ -4,19 +4,14 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use super::lanes::Lanes;
+use super::steps::{EventNumbers, Steps, stamp};
 use super::{MAX_TITLE, WIDTH};
 use crate::detect::finding::Severity;
+use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
 use crate::report::{FindingNote, Group, Report, WitnessNote};
-use crate::text::duration::timestamp;
-use crate::text::wrap;
 
-/// The maximum width of a witness, including its source location.
-const WITNESS_WIDTH: usize = 120;
-/// The minimum width of a witness's text. A line may exceed the maximum width to keep this.
-const MIN_TEXT: usize = 40;
 /// By default, the middle of a longer proof is left out.
 const MAX_WITNESSES: usize = 14;
 
@@ -75,16 +70,15 @@ pub(super) fn proof(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: u
     witnesses(pen, report, &note.witnesses, indent, if in_full { usize::MAX } else { MAX_WITNESSES })
 }
 
-pub(super) fn fix(pen: &mut Pen<'_>, note: &FindingNote, indent: usize) -> io::Result<()> {
-    if note.fix.is_empty() {
-        return Ok(());
-    }
-    pen.paragraph(Ink::Plain, indent, WIDTH, &format!("fix: {}", note.fix))
+pub(crate) fn fix(pen: &mut Pen<'_>, note: &FindingNote, indent: usize) -> io::Result<()> {
+    let Some(advice) = advice(note) else { return Ok(()) };
+    pen.paragraph(Ink::Plain, indent, WIDTH, &format!("fix: {advice}"))
 }
 
-/// Formats the real or simulated time, or `no sim` if a simulated time is wanted but missing.
-pub(super) fn stamp(report: &Report, ts: u64, sim: Option<u64>) -> String {
-    if report.simulated { sim.map_or_else(|| "no sim".into(), timestamp) } else { timestamp(ts) }
+/// Returns what `note` advises. That its cause is unknown is in the headline.
+pub(crate) fn advice(note: &FindingNote) -> Option<&str> {
+    let advice = note.fix.trim_start_matches(CAUSE_UNKNOWN).trim_start_matches("; ");
+    (!advice.is_empty()).then_some(advice)
 }
 
 fn witnesses(
@@ -94,77 +88,21 @@ fn witnesses(
     indent: usize,
     limit: usize,
 ) -> io::Result<()> {
-    let several = report.traces.len() > 1;
-    let stamp = |witness: &WitnessNote| stamp(report, witness.ts, witness.sim);
-    let stamps = witnesses.iter().map(|witness| stamp(witness).len()).max().unwrap_or(0);
-    let sources = witnesses.iter().map(|witness| source(witness).chars().count()).max().unwrap_or(0);
-    let lanes = Lanes::new(witnesses);
-    let margin = indent + 4 + stamps + 2 + if several { 4 } else { 0 } + lanes.width();
-    let available = WITNESS_WIDTH.saturating_sub(margin + 2 + sources).max(MIN_TEXT);
-    let lines: Vec<Vec<String>> =
-        witnesses.iter().map(|witness| wrap(&clip(&witness.text, MAX_TITLE), available)).collect();
-    let width = lines.iter().flatten().map(|line| line.chars().count()).max().unwrap_or(0);
+    let steps = Steps::new(report, witnesses, indent, EventNumbers::Shown);
     let omitted = limit / 2..witnesses.len().saturating_sub(limit / 2);
-    let mut quoted = Vec::new();
-    for (number, (witness, lines)) in witnesses.iter().zip(&lines).enumerate() {
-        if omitted.contains(&number) {
-            if number == omitted.start {
-                pen.line(Ink::Faint, format_args!("{:margin$}... {} more (see `check --verbose`)", "", omitted.len()))?;
-            }
-            continue;
+    let mut written = Vec::new();
+    for index in 0..witnesses.len() {
+        if !omitted.contains(&index) {
+            steps.write_lead_up(pen, index)?;
+            steps.write_step(pen, index)?;
+            steps.write_quote(pen, index, &written)?;
+            written.push(index);
+        } else if index == omitted.start {
+            let margin = steps.margin;
+            pen.line(Ink::Faint, format_args!("{:margin$}... {} more (see `check --verbose`)", "", omitted.len()))?;
         }
-        witness.lead_up.iter().try_for_each(|step| pen.paragraph(Ink::Faint, margin, WITNESS_WIDTH, step))?;
-        pen.plain(format_args!("{:indent$}{:>2}  ", "", number + 1))?;
-        pen.put(Ink::Faint, format_args!("{:>stamps$}  ", stamp(witness)))?;
-        if several {
-            pen.put(Ink::Faint, format_args!("[{}] ", witness.trace))?;
-        }
-        lanes.write(pen, witness)?;
-        let ink = if witness.peer.is_some() { Ink::Peer(witness.colour) } else { Ink::Plain };
-        let first = lines.first().map_or("", |first| first);
-        pen.put(ink, first)?;
-        let missing = width.saturating_sub(first.chars().count());
-        pen.line(Ink::Faint, format_args!("{:missing$}  {}", "", source(witness)))?;
-        for line in lines.iter().skip(1) {
-            pen.plain(format_args!("{:margin$}", ""))?;
-            pen.line(ink, line)?;
-        }
-        excerpts(pen, witness, margin, &mut quoted)?;
     }
     Ok(())
-}
-
-/// Quotes the line of a witness and those that it called, unless they were `quoted` before.
-fn excerpts<'w>(
-    pen: &mut Pen<'_>,
-    witness: &'w WitnessNote,
-    margin: usize,
-    quoted: &mut Vec<(&'w str, &'w str)>,
-) -> io::Result<()> {
-    let Some(src) = &witness.src else { return Ok(()) };
-    let available = WITNESS_WIDTH.saturating_sub(margin + 2).max(MIN_TEXT);
-    let mut caller = "";
-    for (src, excerpt) in [(src, &witness.excerpt)].into_iter().chain(witness.via.iter().map(|(src, line)| (src, line)))
-    {
-        if !quoted.contains(&(caller, src)) {
-            quoted.push((caller, src));
-            if !caller.is_empty() {
-                let (src, caller) = (clip(src, 120), clip(caller, 120));
-                pen.line(Ink::Faint, format_args!("{:margin$}at {src}, called from {caller}", ""))?;
-            }
-            if let Some(line) = excerpt {
-                pen.line(Ink::Faint, format_args!("{:margin$}| {}", "", clip(line, available)))?;
-            }
-        }
-        caller = src;
-    }
-    Ok(())
-}
-
-/// The source location and event number of a witness.
-fn source(witness: &WitnessNote) -> String {
-    let src = witness.src.as_deref().map_or_else(String::new, |src| format!("{}  ", clip(src, 120)));
-    format!("{src}#{}", witness.event)
 }
 
 #[cfg(test)]
@@ -185,7 +123,7 @@ mod tests {
         report.write_text(&mut text, Style::Plain).expect("text");
         report.write_json(&mut json).expect("JSON");
         let (text, json) = (String::from_utf8_lossy(&text), String::from_utf8_lossy(&json));
-        for line in ["double-vote at a.go:1", "at b.go:2, called from a.go:1", "at c.go:3, called from b.go:2"] {
+        for line in ["double-vote at a.go:1", "at c.go:3, called from b.go:2 and a.go:1"] {
             assert_eq!(text.matches(line).count(), 1, "{text}");
         }
         assert_eq!(Vec::from_iter(report.lines_before_aside()), ["a.go:1", "b.go:2", "c.go:3"]);

@@ -11,6 +11,7 @@ use rustc_hash::FxHashMap;
 
 use super::contrast::Span;
 use super::log::{Log, Number};
+use crate::describe::Words;
 use crate::facts::Rpcs;
 use crate::model::{Event, EventId, PeerScope, TaskId, Trace};
 
@@ -118,6 +119,12 @@ impl<'r> Links<'r> {
     pub(crate) fn peer(&self, step: Number) -> Option<String> {
         let peer = self.events_before(step).next()?.peer()?;
         Some(self.trace.peers().name(peer).into_owned())
+    }
+
+    /// The same, as "peer 0 of group 100".
+    pub(crate) fn peer_in_words(&self, step: Number) -> Option<String> {
+        let peer = self.events_before(step).next()?.peer()?;
+        Some(Words(self.trace).peer(peer))
     }
 
     /// The send of the value that was last received before the record `moment`.

@@ -76,6 +76,7 @@ impl Replay {
             depth,
             ts,
             peer: links.peer(step),
+            peer_in_words: links.peer_in_words(step),
             values: Vec::new(),
             notes: vec![note],
             rank,

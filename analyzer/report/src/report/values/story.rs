@@ -17,6 +17,7 @@ use super::obvious::{Tester, first_refusal};
 use super::search::{Found, Search};
 use super::{Replay, StepId, Value, questions};
 use crate::course;
+use crate::describe::Words;
 use crate::diagnose::finding::Witness;
 use crate::diagnose::request::FailedRequest;
 use crate::facts::Facts;
@@ -65,6 +66,9 @@ pub struct Place {
     pub ts: u64,
     /// The peer that ran it.
     pub peer: Option<String>,
+    /// The same, with its group if there are several.
+    #[serde(skip)]
+    pub(crate) peer_in_words: Option<String>,
     /// What it read and wrote.
     pub values: Vec<Value>,
     /// What else is known, such as how often a condition was false.
@@ -164,6 +168,7 @@ impl Replay {
                 depth,
                 ts,
                 peer: links.peer(*step),
+                peer_in_words: links.peer_in_words(*step),
                 values,
                 notes: notes.clone(),
                 rank: sized + index,
@@ -237,7 +242,21 @@ impl Place {
     pub(super) fn of_event(event: Event<'_>, excerpt: Option<String>, notes: Vec<String>) -> Place {
         let (src, ts) = (event.src().unwrap_or_default().into(), event.ts());
         let peer = event.peer().map(|peer| event.trace().peers().name(peer).into_owned());
-        Place { src, excerpt, depth: 0, ts, peer, values: Vec::new(), notes, rank: 0, event: Some(event.id()), step: 0 }
+        let peer_in_words = event.peer().map(|peer| Words(event.trace()).peer(peer));
+        let event = Some(event.id());
+        Place { src, excerpt, depth: 0, ts, peer, peer_in_words, values: Vec::new(), notes, rank: 0, event, step: 0 }
+    }
+
+    /// Writes its source line, and below that what it saw.
+    pub(crate) fn write(&self, pen: &mut Pen<'_>) -> io::Result<()> {
+        let indent = " ".repeat(2 + 2 * self.depth.min(MAX_INDENT));
+        pen.put(Ink::Strong, format_args!("{indent}{}", Escaped(&self.src)))?;
+        pen.plain(format_args!("  {}", Escaped(clip(self.excerpt.as_deref().unwrap_or_default(), 100))))?;
+        pen.end()?;
+        let peer = self.peer_in_words.as_ref().map(|peer| format!(", {}", Escaped(peer))).unwrap_or_default();
+        let facts = Some(self.facts()).filter(|it| !it.is_empty()).map(|it| format!(": {}", Escaped(it)));
+        let time = duration::format(self.ts);
+        pen.line(Ink::Faint, format_args!("{indent}  at {time}{peer}{}", facts.unwrap_or_default()))
     }
 
     /// Its notes and values, in words.
@@ -248,6 +267,8 @@ impl Place {
 }
 
 impl Story {
+    pub(crate) const INCOMPLETE: &str = "some values were written before the recorded part of the run";
+
     /// The path of `request`, from the recorded events alone. Source lines are quoted from below `root`.
     #[doc(hidden)]
     pub fn of_request(trace: &Trace, request: FailedRequest, root: Option<&Path>) -> Story {
@@ -299,7 +320,7 @@ impl Story {
             .iter()
             .try_for_each(|message| pen.line(Ink::Faint, format_args!("  last logged: {}", Escaped(message))))?;
         if self.incomplete {
-            pen.line(Ink::Faint, "  some values were written before the recorded part of the run")?;
+            pen.line(Ink::Faint, format_args!("  {}", Story::INCOMPLETE))?;
         }
         if let Some(stall) = &self.stall {
             pen.line(Ink::Strong, format_args!("stall: {}", Escaped(&stall.summary)))?;
@@ -310,17 +331,5 @@ impl Story {
 }
 
 fn write_places(pen: &mut Pen<'_>, places: &[Place]) -> io::Result<()> {
-    for place in places {
-        let indent = " ".repeat(2 + 2 * place.depth.min(MAX_INDENT));
-        pen.put(Ink::Strong, format_args!("{indent}{}", Escaped(&place.src)))?;
-        pen.plain(format_args!("  {}", Escaped(clip(place.excerpt.as_deref().unwrap_or_default(), 100))))?;
-        pen.end()?;
-        let peer = place.peer.as_ref().map(|peer| format!(", peer {}", Escaped(peer))).unwrap_or_default();
-        let facts = Some(place.facts()).filter(|it| !it.is_empty()).map(|it| format!(": {}", Escaped(it)));
-        pen.line(
-            Ink::Faint,
-            format_args!("{indent}  at {}{peer}{}", duration::format(place.ts), facts.unwrap_or_default()),
-        )?;
-    }
-    Ok(())
+    places.iter().try_for_each(|place| place.write(pen))
 }

@@ -337,8 +337,21 @@ fn places(changes: Vec<Change<'_>>, period: &Period, input: &Input<'_>) -> Vec<P
         let mut place = |src: String, depth, ts, note, mut values: Vec<_>| {
             values.truncate(MAX_VALUES);
             let excerpt = excerpts.line(&src);
+            let peer_in_words = Some(Words(input.trace).peer(peer));
             let peer = Some(input.trace.peers().name(peer).into_owned());
-            Place { src, excerpt, depth, ts, peer, values, notes: vec![note], rank: 0, event: None, step: 0 }
+            Place {
+                src,
+                excerpt,
+                depth,
+                ts,
+                peer,
+                peer_in_words,
+                values,
+                notes: vec![note],
+                rank: 0,
+                event: None,
+                step: 0,
+            }
         };
         let step_at = |line: Line<'_>, moment| {
             let replay = input.values?;

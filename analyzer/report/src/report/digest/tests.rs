@@ -1,0 +1,71 @@
+//! Digests of small traces, with and without enough room.
+
+use super::{Digest, LeftOut};
+use crate::report::{self, Options, Report, Style};
+use crate::testing::trace_from_jsonl;
+
+const DOUBLE_VOTE: &str = r#"
+    {"ts":1,"test":"t","kind":"test.begin","name":"t"}
+    {"ts":2,"test":"t","peer":2,"term":3,"kind":"vote","for":0,"src":"a.go:1"}
+    {"ts":3,"test":"t","peer":2,"term":3,"kind":"vote","for":1,"src":"a.go:2"}
+    {"ts":4,"test":"t","kind":"test.end","ok":false,"msg":"the file is missing","src":"a_test.go:9"}
+    {"ts":5,"kind":"process.end","how":"exit 1"}
+"#;
+
+fn check(events: &str) -> Report {
+    report::check(&trace_from_jsonl(events), &[], &Options::default())
+}
+
+fn digest(report: &Report, detector: &str, said: &str, room: usize) -> (String, LeftOut) {
+    let finding = report.findings.iter().position(|it| it.detector == detector).expect("the finding");
+    let digest = Digest { report, finding, story: None, said, names_others: true, room };
+    let mut text = Vec::new();
+    digest.write_title(&mut text, Style::Plain).expect("a title");
+    let left_out = digest.write(&mut text, Style::Plain).expect("a digest");
+    (String::from_utf8(text).expect("UTF-8"), left_out)
+}
+
+#[test]
+fn the_title_is_written_only_if_the_headline_lacks_it() {
+    let report = check(DOUBLE_VOTE);
+    let title = &report.findings.iter().find(|it| it.detector == "double-vote").expect("a double vote").title;
+    assert!(digest(&report, "double-vote", "", 30).0.contains(title));
+    assert!(!digest(&report, "double-vote", &format!("flaky: {title}"), 30).0.contains(title));
+}
+
+#[test]
+fn without_room_the_blamed_step_stays_and_the_others_are_counted() {
+    let report = check(DOUBLE_VOTE);
+    let (text, left_out) = digest(&report, "double-vote", "", 0);
+    assert!(text.contains("a.go:2") && !text.contains("a.go:1"), "{text}");
+    assert_eq!(left_out, LeftOut { steps: 1, statements: 0 });
+    let (text, left_out) = digest(&report, "double-vote", "", 30);
+    assert!(text.contains("a.go:1"), "{text}");
+    assert_eq!(left_out, LeftOut::default());
+}
+
+#[test]
+fn a_failure_without_a_proven_link_is_not_called_a_consequence() {
+    let (text, _) = digest(&check(DOUBLE_VOTE), "double-vote", "", 30);
+    assert!(text.contains("with no proven link to this, test `t` failed: the file is missing"), "{text}");
+    assert!(!text.contains("led to"), "{text}");
+}
+
+#[test]
+fn the_message_of_a_failed_test_appears_once() {
+    let (text, _) = digest(&check(DOUBLE_VOTE), "test-failed", "", 30);
+    assert_eq!(text.matches("the file is missing").count(), 1, "{text}");
+    assert!(text.contains("with no proven link to this: double-vote at a.go:2"), "{text}");
+}
+
+#[test]
+fn peers_of_several_groups_have_the_name_of_their_group() {
+    let vote = |ts: u32, cluster: u32, candidate: u32| {
+        format!(r#"{{"ts":{ts},"cluster":{cluster},"peer":2,"term":3,"kind":"vote","for":{candidate}}}"#)
+    };
+    let one_group = [vote(1, 100, 0), vote(2, 100, 1)].join("\n");
+    let (text, _) = digest(&check(&one_group), "double-vote", "", 30);
+    assert!(text.contains("peer 2 votes") && !text.contains("group"), "{text}");
+    let (text, _) = digest(&check(&format!("{one_group}\n{}", vote(3, 101, 0))), "double-vote", "", 30);
+    assert!(text.contains("peer 2 of group 100 votes"), "{text}");
+}

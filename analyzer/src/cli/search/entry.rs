@@ -1,0 +1,229 @@
+//! The entry of one bug in the text report of a search: its headline, its steps, and what to run next.
+
+use std::io::{self, Write};
+
+use peerscope_report::report::digest::{Digest, LeftOut};
+
+use super::causes::Bug;
+use super::headline::{counts, headline, is_named_by_finding, is_named_by_request, plural, title};
+use super::names::Names;
+use super::summary::{Found, Kept, Test};
+use crate::cli::output;
+use crate::cli::results::next::Next;
+use crate::detect::registry;
+use crate::diagnose::finding::{TASK_PANICKED, TEST_FAILED};
+use crate::engine::Verdict;
+use crate::report::escape::{Escaped, clip, quoted};
+use crate::report::twin::Cause;
+use crate::runner::captured::OUTPUT;
+
+/// An entry fits on a small screen, unless what is essential needs more.
+const MAX_LINES: usize = 30;
+/// How many of a bug's tests a short entry names.
+const MAX_TESTS: usize = 2;
+
+/// How much an entry says.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Detail {
+    /// Its first lines, and the replay, which prints the rest.
+    Headline,
+    /// What fits into [`MAX_LINES`].
+    Short,
+    /// Every test and every step, for `peerscope bugs N`.
+    Whole,
+}
+
+pub(super) struct Entry<'e> {
+    bug: &'e Bug<'e>,
+    names: Names<'e>,
+    detail: Detail,
+    /// The clearest failure of the bug.
+    test: &'e Test,
+    found: &'e Found,
+    run: &'e Kept,
+}
+
+impl<'e> Entry<'e> {
+    pub(super) fn new(bug: &'e Bug<'e>, names: Names<'e>, detail: Detail) -> Entry<'e> {
+        let (test, found) = bug.first();
+        Entry { bug, names, detail, test, found, run: &found.run }
+    }
+
+    pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+        let headline = headline(self.test, self.run);
+        let mut digest = self.digest(&headline);
+
+        let mut top = Vec::new();
+        writeln!(top, "{}", Escaped(&headline))?;
+        match &digest {
+            Some(digest) => digest.write_title(&mut top, output::style())?,
+            None => self.write_message(&mut top, &headline)?,
+        }
+        self.write_tests(&mut top, &headline)?;
+        self.write_conditions(&mut top)?;
+        out.write_all(&top)?;
+
+        let mut bottom = Vec::new();
+        self.write_advice(&mut bottom)?;
+        self.write_number(&mut bottom)?;
+        self.write_commands(&mut bottom)?;
+
+        if let Some(digest) = &mut digest {
+            if self.detail == Detail::Short {
+                // One more line may have to say what was left out.
+                digest.room = MAX_LINES.saturating_sub(count_lines(&top) + count_lines(&bottom) + 1);
+            }
+            let left_out = digest.write(out, output::style())?;
+            self.write_left_out(out, left_out)?;
+        }
+        if self.has_steps() {
+            self.found.results.write_unexplained(out, &self.run.folder)?;
+        }
+        out.write_all(&bottom)?;
+        writeln!(out)
+    }
+
+    /// The choice that decides the failure, unless the failed request says more.
+    fn deciding(&self) -> Option<&'e Cause> {
+        self.run.verdict.deciding.as_ref().filter(|_| !is_named_by_request(self.test, self.run))
+    }
+
+    fn is_proved(&self) -> bool {
+        is_named_by_finding(self.test, self.run)
+    }
+
+    /// A failed assertion whose deciding choice is known needs no steps.
+    fn has_steps(&self) -> bool {
+        let needs_steps = self.is_proved() || self.deciding().is_none() || self.found.results.story().is_some();
+        needs_steps && self.detail != Detail::Headline
+    }
+
+    fn digest<'d>(&self, said: &'d str) -> Option<Digest<'d>>
+    where
+        'e: 'd,
+    {
+        self.found.results.digest(&self.run.verdict, said).filter(|_| self.has_steps())
+    }
+
+    fn write_message(&self, out: &mut dyn Write, headline: &str) -> io::Result<()> {
+        let title = title(self.run);
+        let message = title.split_once(": ").map_or(&*title, |(_, message)| message);
+        if headline.contains(message) { Ok(()) } else { writeln!(out, "  {title}") }
+    }
+
+    fn write_tests(&self, out: &mut dyn Write, headline: &str) -> io::Result<()> {
+        let most = if self.detail == Detail::Whole { usize::MAX } else { MAX_TESTS };
+        let mut named = vec![headline.to_owned()];
+        for (test, found) in self.bug.failures.iter().take(most) {
+            write!(out, "  {} ({})", self.names.of(&test.id), counts(test, found))?;
+            let cause = found.run.verdict.cause();
+            if !named.iter().any(|text| text.contains(&cause)) {
+                write!(out, ": {}", Escaped(&cause))?;
+                named.push(cause);
+            }
+            writeln!(out)?;
+        }
+        match self.bug.failures.len().saturating_sub(most) {
+            0 => Ok(()),
+            more => writeln!(out, "  and {} (see --format json)", plural(more as u64, "more failure")),
+        }
+    }
+
+    /// Writes what the failure needs: a choice, delays, or the steps of a scenario.
+    fn write_conditions(&self, out: &mut dyn Write) -> io::Result<()> {
+        if is_named_by_request(self.test, self.run) {
+            return Ok(());
+        }
+        let Verdict { deciding, provocation, .. } = &self.run.verdict;
+        // Otherwise the choice is the headline.
+        if let Some(cause) = deciding.as_ref().filter(|_| self.is_proved()) {
+            writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
+        }
+        let is_scenario = provocation.story.is_some();
+        let is_explained = self.run.verdict.is_proved() || deciding.is_some() || is_scenario;
+        let named_by_choice = usize::from(deciding.is_some());
+        if provocation.needed > named_by_choice || is_scenario {
+            provocation.write_conditions(out, "  ", is_explained)?;
+        }
+        if provocation.lacked_time && !is_explained {
+            writeln!(
+                out,
+                "  The time ran out before the cause was found. Search this test alone, with a longer --for."
+            )?;
+        }
+        Ok(())
+    }
+
+    fn write_left_out(&self, out: &mut dyn Write, LeftOut { steps, statements }: LeftOut) -> io::Result<()> {
+        let (what, command) = match (steps as u64, statements as u64) {
+            (0, 0) => return Ok(()),
+            (0, statements) => (plural(statements, "more statement"), "why"),
+            (steps, 0) => (plural(steps, "more step"), "check"),
+            (steps, statements) => (plural(steps + statements, "more step"), "check"),
+        };
+        match self.listed_number() {
+            Some(number) => writeln!(out, "  {what}: peerscope bugs {number}"),
+            None => writeln!(out, "  {what}: peerscope {command} {}", quoted(&self.run.folder)),
+        }
+    }
+
+    fn write_advice(&self, out: &mut dyn Write) -> io::Result<()> {
+        match self.deciding() {
+            Some(cause) if !cause.remedy.is_empty() && !self.is_proved() => {
+                writeln!(out, "  fix: {}", Escaped(&cause.remedy))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn write_number(&self, out: &mut dyn Write) -> io::Result<()> {
+        write!(out, "  This is bug {}.", self.bug.number)?;
+        if let Some(impact) = &self.bug.impact {
+            write!(out, " {}", Escaped(clip(&impact.sentence, 300)))?;
+        }
+        writeln!(out)
+    }
+
+    fn write_commands(&self, out: &mut dyn Write) -> io::Result<()> {
+        let (detector, line) = self.run.verdict.root_cause().map(|cause| cause.finding()).unwrap_or_default();
+        // A framework such as Ginkgo, or a panic hook, prints its message itself, so the trace lacks that.
+        let needs_output = !self.is_proved() && (self.deciding().is_none() || line.is_none());
+        let output = self.run.folder.join(OUTPUT);
+        if needs_output && output.is_file() {
+            writeln!(out, "  output: {}", quoted(output))?;
+        }
+        if let Some(replay) = &self.run.verdict.replay {
+            replay.write(out, "  ")?;
+        }
+        writeln!(out, "  next: peerscope view {}", quoted(&self.run.folder))?;
+        if self.detail == Detail::Headline {
+            return Ok(());
+        }
+        self.questions().write(out, "        ")?;
+        // `explain` lists the common causes, which the run does not tell apart.
+        let has_common_causes =
+            |name: &&str| registry::find(name).is_some() && ![TEST_FAILED, TASK_PANICKED].contains(name);
+        match detector.filter(has_common_causes) {
+            Some(name) => writeln!(out, "        peerscope explain {name}"),
+            None => Ok(()),
+        }
+    }
+
+    fn questions(&self) -> Next {
+        if !self.run.is_simulated {
+            return Next::default();
+        }
+        let run = self.listed_number().map_or_else(|| quoted(&self.run.folder), |number| number.to_string());
+        self.found.results.next_for(&self.run.verdict, &run)
+    }
+
+    /// A search with a seed numbers its bugs from 1, and the same number can mean another bug to other commands.
+    fn listed_number(&self) -> Option<u32> {
+        let is_listed = self.detail == Detail::Whole || self.found.number.is_some();
+        is_listed.then_some(self.bug.number)
+    }
+}
+
+fn count_lines(text: &[u8]) -> usize {
+    text.iter().filter(|byte| **byte == b'\n').count()
+}
