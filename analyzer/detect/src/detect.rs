@@ -15,6 +15,7 @@ mod go_wording;
 #[doc(hidden)]
 pub mod linker;
 pub mod registry;
+mod shared_advice;
 pub mod suppress;
 #[cfg(test)]
 mod tests;

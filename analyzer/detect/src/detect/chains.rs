@@ -168,16 +168,6 @@ pub(crate) fn is_blocked_forever(facts: &Facts<'_>, stuck: &Stuck) -> bool {
     facts.outlook(facts.wait_graph(), stuck.wait.task) == Outlook::Hung
 }
 
-/// Returns `fix`, extended with advice on a possible waker that the trace cannot rule out.
-pub(crate) fn or_mark(facts: &Facts<'_>, stuck: &Stuck, fix: &str) -> String {
-    match shows_all(facts, stuck) {
-        true => fix.to_owned(),
-        false => format!(
-            "{fix}. If something outside the trace ends this wait, mark the object as external or the task as a daemon"
-        ),
-    }
-}
-
 /// Another task of the process that hangs for a specific reason, and may have been the one to end `wait`.
 pub(crate) fn culprit(facts: &Facts<'_>, wait: &Wait) -> Option<(Object, EventId)> {
     let culprit = facts.wait_graph().causes().culprits.get(&facts.trace().tasks().scope(wait.task))?;

@@ -9,6 +9,7 @@ mod cut_short;
 mod etcd;
 mod examples;
 mod gaps;
+mod general_advice;
 mod hangs;
 mod limits;
 mod locks;

@@ -13,7 +13,7 @@ use super::{GapNote, Options, Report, template};
 use crate::detect::detector::Detector;
 use crate::detect::gaps::{LOST, inferred};
 use crate::detect::registry::DETECTORS;
-use crate::model::{EventId, Trace};
+use crate::model::Trace;
 
 /// The topic of accesses that come from a report of Go's race detector.
 pub const RACE_TOPIC: &str = peerscope_import::go::RACE_TOPIC;
@@ -118,15 +118,6 @@ pub(super) fn complete(
         report.gaps.retain(|gap| gap.peers.is_empty() || !gap.why.ends_with(LOST));
     }
     report.gaps.splice(..0, gaps);
-    for finding in report.findings.iter_mut().filter(|finding| finding.detector == "data-race") {
-        if finding.witnesses.iter().any(|witness| trace.event(EventId(witness.event)).topic() == Some(RACE_TOPIC)) {
-            // A race report does not show which locks were held.
-            for text in finding.witnesses.iter_mut().map(|witness| &mut witness.text).chain([&mut finding.title]) {
-                *text = text.replace(" without a lock", "");
-            }
-            finding.fix = "hold the same lock at both lines, or copy the data before sharing it".into();
-        }
-    }
     Some(report)
 }
 

@@ -12,7 +12,6 @@ use super::shortfall::{ALSO_LACKS, LOG_A_SCALAR, MATCHES_NOTHING, NO_FIELD, NO_L
 use super::whole::Wholeness;
 use super::{Form, Rule, unseen};
 use crate::describe::Words;
-use crate::detect::custom::Custom;
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::missing_parts;
 use crate::facts::Facts;
@@ -247,7 +246,7 @@ impl<'a, 't> Check<'a, 't> {
         if !self.rule.per.is_empty() {
             title = format!("for {}, {title}", self.show(event, &self.rule.per));
         }
-        let fix = self.rule.fix.clone().unwrap_or_else(|| format!("make sure that {}", self.rule.summary()));
+        let fix = self.rule.fix.clone().unwrap_or_default();
         let mut finding = Finding::new(class, Nature::Violation, event.id(), title, fix);
         for witness in witnesses.into_iter().chain([event]) {
             finding.witness(witness.id(), story::sentence(self.facts, witness));
@@ -286,7 +285,11 @@ impl<'a, 't> Check<'a, 't> {
         let hint = if may_be_misspelled { self.other().and_then(|other| other.hints(self.facts)) } else { None };
         let mut findings = Vec::from_iter(self.findings.into_values());
         if let Some(hint) = hint {
-            findings.iter_mut().for_each(|finding| finding.fix += &format!(". Also check the rule's spelling: {hint}"));
+            let fix = match &self.rule.fix {
+                Some(fix) => format!("{fix}. Also check the rule's spelling: {hint}"),
+                None => format!("check the rule's spelling: {hint}"),
+            };
+            findings.iter_mut().for_each(|finding| finding.fix.clone_from(&fix));
         }
         Outcome::new(findings, gaps)
     }

@@ -64,6 +64,16 @@ fn expect(rule: &str, events: &str, expected: &str) {
 }
 
 #[test]
+fn a_rule_gives_only_its_own_advice_or_a_hint_on_its_spelling() {
+    let fix = |rule: &str, events: &str| check(rule, &trace(events), &[]).findings[0].fix.clone();
+    let (rule, twice) = ("each = 'topic:my'; at_most = 1", "my.a; my.a");
+    assert_eq!(fix(rule, twice), "");
+    assert_eq!(fix(&format!("{rule}; fix = 'ask once'"), twice), "ask once");
+    let misspelled = fix("each = 'topic:my'; preceded_by = 'topic:mine'", twice);
+    assert!(misspelled.starts_with("check the rule's spelling: "), "{misspelled}");
+}
+
+#[test]
 fn same_compares_within_a_group_and_a_test() {
     let rule = "each = 'topic:my'; per = 'txn'; same = 'v'";
     expect(

@@ -28,7 +28,7 @@ fn a_loss_may_hide_a_reply() {
         {"ts":6,"peer":1,"task":3,"kind":"rpc.recv","rpc":2,"src":"raft.rs:80"}"#,
         r#"{"ts":60,"peer":1,"task":3,"kind":"task.end","how":"ok","src":"raft.rs:99"}"#,
         "unanswered-rpc",
-        "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call never returns: the handler has exited
+        "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call has not returned: the handler has exited
            raft.rs:10 task 1 of peer 0 sends Append
            raft.rs:80 task 3 of peer 1 starts handling Append
            raft.rs:99 task 3 of peer 1 exits without replying",
@@ -78,7 +78,7 @@ fn a_loss_may_hide_a_wakeup() {
         r#"{"ts":60,"task":1,"kind":"task.join","child":2,"src":"main.rs:2"}"#,
         "lost-waker",
         "error lost-waker: task 2 is pending with no waker; task 1 waits for it
-           task.pend task 2 returns `Pending` without storing a waker
+           task.pend task 2 returns `Pending`, and no copy of its waker exists
            main.rs:2 task 1 waits to join task 2",
     );
 }
@@ -122,7 +122,7 @@ fn a_loss_may_hide_synchronization() {
         r#"{"ts":1,"task":1,"kind":"group.pass","group":"g","seq":0,"src":"main.rs:9"}"#,
         r#"{"ts":60,"task":2,"kind":"group.add","group":"g","n":1,"now":1,"seq":1,"src":"main.rs:4"}"#,
         "wait-group-add-after-wait",
-        "error wait-group-add-after-wait: task 1 does not wait for task 2, which adds itself to group `g` too late
+        "error wait-group-add-after-wait: task 1 does not wait for task 2, which adds to group `g` too late
            main.rs:9 task 1 finishes waiting for group `g`, whose counter is 0
            main.rs:4 task 2 adds 1 to group `g`, which is empty",
     );
@@ -222,7 +222,7 @@ fn a_loss_may_hide_the_end_of_a_wait() {
            {"ts":2,"task":1,"kind":"lock.wait","lock":"table","src":"a.rs:9"}"#,
         &(100..200).map(read).collect::<String>(),
         "writer-starvation",
-        "warning writer-starvation: task 1 never acquires lock `table` for writing, while 100 later readers overtake it
+        "warning writer-starvation: task 1 is still waiting to acquire lock `table` for writing, while 100 later readers overtake it
            a.rs:9 task 1 tries to acquire lock `table` for writing
            a.rs:5 task 2 is the last of 100 readers to overtake it",
     );

@@ -11,6 +11,7 @@ use crate::detect::chains::{self, closed_at, crosses_peers};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
+use crate::detect::shared_advice;
 use crate::facts::{Blocker, Cycle, Facts, WaitOn};
 use crate::model::{EventId, LockId, PeerId};
 use crate::text::enumerate;
@@ -34,8 +35,9 @@ Peers 0 and 1 start an election at the same time, each holding its lock `raft` d
   peer 0: the handler of peer 1's RequestVote waits for raft
   peer 1: the handler of peer 0's RequestVote waits for raft",
         how_to_fix: "\
-Do not hold a lock across an RPC: copy the arguments, release the lock, send the request, then reacquire the lock. \
-Before acting on the reply, check that currentTerm and the role have not changed.",
+Do not hold a lock across an RPC, or while joining a task that makes one: copy the arguments, release the lock, send \
+the request, then reacquire the lock. Before acting on the reply, check that the state is unchanged; in Raft, that is \
+the term and the role.",
         trace: include_str!("examples/distributed_deadlock.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds, Need::Rpcs],
@@ -75,8 +77,8 @@ struct Hop {
 
 fn report(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     let hops = hops(facts, cycle);
-    let fix = "do not hold a lock across an RPC: copy the arguments, release the lock, send the request, then \
-        reacquire the lock and check that currentTerm and the role have not changed";
+    let locked_call = hops.iter().find_map(|hop| Some((hop.lock?, hop.ends[0])));
+    let fix = locked_call.map_or_else(String::new, |(lock, send)| shared_advice::unlock_for_call(facts, lock, send));
     let key_event = closed_at(cycle);
     let doubt = chains::doubt(facts, cycle);
     let title = format!("{}{}", title(facts, &hops), chains::but(doubt));

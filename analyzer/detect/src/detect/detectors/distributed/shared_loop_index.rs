@@ -258,7 +258,7 @@ fn report(facts: &Facts<'_>, fan_out: &FanOut<'_>, same: &Same<'_>) -> Finding {
         "{who} tasks that {parent} spawns in a loop send to {}{is_unknown_peer}{why}{left_out}",
         words.peer(same.to)
     );
-    let fix = "copy the loop variable before spawning each task";
+    let fix = index.as_ref().map_or_else(String::new, |index| format!("copy {index} before spawning each task"));
     let mut finding = Finding::new(same.class, Nature::Habit, same.requests[0].event, title, fix);
     finding.witness(fan_out.spawns[0], format!("{parent} spawns the first task"));
     if let Some((variable, index)) = variable.zip(index) {

@@ -165,13 +165,12 @@ fn report(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &
         words.peer(peer),
         requests.len()
     );
-    let fix = format!("release {lock} before waiting {for_what}");
     // If the trace ends during a call, the reply may still have been in flight.
     let stuck = facts.wait_graph().of(wait.task).filter(|stuck| hold.is_open() && stuck.wait.begin == wait.begin);
     let is_hung = stuck.is_some_and(|stuck| is_blocked_forever(facts, stuck));
     let nature = if is_hung { Nature::Violation } else { Nature::Habit };
     let first = requests[0];
-    let mut finding = Finding::new(Class::Happened, nature, first.wait.begin, title, fix);
+    let mut finding = Finding::new(Class::Happened, nature, first.wait.begin, title, "");
     finding.witness(hold.acquire, words.taking(facts, hold.acquire));
     finding.witness(wait.begin, words.waiting(facts, wait));
     for request in [first, requests[requests.len() - 1]] {

@@ -125,11 +125,10 @@ fn report(facts: &Facts<'_>, rpc: &Rpc<'_>, task: TaskId, recv: EventId, end: Ev
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let method = rpc.method.unwrap_or("call");
     let caller = rpc.caller.map_or_else(|| "its caller".into(), |caller| words.peer(caller));
-    let cost = if rpc.outcome.is_some() { "which eventually gives up" } else { "whose call never returns" };
+    let cost = if rpc.outcome.is_some() { "which eventually gives up" } else { "whose call has not returned" };
     let title =
         format!("{} never replies to {method} from {caller}, {cost}: the handler has exited", words.actor(recv));
-    let fix = format!("reply on every path through the {method} handler");
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, end, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, end, title, "");
     if let Some(send) = rpc.send {
         finding.witness(send, format!("{} sends {method}", words.author(send)));
     }
@@ -193,7 +192,7 @@ mod tests {
                 {{"ts":8,"peer":1,"task":3,"kind":"task.end","how":"panic: no entry 7","src":"raft.rs:99"}}
                 {END}"#
             ),
-            "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call never returns: the handler has exited
+            "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call has not returned: the handler has exited
                raft.rs:10 task 1 of peer 0 sends Append
                raft.rs:80 task 3 of peer 1 starts handling Append
                raft.rs:99 task 3 of peer 1 exits without replying
@@ -259,7 +258,7 @@ mod tests {
             {"ts":51,"peer":1,"task":9,"kind":"peer.stop","how":"killed"}"#;
         after_an_answer(
             &format!("{TAKEN}\n{ends}\n{END}"),
-            "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call never returns: the handler has exited
+            "error unanswered-rpc: peer 1 never replies to Append from peer 0, whose call has not returned: the handler has exited
                raft.rs:10 task 1 of peer 0 sends Append
                raft.rs:80 task 3 of peer 1 starts handling Append
                raft.rs:99 task 3 of peer 1 exits without replying",

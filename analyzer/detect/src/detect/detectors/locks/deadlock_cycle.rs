@@ -9,6 +9,7 @@ use rustc_hash::FxHashSet;
 use crate::describe::Words;
 use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, finish, hold};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::signaling::lost_wakeup;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Cycle, Facts, Wait, WaitOn};
@@ -32,7 +33,9 @@ Two transfers lock the same two accounts in opposite orders:
   task 2: lock b, then lock a",
         how_to_fix: "\
 Acquire locks in a consistent order (by address or account number), or release the first before acquiring the second. \
-Do not join a task while holding a lock that it may need.",
+Do not join a task while holding a lock that it may need. Before joining a task that waits for work, close its \
+channel or notify it. If sends are part of the cycle, keep receiving while sending or joining, or make one send \
+non-blocking; more capacity only delays the hang.",
         trace: include_str!("examples/deadlock_cycle.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -59,8 +62,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         !matches!(wait.on, WaitOn::Lock(_) | WaitOn::Semaphore(_) | WaitOn::Poll) && !unpolled.contains(&wait.task)
     };
     let knots = causes.knots.iter().filter(|knot| knot.len() > 1 && knot.iter().all(is_plain));
-    outcome.findings.extend(knots.map(|knot| over_channels(facts, knot)));
-    outcome.told_elsewhere = facts.wait_graph().cycles().iter().any(chains::blocks_polls);
+    let (lost, knots): (Vec<_>, Vec<_>) = knots.partition(|knot| lost_wakeup::explains(facts, knot));
+    outcome.findings.extend(knots.into_iter().map(|knot| over_channels(facts, knot)));
+    outcome.told_elsewhere = !lost.is_empty() || facts.wait_graph().cycles().iter().any(chains::blocks_polls);
     outcome
 }
 
@@ -74,10 +78,9 @@ fn is_ours(facts: &Facts<'_>, cycle: &Cycle) -> bool {
 fn report(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     let key_event = chains::closed_at(cycle);
     let title = title(facts, &cycle.steps.iter().map(|step| step.wait).collect::<Vec<_>>());
-    let fix = "acquire these locks in the same order in all tasks, or release one before acquiring the next";
     let doubt = chains::doubt(facts, cycle);
     let title = format!("{title}{}", chains::but(doubt));
-    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, key_event, title, fix);
+    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, key_event, title, advice(facts, cycle));
     for step in cycle.steps.iter().take(MAX_WAITS_SHOWN) {
         add_wait_witnesses(facts, &step.wait, Some(step.blocker), &mut finding);
     }
@@ -86,6 +89,23 @@ fn report(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     finish(facts, &mut finding);
     finding.acts = chains::tasks(cycle).into_iter().map(Object::Task).collect();
     finding
+}
+
+/// The advice for a cycle of locks alone, or for one in which a task joins another while it holds a lock of the cycle.
+fn advice(facts: &Facts<'_>, cycle: &Cycle) -> String {
+    let words = Words(facts.trace());
+    let awaited: FxHashSet<WaitOn> = cycle.steps.iter().map(|step| step.wait.on).collect();
+    if awaited.len() > 1 && awaited.iter().all(|on| matches!(on, WaitOn::Lock(_))) {
+        return "acquire these locks in the same order in all tasks, or release one before acquiring the next".into();
+    }
+    let blockers = cycle.steps.iter().cycle().skip(1);
+    for (step, blocker) in cycle.steps.iter().zip(blockers) {
+        if let (WaitOn::Lock(lock), WaitOn::Join(child)) = (step.wait.on, blocker.wait.on) {
+            let lock = words.lock(facts, lock, facts.trace().event(blocker.wait.begin).peer());
+            return format!("release {lock} before joining {}", words.task(child));
+        }
+    }
+    String::new()
 }
 
 fn title(facts: &Facts<'_>, waits: &[Wait]) -> String {
@@ -107,16 +127,8 @@ fn title(facts: &Facts<'_>, waits: &[Wait]) -> String {
 
 /// A cycle through the tasks that use the other ends of channels or conditions.
 fn over_channels(facts: &Facts<'_>, waits: &[Wait]) -> Finding {
-    let fix = match waits.iter().any(|wait| matches!(wait.on, WaitOn::Channel { sends: true, .. })) {
-        true => {
-            "keep receiving while sending or joining, or make one send of the cycle non-blocking; more capacity only delays the hang"
-        }
-        false => {
-            "do not wait for a task that may be waiting for this one: close its channel before joining it, or keep serving requests"
-        }
-    };
     let mut finding =
-        Finding::new(Class::Happened, Nature::Violation, waits[waits.len() - 1].begin, title(facts, waits), fix);
+        Finding::new(Class::Happened, Nature::Violation, waits[waits.len() - 1].begin, title(facts, waits), "");
     waits.iter().take(MAX_WAITS_SHOWN).for_each(|wait| add_wait_witnesses(facts, wait, None, &mut finding));
     finish(facts, &mut finding);
     finding.acts = waits.iter().map(|wait| Object::Task(wait.task)).collect();

@@ -240,8 +240,7 @@ fn report(facts: &Facts<'_>, met: Met<'_>, times: usize) -> Finding {
         _ => format!("all tasks at the other end ({partners}) also acquire"),
     };
     let title = format!("{waits} while holding {lock}, which {also_acquires}: another interleaving would deadlock");
-    let fix = format!("release {lock} before waiting on the channel");
-    let mut finding = Finding::new(Class::Predicted, Nature::Violation, case.wait.begin, title, fix);
+    let mut finding = Finding::new(Class::Predicted, Nature::Violation, case.wait.begin, title, "");
     finding.witness(case.hold.acquire, words.taking(facts, case.hold.acquire));
     finding.witness(case.wait.begin, waits);
     for request in &encounter.requests {

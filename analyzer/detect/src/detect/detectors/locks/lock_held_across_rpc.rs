@@ -23,6 +23,7 @@ use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
+use crate::detect::shared_advice;
 use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::{Certainty, Facts, Rpc, WaitOn};
 use crate::model::{Event, LockId, PeerId, RpcId};
@@ -49,8 +50,8 @@ One guard lives through the whole loop:
   }
 A heartbeat that arrives meanwhile waits for `raft` until all calls have returned.",
         how_to_fix: "\
-Copy the request's arguments, release the lock, make the call, then reacquire the lock. Check that the term and role \
-are unchanged before acting on the reply.",
+Copy the request's arguments, release the lock, make the call, then reacquire the lock. Before acting on the reply, \
+check that the state is unchanged; in Raft, that is the term and the role.",
         trace: include_str!("examples/lock_held_across_rpc.txt"),
     },
     needs: &[Need::Holds, Need::Waits, Need::Rpcs],
@@ -167,8 +168,7 @@ fn report(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     } else {
         format!("{holder} holds {lock} and may be waiting for {reply} when the trace ends{cost}")
     };
-    let fix =
-        format!("release {lock} before the call; after reacquiring it, check that the term and role are unchanged");
+    let fix = if proved { shared_advice::unlock_for_call(facts, worst.hold.lock, worst.begin) } else { String::new() };
     let mut finding = Finding::new(class, Nature::Habit, key_event, title, fix);
     finding.witness(worst.hold.acquire, words.taking(facts, worst.hold.acquire));
     let asks =

@@ -112,9 +112,8 @@ fn report(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<Eve
         }
     };
     let title = format!("{holder} holds {lock} while sleeping{time}{cost}");
-    let fix = format!("release {lock} before sleeping; to wait for a change, use a condition variable");
     let key_event = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
-    let mut finding = Finding::new(class, Nature::Habit, key_event, title, fix);
+    let mut finding = Finding::new(class, Nature::Habit, key_event, title, "");
     finding.witness(shown.hold.acquire, words.taking(facts, shown.hold.acquire));
     finding.witness(shown.begin, format!("{who} sleeps while holding {lock}"));
     if let Some(request) = request {

@@ -95,9 +95,8 @@ fn report_cycle(facts: &Facts<'_>, cycle: &[Step<'_>]) -> Finding {
         "deadlock: {} tasks each hold a lock while they wait, and each spawned a task that needs the next one's lock",
         cycle.len()
     );
-    let fix = "release the lock before waiting: the task that ends the wait may need it";
     let first = cycle.iter().map(|step| step.holder).min_by_key(|holder| holder.wait.begin).unwrap_or(cycle[0].holder);
-    let mut finding = Finding::new(class_if_hung(facts, first), Nature::Violation, first.wait.begin, title, fix);
+    let mut finding = Finding::new(class_if_hung(facts, first), Nature::Violation, first.wait.begin, title, "");
     for step in cycle.iter().take(MAX_WAITS_SHOWN) {
         finding.witness(step.acquire, Words(facts.trace()).taking(facts, step.acquire));
         add_wait_witnesses(facts, &step.holder.wait, None, &mut finding);
@@ -122,8 +121,7 @@ fn evaluate(facts: &Facts<'_>, acquire: EventId, blocked: &[&Stuck]) -> Option<F
     let left = if shows_all(facts, sleeper) { "no other task" } else { "no other recorded task" };
     let waits = words.waiting(facts, &sleeper.wait);
     let title = format!("{waits} while holding {lock}, for which {who}; {left} can end the wait");
-    let fix = format!("release {lock} before waiting: the task that ends the wait may need it");
-    let mut finding = Finding::new(class_if_hung(facts, sleeper), Nature::Violation, sleeper.wait.begin, title, fix);
+    let mut finding = Finding::new(class_if_hung(facts, sleeper), Nature::Violation, sleeper.wait.begin, title, "");
     finding.witness(acquire, words.taking(facts, acquire));
     add_wait_witnesses(facts, &sleeper.wait, None, &mut finding);
     blocked.iter().take(MAX_WAITS_SHOWN).for_each(|stuck| add_wait_witnesses(facts, &stuck.wait, None, &mut finding));

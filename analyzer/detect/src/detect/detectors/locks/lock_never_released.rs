@@ -35,7 +35,8 @@ An early return between lock and unlock:
   unsafe { raw.unlock() };
 Guards can leak too: `mem::forget(guard)`, `Box::leak`, a canceled thread.",
         how_to_fix: "\
-Hold the lock through a guard, which releases it on every return and panic. Never forget or leak a guard.",
+Look for a return or a panic between the lock and the unlock. In Go, `defer` the unlock. In Rust, hold the lock \
+through a guard, and never forget or leak it.",
         trace: include_str!("examples/lock_never_released.txt"),
     },
     needs: &[Need::Holds, Need::Waits, Need::WaitGraph],
@@ -139,8 +140,7 @@ fn evaluate(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Fi
     };
     let doubt = if may_move { " (unconfirmed: the guard may have moved to another task)" } else { "" };
     let title = format!("{who} ended without releasing {lock}{cost}{doubt}");
-    let fix = format!("release {lock} on every exit path; use a guard in Rust, or defer in Go");
-    let mut finding = Finding::new(class, Nature::Violation, end, title, fix);
+    let mut finding = Finding::new(class, Nature::Violation, end, title, "");
     let reads = if facts.holds().mode_at(hold, end) == Mode::Exclusive { "" } else { " for reading" };
     finding.witness(hold.acquire, format!("{}{reads}", words.taking(facts, hold.acquire)));
     finding.witness(end, format!("{who} ends while holding {lock}"));

@@ -243,9 +243,8 @@ impl<'t> Search<'_, 't> {
             enumerate(&tasks),
             enumerate(&locks)
         );
-        let fix = format!("acquire {} in the same order in all tasks", enumerate(&locks));
         let key_event = next.iter().copied().max().unwrap_or(EventId(0));
-        let mut finding = Finding::new(class, Nature::Violation, key_event, title, fix);
+        let mut finding = Finding::new(class, Nature::Violation, key_event, title, "");
         for (place, request) in next.iter().enumerate() {
             // The lock that the previous task in the cycle requests.
             let wanted = patterns[(place + patterns.len() - 1) % patterns.len()].wants.0;

@@ -193,8 +193,7 @@ fn report(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
         words.tasks(&tasks),
         words.author(usual.acquire)
     );
-    let fix = format!("shorten the critical section: copy the data, release {lock}, then work on the copy");
-    let mut finding = Finding::new(Class::Suspected, Nature::Habit, usual.acquire, title, fix);
+    let mut finding = Finding::new(Class::Suspected, Nature::Habit, usual.acquire, title, "");
     let lasts = length(&usual).map_or_else(String::new, |ns| format!(" for {}", duration::format(ns)));
     finding.witness(usual.acquire, format!("{}{lasts}", words.taking(facts, usual.acquire)));
     /// The maximum number of waiters shown as witnesses. The title names the others.

@@ -38,7 +38,7 @@ the lock then block forever.",
   }",
         how_to_fix: "\
 Acquire the lock only in the outermost function, and pass the data to its callees: `fn balance(accounts: &Accounts, \
-name)`.",
+name)`. If the first hold should have ended, look for a path that skips its release.",
         trace: include_str!("examples/recursive_read_lock.txt"),
     },
     needs: &[Need::Holds],
@@ -96,8 +96,7 @@ fn evaluate(facts: &Facts<'_>, lock: LockId, nested: &Nested) -> Option<Finding>
         "{who} acquires {name} for reading recursively: a write by {} in between would deadlock",
         words.author(writer.acquire)
     );
-    let fix = format!("acquire {name} only in the outermost function, and pass the data to its callees");
-    let mut finding = Finding::new(class, Nature::Habit, *again, title, fix);
+    let mut finding = Finding::new(class, Nature::Habit, *again, title, "");
     finding.witness(around.acquire, format!("{who} acquires {name} for reading"));
     finding.witness(*again, format!("{who} acquires {name} for reading again"));
     finding.witness(writer.acquire, format!("{} acquires {name} for writing", words.author(writer.acquire)));

@@ -31,8 +31,9 @@ A helper acquires a lock that its caller already holds:
       }
   }",
         how_to_fix: "\
-Acquire the lock only in the outermost function. Pass `&mut RaftState` or the guard to helpers, so that they do not \
-need to lock.",
+If a helper locks again, acquire the lock only in the outermost function, and pass it the data or the guard. Go's \
+`sync.Mutex` is not reentrant either. Otherwise look for a `return` or `continue` that skips the unlock, or for a \
+temporary guard that lives to the end of a `match` or `if let`.",
         trace: include_str!("examples/self_deadlock.txt"),
     },
     needs: &[Need::Holds, Need::WaitGraph],
@@ -69,12 +70,7 @@ fn evaluate(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
         format!(", queued after {}, which waits to write", words.author(writer.begin))
     });
     let title = format!("{who} waits for {name}, which it already holds{behind}{}", but(doubt));
-    let fix = if trace.source(trace.event(acquire).source()).is_go() {
-        format!("release {name} before every return, and before calling a function that acquires it")
-    } else {
-        format!("acquire {name} only in the outermost function, and pass the guard or the data to its callees")
-    };
-    let mut finding = Finding::new(class(doubt), Nature::Violation, wait.begin, title, fix);
+    let mut finding = Finding::new(class(doubt), Nature::Violation, wait.begin, title, "");
     finding.witness(acquire, format!("{who} acquires {name}{}", if reads { " for reading" } else { "" }));
     if let Some(writer) = own.writer {
         finding.witness(writer.begin, words.waiting(facts, &writer));

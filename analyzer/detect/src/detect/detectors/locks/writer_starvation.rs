@@ -109,9 +109,11 @@ fn report(facts: &Facts<'_>, wait: &Wait, lock: LockId, passed: usize, last: Eve
                 duration::format(waited)
             )
         }
-        None => format!("{who} never acquires {lock} for writing, while {passed} later readers overtake it"),
+        None => {
+            format!("{who} is still waiting to acquire {lock} for writing, while {passed} later readers overtake it")
+        }
     };
-    let fix = format!("make {lock} fair or writer-preferring, or shorten the reads");
+    let fix = format!("make {lock} fair or writer-preferring");
     let mut finding = Finding::new(Class::Happened, Nature::Habit, wait.begin, title, fix);
     finding.witness(wait.begin, format!("{who} tries to acquire {lock} for writing"));
     finding.witness(last, format!("{} is the last of {passed} readers to overtake it", words.author(last)));
@@ -170,7 +172,7 @@ mod tests {
         readers(
             150,
             END,
-            "warning writer-starvation: task 1 never acquires lock `table` for writing, while 150 later readers overtake it
+            "warning writer-starvation: task 1 is still waiting to acquire lock `table` for writing, while 150 later readers overtake it
                a.rs:9 task 1 tries to acquire lock `table` for writing
                a.rs:5 task 3 is the last of 150 readers to overtake it",
         );

@@ -176,7 +176,10 @@ fn report(facts: &Facts<'_>, late: &Late, other: EventId, is_made: bool) -> Opti
         );
         (Class::Suspected, title)
     };
-    let fix = format!("reread `{name}` after reacquiring {lock}, or hold the lock from the read to the write");
+    let fix = match is_made {
+        true => format!("reread `{name}` after reacquiring {lock}, or hold the lock from the read to the write"),
+        false => String::new(),
+    };
     let mut finding = Finding::new(class, Nature::Violation, late.write, title, fix);
     finding.witness(late.read, format!("{who} reads {} under {lock}", words.accessed(late.read)));
     finding.witness(other, words.changing(other));

@@ -21,7 +21,7 @@ use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
-use crate::facts::Facts;
+use crate::facts::{Facts, Hold, Mode};
 use crate::model::{Event, EventId, LineId, TaskId, VariableId};
 use crate::text::enumerate;
 
@@ -55,7 +55,7 @@ never ends. Failures are intermittent.",
   task 2: done.set(true);                  // no lock in common with task 1",
         how_to_fix: "\
 Protect all reads and writes with the same lock. For a single flag or counter, use an atomic with `Release` stores and \
-`Acquire` loads.",
+`Acquire` loads. Or copy the data before sharing it, as with a slice that is sent in an RPC.",
         trace: include_str!("examples/data_race.txt"),
     },
     needs: &[Need::Order, Need::Holds],
@@ -287,11 +287,11 @@ impl Race {
         let [first, second] = [self.first, self.second].map(|event| does(facts, event));
         let locks = [self.first, self.second].map(|event| under(facts, event));
         let title =
-            format!("{first} `{name}` {}, and {second} it {}: the accesses are not synchronized", locks[0], locks[1]);
-        let fix = format!("protect all accesses to `{name}` with the same lock, or make it atomic");
+            format!("{first} `{name}`{}, and {second} it{}: the accesses are not synchronized", locks[0], locks[1]);
+        let fix = advice(facts, [self.first, self.second]);
         let mut finding = Finding::new(Class::Happened, Nature::Violation, self.second, title, fix);
-        finding.witness(self.first, format!("{first} {} {}", Words(facts.trace()).accessed(self.first), locks[0]));
-        finding.witness(self.second, format!("{second} {} {}", Words(facts.trace()).accessed(self.second), locks[1]));
+        finding.witness(self.first, format!("{first} {}{}", Words(facts.trace()).accessed(self.first), locks[0]));
+        finding.witness(self.second, format!("{second} {}{}", Words(facts.trace()).accessed(self.second), locks[1]));
         finish(facts, &mut finding);
         finding.acts = vec![Object::Variable(self.variable)];
         finding.count = self.times;
@@ -309,22 +309,18 @@ fn report_predicted(facts: &Facts<'_>, race: &PredictedRace) -> Finding {
         Some([before, _]) => format!("the acquisition order of {}", words.lock(facts, before.lock, None)),
         None => "the lock acquisition order".into(),
     };
-    let title = format!(
-        "{first} `{name}` {}, and {second} it {}: only {luck} prevented a race in this run",
-        locks[0], locks[1]
-    );
-    let fix = format!("protect all accesses to `{name}` with the same lock, or make it atomic");
+    let title =
+        format!("{first} `{name}`{}, and {second} it{}: only {luck} prevented a race in this run", locks[0], locks[1]);
+    let fix = advice(facts, race.accesses);
     let mut finding = Finding::new(Class::Predicted, Nature::Violation, race.accesses[1], title, fix);
     finding
-        .witness(race.accesses[0], format!("{first} {} {}", Words(facts.trace()).accessed(race.accesses[0]), locks[0]));
+        .witness(race.accesses[0], format!("{first} {}{}", Words(facts.trace()).accessed(race.accesses[0]), locks[0]));
     if let Some([before, after]) = turns {
         finding.witness(before.acquire, words.taking(facts, before.acquire));
         finding.witness(after.acquire, words.taking(facts, after.acquire));
     }
-    finding.witness(
-        race.accesses[1],
-        format!("{second} {} {}", Words(facts.trace()).accessed(race.accesses[1]), locks[1]),
-    );
+    finding
+        .witness(race.accesses[1], format!("{second} {}{}", Words(facts.trace()).accessed(race.accesses[1]), locks[1]));
     finish(facts, &mut finding);
     finding.schedule.clone_from(&race.last);
     finding
@@ -336,13 +332,40 @@ fn does(facts: &Facts<'_>, event: EventId) -> String {
     format!("{} {does}", Words(facts.trace()).author(event))
 }
 
-/// Describes the locks held at an access, as in ``under lock `mu` ``.
+/// The holds of the task at an access.
+fn holds_at(facts: &Facts<'_>, access: EventId) -> Vec<Hold> {
+    let line = facts.trace().event(access).line();
+    line.into_iter().flat_map(|line| facts.holds().held_by_line_at(line, access)).collect()
+}
+
+/// Whether the access comes from a report of Go's race detector, which does not show the locks that were held.
+fn is_imported(facts: &Facts<'_>, access: EventId) -> bool {
+    facts.trace().event(access).topic() == Some(RACE_TOPIC)
+}
+
+/// Describes the locks held at an access, as a suffix such as `` under lock `mu` ``.
 fn under(facts: &Facts<'_>, event: EventId) -> String {
-    let view = facts.trace().event(event);
-    let holds = view.line().into_iter().flat_map(|line| facts.holds().held_by_line_at(line, event));
-    let mut locks: Vec<String> = holds.map(|hold| Words(facts.trace()).lock(facts, hold.lock, view.peer())).collect();
-    locks.reverse();
-    if locks.is_empty() { "without a lock".into() } else { format!("under {}", enumerate(&locks)) }
+    let peer = facts.trace().event(event).peer();
+    let name = |hold: &Hold| Words(facts.trace()).lock(facts, hold.lock, peer);
+    let locks: Vec<String> = holds_at(facts, event).iter().rev().map(name).collect();
+    match locks.is_empty() {
+        true if is_imported(facts, event) => String::new(),
+        true => " without a lock".into(),
+        false => format!(" under {}", enumerate(&locks)),
+    }
+}
+
+/// The advice if one access is under a single exclusive lock, and the other under none.
+fn advice(facts: &Facts<'_>, [first, second]: [EventId; 2]) -> String {
+    let (hold, unlocked) = match (&holds_at(facts, first)[..], &holds_at(facts, second)[..]) {
+        ([hold], []) => (*hold, second),
+        ([], [hold]) => (*hold, first),
+        _ => return String::new(),
+    };
+    let access = facts.trace().event(unlocked);
+    let is_known = hold.mode == Mode::Exclusive && !is_imported(facts, unlocked);
+    let Some(src) = access.src().filter(|_| is_known) else { return String::new() };
+    format!("hold {} at {src} too", Words(facts.trace()).lock(facts, hold.lock, access.peer()))
 }
 
 #[cfg(test)]

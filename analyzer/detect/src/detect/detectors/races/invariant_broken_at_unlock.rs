@@ -32,7 +32,8 @@ log.",
         example: "  task 1: lock; alice -= 1; unlock                                    lock; bob += 1; unlock
   task 2:                            lock; alice + bob == 199; unlock",
         how_to_fix: "\
-Make the whole update one critical section, so that the invariant holds whenever the lock is released.",
+Make the whole update one critical section, so that the invariant holds whenever the lock is released. If it is one \
+already, the update itself is wrong.",
         trace: include_str!("examples/invariant_broken_at_unlock.txt"),
     },
     needs: &[Need::Order, Need::Holds],
@@ -78,11 +79,10 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, 
         }
         (None, None) => format!("{lock} is released while `{name}` does not hold: {looker} {sees}"),
     };
-    let fix = format!("hold {lock} until `{name}` holds again: one critical section for the whole change");
     // Missing events may have restored the invariant, or may include the write that broke it.
     let is_sure = !facts.losses().may_hide(trace.event(hold.acquire), release.max(broken.look));
     let class = if is_sure { Class::Happened } else { Class::Suspected };
-    let mut finding = Finding::new(class, Nature::Violation, release, title, fix);
+    let mut finding = Finding::new(class, Nature::Violation, release, title, "");
     if let Some(write) = write {
         finding.witness(write, words.changing(write));
     }

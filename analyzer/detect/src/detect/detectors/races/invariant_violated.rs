@@ -66,8 +66,7 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
     };
     let sees = broken.sees();
     let title = format!("`{}` does not hold: {who} {sees}{but}", broken.name);
-    let fix = format!("inspect the preceding writes: one of them broke `{}`", broken.name);
-    let mut finding = Finding::new(class, Nature::Violation, broken.look, title, fix);
+    let mut finding = Finding::new(class, Nature::Violation, broken.look, title, "");
     if let Place::Quiet { write: Some(write) } = broken.place {
         finding.witness(write, format!("{} without the lock", words.changing(write)));
     }

@@ -46,7 +46,8 @@ Wait for votes:
   }                         // released and immediately reacquired",
         how_to_fix: "\
 Use a condition variable: `votes = changed.wait(votes)` releases the lock and blocks until notified. Update the votes \
-under the lock and call `notify_all`. Adding a sleep only reduces the cost.",
+under the lock and call `notify_all`. Adding a sleep only reduces the cost. In an async task, await a `Notify` or a \
+`watch` channel.",
         trace: include_str!("examples/busy_wait.txt"),
     },
     needs: &[Need::Holds],
@@ -82,7 +83,11 @@ fn evaluate(facts: &Facts<'_>, watch: &Watch) -> Option<Finding> {
         "{who} acquires {lock} {} times in {within} to poll {looked_at}, and sees no change{cpu}",
         watch.in_vain
     );
-    let fix = format!("wait on a condition variable, and notify it after changing {looked_at} under {lock}");
+    // A condition variable would block the thread of an async task.
+    let fix = match facts.coverage().is_polled(watch.task) {
+        true => String::new(),
+        false => format!("wait on a condition variable, and notify it after changing {looked_at} under {lock}"),
+    };
     let mut finding = Finding::new(Class::Happened, Nature::Habit, watch.first, title, fix);
     finding.witness(watch.first, format!("{who} reads {}", words.accessed(watch.first)));
     finding.witness(watch.last_in_vain, format!("{who} reads {} again, unchanged", words.accessed(watch.last_in_vain)));

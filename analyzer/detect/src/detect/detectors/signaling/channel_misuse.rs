@@ -50,9 +50,6 @@ receiver.recv()`, `if sender.send(reply).is_err() { return }`.",
     run,
 };
 
-const FIX: &str =
-    "close a channel only after all senders have finished, and treat a closed channel as the end of the work";
-
 const MANY_SENDERS: usize = 1024;
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
@@ -127,7 +124,7 @@ impl Closes {
             }
             let (one, other) = (words.author(first), words.author(second));
             let title = format!("{other} closes channel `{}`, which {one} had already closed", name(channel));
-            let mut finding = Finding::new(Class::Happened, Nature::Violation, second, title, FIX);
+            let mut finding = Finding::new(Class::Happened, Nature::Violation, second, title, "");
             finding.witness(first, format!("{one} closes channel `{}`", name(channel)));
             finding.witness(second, format!("{other} closes it again"));
             finish(facts, &mut finding);
@@ -186,13 +183,13 @@ fn refused(
     let who = words.author(refusal.event);
     let by = refusal.close.map_or_else(|| "was closed".into(), |close| format!("{} had closed", words.author(close)));
     let title = if refusal.sends {
-        format!("{who} panicked because it sent on channel `{name}`, which {by}")
+        format!("{who} panicked after it sent on channel `{name}`, which {by}")
     } else {
-        format!("{who} panicked because it waited for a value on channel `{name}`, which {by}")
+        format!("{who} panicked after it waited for a value on channel `{name}`, which {by}")
     };
     // As in `task-panicked`, a panic that another task survived may be intended.
     let class = if survived || panic.is_last_word { Class::Suspected } else { Class::Happened };
-    let mut finding = Finding::new(class, Nature::Violation, refusal.event, title, FIX);
+    let mut finding = Finding::new(class, Nature::Violation, refusal.event, title, "");
     if let Some(close) = refusal.close {
         finding.witness(close, format!("{} closes channel `{name}`", words.author(close)));
         // A panicking task drops its channel ends, so its panic may have caused the close.
@@ -261,7 +258,7 @@ fn race(facts: &Facts<'_>, channel: ChannelId, send: EventId, close: EventId) ->
     let class = if is_whole { Class::Predicted } else { Class::Suspected };
     let but = if is_whole { "" } else { ", as far as the trace shows" };
     let title = format!("{closer} closes channel `{name}`, and nothing prevents {sender} from sending afterwards{but}");
-    let mut finding = Finding::new(class, Nature::Violation, send.max(close), title, FIX);
+    let mut finding = Finding::new(class, Nature::Violation, send.max(close), title, "");
     finding.witness(send, format!("{sender} sends on channel `{name}`"));
     finding.witness(close, format!("{closer} closes channel `{name}`"));
     finish(facts, &mut finding);
@@ -292,7 +289,7 @@ mod tests {
         refused(
             r#"{"ts":4,"task":1,"kind":"log","topic":"panic","msg":"panicked","src":"main.rs:3"}
                {"ts":5,"task":1,"kind":"task.end","how":"panic: SendError"}"#,
-            "error channel-misuse: task 1 panicked because it sent on channel `jobs`, which task 2 had closed
+            "error channel-misuse: task 1 panicked after it sent on channel `jobs`, which task 2 had closed
                main.rs:1 task 2 closes channel `jobs`
                main.rs:3 task 1 finds channel `jobs` closed
                main.rs:3 task 1 panics
@@ -335,7 +332,7 @@ mod tests {
             {"ts":5,"task":1,"kind":"chan.received","chan":"answers","outcome":"closed","src":"main.rs:3"}
             {"ts":6,"task":1,"kind":"task.end","how":"panic: RecvError"}
 
-            error channel-misuse: task 1 panicked because it waited for a value on channel `answers`, which task 2 had closed
+            error channel-misuse: task 1 panicked after it waited for a value on channel `answers`, which task 2 had closed
               chan.close task 2 closes channel `answers`
               main.rs:3 task 1 finds channel `answers` closed
               task.end task 1 panics

@@ -13,6 +13,7 @@ use crate::detect::chains::{self, class_if_hung, finish, kept_from_others, misse
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
+use crate::detect::shared_advice;
 use crate::facts::{Blocker, Cancelled, Facts, Root, Wait, WaitOn};
 use crate::model::{ChannelId, EventId, TaskId};
 
@@ -33,8 +34,10 @@ The task is blocked forever. A runtime's global deadlock detector misses this as
   send.send(1);         // waits for a receiver
   receive.recv();       // never reached",
         how_to_fix: "\
-Spawn the task for the other end first. To buffer the value, give the channel capacity: `sync_channel(1)` or \
-`channel()`.",
+Common causes: the task for the other end is spawned too late, or returns early on an error or a timeout; the channel \
+is not closed after the last send (in Rust, a sender is still alive); a result that may never be received has no \
+buffer; a Go channel is nil; a context is canceled only by a `defer` that runs after the wait. If something outside \
+the trace ends the wait, mark the channel as external or the task as a daemon.",
         trace: include_str!("examples/channel_without_partner.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -86,7 +89,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn is_context(facts: &Facts<'_>, wait: &Wait) -> bool {
     let trace = facts.trace();
     matches!(wait.on, WaitOn::Channel { channel, .. } if trace.tables().channels.name(channel).ends_with(".Done()"))
-        && trace.source(trace.event(wait.begin).source()).is_go()
+        && shared_advice::is_go(facts, wait.begin)
 }
 
 fn report_cancelled(facts: &Facts<'_>, request: &Cancelled) -> Finding {
@@ -221,20 +224,10 @@ fn evaluate(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, b
         (false, _) => "",
     };
     let title = format!("{} waits to {does} channel `{name}`, {partner}{sure}", words.author(wait.begin));
-    let is_go = trace.source(trace.event(wait.begin).source()).is_go();
     let is_context = is_context(facts, wait);
-    let fix = match (sends, partners.count == 0) {
-        _ if is_go && name == "nil" => {
-            "create the channel first, or skip the operation if a map has none: a nil channel blocks forever"
-        }
-        _ if is_context => "cancel the context, or give it a deadline; a deferred cancel runs only after this wait",
-        (true, true) => "spawn a receiving task first, or use a buffered channel",
-        (false, true) => "send from another task, or send first on a buffered channel",
-        (true, false) => "receive until all senders finish, or drop the receiver so that the send fails",
-        (false, false) => "close the channel after the last send: in Rust, drop all its senders",
-    };
+    let fix = shared_advice::for_nil_channel(facts, wait);
     let class = if all_are_blocked { class_if_hung(facts, stuck) } else { Class::Suspected };
-    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, chains::or_mark(facts, stuck, fix));
+    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
     if let Some(made) = made.filter(|_| !is_context) {
         finding.witness(made, format!("{} creates channel `{name}`", words.author(made)));
     }

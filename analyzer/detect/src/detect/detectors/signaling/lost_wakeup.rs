@@ -2,10 +2,10 @@
 //! began.
 //!
 //! The finding is confirmed if a tracked variable changed, and the notification was sent, between the task's check of
-//! that variable and its wait. Without tracked variables, it is reported only if the task hangs and no notification
-//! ever found a waiter.
+//! that variable and its wait. Without tracked variables, it is reported only if the task hangs, and either no
+//! notification ever found a waiter, or the task began to wait just after the notifier had moved on to join it.
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
@@ -25,7 +25,8 @@ pub const DETECTOR: Detector = Detector {
         what_it_is: "\
 A condition variable wakes only the tasks that are already waiting. Here another task changed the variable and \
 notified between the waiter's check and its wait. The finding is confirmed if the variable is tracked. Otherwise it is \
-reported only if the task hangs and every notification was sent while no task was waiting. The same goes for \
+reported only if the task hangs, and either every notification was sent while no task was waiting, or the wait began \
+just after the notifier had moved on to join the task. The same goes for \
 `Notify::notify_waiters`, and for a send on an unbuffered channel that gives up when no receiver is ready.",
         why_it_matters: "\
 The task stays blocked until an unrelated notification arrives, or forever. The window is a few instructions long, so \
@@ -35,7 +36,8 @@ the hang is rare.",
   task 1:     condition.wait(lock) }                    // blocked forever",
         how_to_fix: "\
 Change and check the condition only while holding the lock passed to `wait`, and check it in a loop around the wait. \
-You can notify before or after releasing the lock.",
+Do not release the lock between the check and the wait. You can notify before or after releasing the lock. If the \
+task had seen every change, a notification is missing instead, often the one for a shutdown.",
         trace: include_str!("examples/lost_wakeup.txt"),
     },
     needs: &[Need::WaitGraph, Need::Order],
@@ -50,7 +52,22 @@ You can notify before or after releasing the lock.",
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
-    let waits: Vec<_> = unfinished(facts).collect();
+    let mut findings = late_waits(facts, unfinished(facts).collect());
+    let missed = &facts.wait_graph().causes().missed;
+    findings.extend(missed.iter().map(|(wait, notify)| unheard(facts, wait, *notify)));
+    Outcome::new(findings, missing_parts(facts))
+}
+
+/// Whether a lost wakeup explains a cycle of `waits`, in which the other tasks only join.
+pub(crate) fn explains(facts: &Facts<'_>, waits: &[Wait]) -> bool {
+    let others: Vec<_> = waits.iter().filter(|wait| !matches!(wait.on, WaitOn::Join(_))).collect();
+    let [wait] = others[..] else { return false };
+    let WaitOn::Condition(condition) = wait.on else { return false };
+    late_waits(facts, vec![(*wait, condition)]).iter().any(|finding| finding.class == Class::Happened)
+}
+
+/// Reports those of `waits` that began too late for their notification.
+fn late_waits(facts: &Facts<'_>, waits: Vec<(Wait, ConditionId)>) -> Vec<Finding> {
     let notified = if waits.is_empty() { &FxHashMap::default() } else { facts.notified() };
     let too_late = waits.into_iter().filter_map(|(wait, condition)| {
         let notified = notified.get(&condition).filter(|notified| notified.came_before(facts, &wait))?;
@@ -68,11 +85,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             Some(missed) => Some(proved(facts, wait, *condition, missed)),
             // Its tracked reads show that it had seen every change that was notified.
             None if !looks.all.is_empty() => None,
-            None => suspected(facts, wait, *condition, notified, objects.len() == 1),
+            None => suspected(facts, wait, *condition, notified, objects.len() == 1)
+                .or_else(|| after_join(facts, wait, notified)),
         }
     });
-    let signals = facts.wait_graph().causes().missed.iter().map(|(wait, notify)| unheard(facts, wait, *notify));
-    Outcome::new(findings.chain(signals).collect(), missing_parts(facts))
+    findings.collect()
 }
 
 /// A hung wait for a signal that is not stored, such as `Notify::notify_waiters` or a send in a `select` with a default
@@ -129,7 +146,8 @@ fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed
          check and the wait",
         words.author(write)
     );
-    let fix = format!("change and check `{variable}` only while holding the lock passed to `wait`");
+    let fix =
+        format!("hold the lock passed to `wait` from the check of `{variable}` to the wait, and while changing it");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, wait.begin, title, fix);
     finding.witness(look.event, format!("{who} reads {} and decides to wait", words.accessed(look.event)));
     finding.witness(write, words.changing(write));
@@ -160,15 +178,53 @@ fn suspected(
         "{who} waits on condition `{name}`, but every notification preceded the wait (it may already have \
          seen those changes)"
     );
-    let fix = "check the condition immediately before waiting, and change it only under the lock";
     let class = if is_only_hang { chains::class_if_hung(facts, stuck) } else { Class::Suspected };
-    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
+    let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, "");
     finding
         .witness(last.event, format!("{} notifies condition `{name}`, which has no waiter", words.author(last.event)));
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
     finding.acts.extend(is_only_hang.then_some(Object::Task(wait.task)));
     finding.suffers.extend(chains::culprit(facts, wait));
+    Some(finding)
+}
+
+/// Reports a wait that began when the last notifier had already had its turn with the lock, and now joins the waiter.
+fn after_join(facts: &Facts<'_>, wait: &Wait, notified: &Notified) -> Option<Finding> {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let Body::CondWait(body) = trace.event(wait.begin).body() else { return None };
+    let lock = trace.lock_of(trace.event(wait.begin), body.lock?)?;
+    let notify = notified.all.last()?.event;
+    let notifier = trace.event(notify).task()?;
+    let join = facts.wait_graph().of(notifier)?.wait;
+    let stuck = facts.wait_graph().of(wait.task)?;
+    if join.on != WaitOn::Join(wait.task) || !chains::is_blocked_forever(facts, stuck) {
+        return None;
+    }
+    // The Rust simulator can miss a notification that wakes no task, but it sees the lock that is taken for it.
+    let may_miss_notifications = trace.event(wait.begin).field("scheduler") == Some(true);
+    let last_hold = facts.holds().of_task(notifier).rev().find(|hold| hold.lock == lock);
+    let later_hold = last_hold.map(|hold| hold.acquire).filter(|acquire| may_miss_notifications && *acquire > notify);
+    let signal = later_hold.unwrap_or(notify);
+    // A task that has woken since, or has been through another critical section, has probably seen the change.
+    let mut since = trace.task_events(wait.task).after(signal).iter();
+    let has_woken = since.any(|event| trace.event(event).kind() == Some(Kind::CondWake));
+    let holds = facts.holds().of_task(wait.task).filter(|hold| hold.lock == lock && hold.acquire > signal);
+    if signal > wait.begin || has_woken || holds.count() > 1 {
+        return None;
+    }
+    let (waits, who) = (words.waiting(facts, wait), words.author(notify));
+    let title =
+        format!("{waits} forever: the last notification preceded the wait, and {who}, which sent it, waits to join it");
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, wait.begin, title, "");
+    match later_hold {
+        Some(acquire) => finding.witness(acquire, format!("{} for the last time", words.taking(facts, acquire))),
+        None => finding.witness(notify, format!("{who} notifies for the last time")),
+    }
+    finding.witness(join.begin, words.waiting(facts, &join));
+    finding.witness(wait.begin, waits);
+    finish(facts, &mut finding);
+    finding.acts = vec![Object::Task(wait.task)];
     Some(finding)
 }
 

@@ -13,6 +13,8 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
+use crate::detect::shared_advice;
+use crate::facts::WaitOn;
 use crate::facts::sync::conditions::{self, Look, Looks, Notified, Notify, Writes, wait_of};
 use crate::facts::{Facts, Misdirected, Root, Wait};
 use crate::model::{ConditionId, EventId};
@@ -59,11 +61,22 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, missing_parts(facts))
 }
 
+/// The name of the call that wakes all tasks in waits like `wait`.
+fn wake_all(facts: &Facts<'_>, wait: &Wait) -> &'static str {
+    match wait.on {
+        _ if shared_advice::is_go(facts, wait.begin) => "Broadcast",
+        // Tokio's `Notify` is recorded as a semaphore.
+        WaitOn::Semaphore(_) => "notify_waiters",
+        _ => "notify_all",
+    }
+}
+
 fn wrong_waiter(facts: &Facts<'_>, signal: &Misdirected) -> Finding {
     let Misdirected { notify, wake, again, stranded } = signal;
     let words = Words(facts.trace());
     let title = format!("{} forever: {}", words.waiting(facts, &stranded[0]), chains::misdirection(facts, signal));
-    let fix = "wake every waiter (`notify_all`, or `notify_waiters` on a `Notify`), or give each condition its own object to wait on";
+    let all = wake_all(facts, &stranded[0]);
+    let fix = format!("wake every waiter with `{all}`, or give each condition its own object to wait on");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, *notify, title, fix);
     stranded.iter().take(MAX_WAITS_SHOWN).for_each(|wait| finding.witness(wait.begin, words.waiting(facts, wait)));
     finding.witness(*notify, format!("{} notifies one waiter", words.author(*notify)));
@@ -177,13 +190,14 @@ fn evaluate(
     let variable = facts.trace().tables().variables.name(look.variable);
     let tasks: Vec<_> = group.iter().map(|stranded| stranded.wait.task).collect();
     let (wait, are) = if tasks.len() == 1 { ("waits", "is") } else { ("wait", "are") };
+    let wake_one = if shared_advice::is_go(facts, notify.event) { "Signal" } else { "notify_one" };
     let title = format!(
-        "{} {wait} for `{variable}`, which changed, but {are} never notified: `notify_one` on condition \
+        "{} {wait} for `{variable}`, which changed, but {are} never notified: `{wake_one}` on condition \
          `{name}` woke only {}",
         words.tasks(&tasks),
         words.author(wake),
     );
-    let fix = "use `notify_all` to wake every waiter";
+    let fix = format!("wake every waiter with `{}`", wake_all(facts, &group[0].wait));
     let mut finding = Finding::new(class, Nature::Violation, notify.event, title, fix);
     for Stranded { wait, .. } in group.iter().take(MAX_WAITS_SHOWN) {
         finding.witness(wait.begin, words.waiting(facts, wait));

@@ -147,8 +147,7 @@ impl Missable {
             "{who} changes `{variable}` without {lock}, and notifies condition `{condition}`: {waiter} can miss \
              both between its check and its wait"
         );
-        let fix = format!("change `{variable}` while holding {lock}; notifying after the release is fine");
-        let mut finding = Finding::new(Class::Happened, Nature::Habit, self.notify, title, fix);
+        let mut finding = Finding::new(Class::Happened, Nature::Habit, self.notify, title, "");
         finding.witness(self.look.event, format!("{waiter} reads {} under {lock}", words.accessed(self.look.event)));
         finding.witness(self.wait.begin, words.waiting(facts, &self.wait));
         finding.witness(self.write, format!("{who} writes {} without {lock}", words.accessed(self.write)));

@@ -39,7 +39,7 @@ Wait for votes:
   }",
         how_to_fix: "\
 Use a condition variable: call `votes = changed.wait(votes)` in a loop, and `notify_all` after updating the votes \
-under the same lock. For a single result, use a channel.",
+under the same lock. For a single result, use a channel. In an async task, await a `Notify` or a `watch` channel.",
         trace: include_str!("examples/polling_sleep.txt"),
     },
     needs: &[Need::Holds],
@@ -118,7 +118,11 @@ fn evaluate(
     };
     let vain = watch.woken_in_vain;
     let title = format!("{who} polls {name} in a sleep loop: it wakes {vain} times needlessly{late}{doubt}");
-    let fix = format!("wait on a condition variable, and notify it after changing {name}");
+    // A ticker is meant to sleep, and a condition variable would block the thread of an async task.
+    let fix = match class == Class::Happened && !facts.coverage().is_polled(watch.task) {
+        true => format!("wait on a condition variable, and notify it after changing {name}"),
+        false => String::new(),
+    };
     let mut finding = Finding::new(class, Nature::Habit, watch.first, title, fix);
     finding.witness(watch.first, format!("{who} reads {}", words.accessed(watch.first)));
     let slept = trace.line_events(trace.event(watch.last_in_vain).line()?).after(watch.last_in_vain).iter();

@@ -32,7 +32,8 @@ Depending on scheduling, the program continues with missing results or exits bef
   }
   group.wait();                                          // counter is 0: returns at once",
         how_to_fix: "\
-Call `add` in the parent before spawning the task, so that it happens before the wait.",
+Call `add` in the parent before spawning the task, so that it happens before the wait. If work can arrive during a \
+shutdown, refuse it first: check a flag and call `add` under the lock under which the shutdown sets that flag.",
         trace: include_str!("examples/wait_group_add_after_wait.txt"),
     },
     needs: &[Need::Order],
@@ -76,15 +77,18 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let (waits, adds) = (words.author(worst.pass), words.author(worst.add.event));
     let name = trace.tables().groups.name(id);
     let (class, title) = if worst.too_late {
-        let title = format!("{waits} does not wait for {adds}, which adds itself to group `{name}` too late");
+        let title = format!("{waits} does not wait for {adds}, which adds to group `{name}` too late");
         (Class::Happened, title)
     } else {
         let title = format!(
-            "{waits} can finish waiting for group `{name}` before {adds} adds itself, although it did not in this run"
+            "{waits} can finish waiting for group `{name}` before {adds} adds to it, although it did not in this run"
         );
         (Class::Predicted, title)
     };
-    let fix = "call `add` in the parent, before spawning the task";
+    let fix = match is_added_by_child(facts, worst) {
+        true => format!("call `add` in {waits}, before it spawns {adds}"),
+        false => String::new(),
+    };
     let mut finding = Finding::new(class, Nature::Violation, worst.add.event, title, fix);
     let passes = if worst.too_late { ", whose counter is 0" } else { "" };
     finding.witness(worst.pass, format!("{waits} finishes waiting for group `{name}`{passes}"));
@@ -92,6 +96,14 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     finish(facts, &mut finding);
     finding.count = unordered.iter().filter(|unordered| unordered.too_late == worst.too_late).count();
     Some(finding)
+}
+
+/// Whether a child of the waiting task adds for itself, and not for a task that it spawns in turn.
+fn is_added_by_child(facts: &Facts<'_>, Unordered { add, pass, .. }: &Unordered) -> bool {
+    let trace = facts.trace();
+    let parent = trace.event(add.event).task().and_then(|task| trace.lifetime(task).parent);
+    let spawns = trace.next_step(add.event).is_some_and(|next| trace.event(next).kind() == Some(Kind::TaskSpawn));
+    parent.is_some() && parent == trace.event(*pass).task() && !spawns
 }
 
 /// Only waits near the `add` in the trace are compared with it. More distant ones are ordered with those, or belong to
@@ -161,7 +173,7 @@ mod tests {
             {"ts":6,"task":1,"kind":"group.pass","group":"g","seq":2,"src":"main.rs:9"}
             {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
 
-            warning wait-group-add-after-wait: task 1 can finish waiting for group `g` before task 2 adds itself, although it did not in this run
+            warning wait-group-add-after-wait: task 1 can finish waiting for group `g` before task 2 adds to it, although it did not in this run
               main.rs:4 task 2 adds 1 to group `g`, which is empty
               main.rs:9 task 1 finishes waiting for group `g`
             "#,
@@ -258,7 +270,7 @@ mod tests {
             {"ts":6,"task":1,"kind":"group.pass","group":"g","seq":2,"src":"main.rs:9"}
             {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}
 
-            warning wait-group-add-after-wait: task 1 can finish waiting for group `g` before task 2 adds itself, although it did not in this run
+            warning wait-group-add-after-wait: task 1 can finish waiting for group `g` before task 2 adds to it, although it did not in this run
               main.rs:4 task 2 adds 1 to group `g`, which is empty
               main.rs:9 task 1 finishes waiting for group `g`
             "#,

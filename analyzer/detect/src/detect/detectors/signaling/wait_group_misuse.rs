@@ -56,8 +56,7 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let (who, name) = (words.author(first.event), facts.trace().tables().groups.name(id));
     let now = first.now.unwrap_or_default();
     let title = format!("{who} calls `done` too often on group `{name}`, whose counter drops to {now}");
-    let fix = "call `done` exactly once for each `add`, on every exit path";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, first.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, first.event, title, "");
     let done =
         group.changes.iter().take_while(|change| change.event < first.event).filter(|change| change.by < 0).last();
     if let Some(done) = done {

@@ -32,7 +32,7 @@ The task is blocked forever and never releases its locks, even if all the work h
          group.done();",
         how_to_fix: "\
 Call `done` on every exit path, including panics, with `defer group.Done()` in Go or a drop guard in Rust. Match the \
-count passed to `add` to the number of tasks.",
+count passed to `add` to the number of tasks. If a member is blocked, find out why first.",
         trace: include_str!("examples/wait_group_never_done.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -105,7 +105,7 @@ fn report(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
     let left = if sure { "no task can finish it" } else { "no task in the trace can finish it" };
     let title = format!("{} waits for group `{name}`, {missing}, and {left}", words.author(wait.begin));
     let fix = if ended.is_empty() {
-        "match each `add` with a `done` on every exit path".to_owned()
+        String::new()
     } else {
         let tasks: Vec<_> = ended.iter().map(|(task, _)| words.task(*task)).collect();
         format!("call `done` on every exit path of {}", enumerate(&tasks))

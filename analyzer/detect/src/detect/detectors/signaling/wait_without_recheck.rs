@@ -149,7 +149,7 @@ fn report(facts: &Facts<'_>, woken: &Woken) -> Finding {
     let title = format!(
         "{who} wakes from condition `{name}` and continues, although {variables} {are} since it decided to wait"
     );
-    let fix = "recheck the condition in a loop: use `while` instead of `if`, or `wait_while`";
+    let fix = "check the condition again after waking, in a loop around the wait";
     let mut finding = Finding::new(Class::Happened, Nature::Habit, *went_on, title, fix);
     for look in &looks.all {
         finding.witness(look.event, format!("{who} reads {} and decides to wait", words.accessed(look.event)));

@@ -37,7 +37,8 @@ At best, timeouts, heartbeats and replies are delayed. At worst, the program han
   }",
         how_to_fix: "\
 Use the runtime's async channels, locks and sleep. Move blocking calls to `spawn_blocking`. Do not hold a blocking \
-mutex across an `.await`.",
+mutex across an `.await`. If the call is untracked, look for a nested `block_on`, or for an untracked lock whose guard \
+another task holds across an `.await`.",
         trace: include_str!("examples/blocking_poll.txt"),
     },
     needs: &[Need::WaitGraph],
@@ -93,9 +94,6 @@ fn blocked_polls<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> 
 /// The usual fix for a blocked executor thread.
 const FIX: &str = "use the async equivalent, or move the blocking call to `spawn_blocking`";
 
-const FIX_UNTRACKED: &str = "look for a blocking call in this task, such as `block_on` or an untracked lock, and for a guard of that \
-lock held across an `.await`; drop the guard first, or move the call to `spawn_blocking`";
-
 /// Reports a blocking wait that begins at `wait` and lasts to the end of the trace.
 fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     let graph = facts.wait_graph();
@@ -131,7 +129,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
         chains::but(doubt),
     );
     let is_untracked = chains::untracked(graph, &blocker.wait).is_some();
-    let mut finding = Finding::new(class, nature, wait, title, if is_untracked { FIX_UNTRACKED } else { FIX });
+    let mut finding = Finding::new(class, nature, wait, title, if is_untracked { "" } else { FIX });
     chains::add_wait_witnesses(facts, &blocker.wait, blocker.via, &mut finding);
     if is_untracked {
         if let Some(spawn) = facts.trace().lifetime(blocker.wait.task).spawn {

@@ -14,6 +14,7 @@ use crate::detect::chains::{add_wait_witnesses, but, class, finish, is_idle};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
+use crate::detect::shared_advice;
 use crate::facts::sync::wait_graph::{flag, objects};
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Facts, Root, Stuck, WaitOn};
@@ -39,8 +40,10 @@ cause is missing cleanup after a timeout, an error or an early return.",
       None => return keep(receiver),    // never received: the sender blocks forever
       ...",
         how_to_fix: "\
-Drop the other end of the channel, use a buffered channel, or join the task on every exit path. If it should run until \
-the process exits, mark it as a daemon.",
+End the wait on every exit path: close or drop the other end of the channel, cancel the context, notify, or join the \
+task. Give a buffer to a result that may never be received. Check a condition before each wait, because an earlier \
+notification is lost. If the task should run until the process exits, mark it as a daemon; in Go, list its function \
+under `intentional_waits` in the [go] table of peerscope.toml.",
         trace: include_str!("examples/leaked_task.txt"),
     },
     needs: &[Need::WaitGraph],
@@ -110,8 +113,7 @@ fn proven(facts: &Facts<'_>) -> Vec<Finding> {
             "{}, and is left blocked forever{test}: no task can end the wait",
             words.waiting(facts, &stuck.wait)
         );
-        let fix = "end the wait on every path (close the channel, cancel the context, notify or call Done), or list the \
-                   function under `intentional_waits` in the [go] table of peerscope.toml";
+        let fix = shared_advice::for_nil_channel(facts, &stuck.wait);
         let mut finding = Finding::new(Class::Happened, Nature::Habit, stuck.wait.begin, title, fix);
         finding.witness(stuck.wait.begin, words.waiting(facts, &stuck.wait));
         if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
@@ -268,8 +270,6 @@ fn serves(event: Event<'_>) -> [bool; 2] {
     }
 }
 
-const FIX: &str = "unblock the task on every exit path (close the channel, notify or join it), or mark it as a daemon";
-
 /// Reports a task that a passed test left blocked.
 fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received: bool) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
@@ -298,16 +298,12 @@ fn blocked_at_exit(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Find
         }
     };
     let title = format!("{} until the program exits, although {who} ended", words.waiting(facts, &stuck.wait));
-    let mut finding = report(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected);
-    if matches!(stuck.wait.on, WaitOn::Condition(..)) {
-        finding.fix = format!("check the condition before each wait, because an earlier notification is lost; {FIX}");
-    }
-    Some(finding)
+    Some(report(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected))
 }
 
 fn report(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String, class: Class) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
-    let mut finding = Finding::new(class, Nature::Habit, stuck.wait.begin, title, FIX);
+    let mut finding = Finding::new(class, Nature::Habit, stuck.wait.begin, title, "");
     if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
         finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(stuck.wait.task)));
     }

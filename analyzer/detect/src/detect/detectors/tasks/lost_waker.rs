@@ -82,12 +82,11 @@ fn report(facts: &Facts<'_>, stuck: &Stuck, waiter: Option<&Stuck>) -> Finding {
         None => (Class::Suspected, " (possibly by design)".into()),
     };
     let title = format!("{who} is pending with no waker{and}");
-    let fix = "store the waker on every poll, and call `wake` when the future can make progress";
-    let mut finding = Finding::new(class, Nature::Violation, stuck.wait.begin, title, fix);
+    let mut finding = Finding::new(class, Nature::Violation, stuck.wait.begin, title, "");
     if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
         finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(stuck.wait.task)));
     }
-    finding.witness(stuck.wait.begin, format!("{who} returns `Pending` without storing a waker"));
+    finding.witness(stuck.wait.begin, format!("{who} returns `Pending`, and no copy of its waker exists"));
     if let Some(waiter) = waiter {
         finding.witness(waiter.wait.begin, words.waiting(facts, &waiter.wait));
     }
@@ -125,7 +124,7 @@ mod tests {
             &format!("{JOIN}\n{END}"),
             "error lost-waker: task 2 is pending with no waker; task 1 waits for it
                main.rs:1 task 1 spawns task 2
-               task.pend task 2 returns `Pending` without storing a waker
+               task.pend task 2 returns `Pending`, and no copy of its waker exists
                main.rs:2 task 1 waits to join task 2
              error stuck-task: task 1 is blocked forever: it waits to join task 2, which waits to be polled, but has no waker
                task.pend task 2 waits to be polled
@@ -141,7 +140,7 @@ mod tests {
             END,
             "info lost-waker: task 2 is pending with no waker (possibly by design)
                main.rs:1 task 1 spawns task 2
-               task.pend task 2 returns `Pending` without storing a waker",
+               task.pend task 2 returns `Pending`, and no copy of its waker exists",
         );
         let aborted = r#"{"ts":5,"task":2,"kind":"task.end","how":"cancelled"}"#;
         pends(NO_WAKER, &format!("{JOIN}\n{aborted}\n{END}"), "clean lost-waker");

@@ -26,7 +26,7 @@ The program works until as many requests overlap as the pool has permits. Then t
   let user = load_user(&pool).await;    // acquires a second connection",
         how_to_fix: "\
 Pass the permit to the code that needs it, release it before acquiring another, or acquire all at once with `acquire_many`. A larger \
-pool only makes the hang rarer.",
+pool only makes the hang rarer. If a holder has ended, look for a path on which it forgets its permit.",
         trace: include_str!("examples/pool_exhausted.txt"),
     },
     needs: &[Need::WaitGraph],
@@ -56,7 +56,14 @@ fn report_threads(facts: &Facts<'_>, jobs: &[Wait]) -> Option<Finding> {
         words.tasks(&tasks(jobs)),
         words.tasks(&tasks(&running)),
     );
-    let fix = "do not wait inside `spawn_blocking` for work that needs the same pool: call it directly, or await it from async code";
+    let cycle = if let Root::Cycle(place) = first.root { &graph.cycles()[place].steps[..] } else { &[] };
+    let waits_for_queued_job = cycle.iter().any(|step| queued_in(facts.trace(), &step.wait).is_some());
+    let fix = match waits_for_queued_job {
+        true => {
+            "call the work directly, or await it from async code, instead of waiting for it inside `spawn_blocking`"
+        }
+        false => "",
+    };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, jobs[0].begin, title, fix);
     for job in jobs.iter().take(MAX_WAITS_SHOWN) {
         finding.witness(job.begin, format!("{} queues {}", words.author(job.begin), words.task(job.task)));
@@ -66,8 +73,7 @@ fn report_threads(facts: &Facts<'_>, jobs: &[Wait]) -> Option<Finding> {
     }
     finish(facts, &mut finding);
     // The pool is only a consequence if its jobs hang for a reason of their own.
-    let cycle = if let Root::Cycle(place) = first.root { &graph.cycles()[place].steps[..] } else { &[] };
-    if !cycle.iter().any(|step| queued_in(facts.trace(), &step.wait).is_some()) {
+    if !waits_for_queued_job {
         finding.suffers.extend(chains::culprit(facts, &jobs[0]));
     }
     let is_cause = finding.affected_by().is_empty();
@@ -80,7 +86,8 @@ fn report(facts: &Facts<'_>, waits: &[Wait], holds: &[EventId]) -> Finding {
     let holders: Vec<_> = holds.iter().filter_map(|acquire| trace.event(*acquire).task()).collect();
     let (first, who) = (words.waiting(facts, &waits[0]), words.tasks(&holders));
     let title = format!("{first}, but the pool is exhausted: the permits acquired by {who} are never returned");
-    let fix = "release a permit before waiting for another or for a task that needs one, or acquire all at once";
+    let is_nested = waits.iter().any(|wait| holders.contains(&wait.task));
+    let fix = if is_nested { "release a permit before waiting for another, or acquire all at once" } else { "" };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, waits[0].begin, title, fix);
     finding.witness(waits[0].begin, first);
     for (acquire, holder) in holds.iter().zip(&holders).take(MAX_WAITS_SHOWN - 1) {

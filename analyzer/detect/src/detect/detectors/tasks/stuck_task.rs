@@ -12,6 +12,7 @@ use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, finish, h
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
+use crate::detect::shared_advice;
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Certainty, Cycle, Facts, Root, Stuck, WAITING_KINDS, WaitOn};
 use crate::model::{EventId, TaskId};
@@ -35,8 +36,10 @@ One task ends while holding the lock:
   task 7: waits for raft forever
   task 9: waits for a wait group that includes task 7",
         how_to_fix: "\
-Follow the wait chain to its root cause and fix that: break the cycle, or release the lock on every exit path. This \
-unblocks the other tasks in the chain.",
+Follow the wait chain to its end and fix that; this unblocks the other tasks in the chain. Break a cycle, or release \
+the lock on every exit path. In a global deadlock, find the task that should have sent, notified, called `done` or \
+closed the socket: it may have done so too early, ended or blocked. If something outside the trace ends the wait, \
+mark the object as external or the task as a daemon.",
         trace: include_str!("examples/stuck_task.txt"),
     },
     needs: &[Need::WaitGraph, Need::Holds],
@@ -77,10 +80,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             _ => {}
         }
     }
-    let process = |stuck: &&Stuck| facts.trace().tasks().scope(stuck.wait.task);
-    asleep.sort_by_key(process);
-    let of_processes = asleep.chunk_by(|one, other| process(one) == process(other));
-    outcome.findings.extend(of_processes.map(|asleep| standstill(facts, asleep)));
+    // A wait that nothing can end is reported apart from those in doubt, which would make its finding unconfirmed.
+    let group =
+        |stuck: &&Stuck| (facts.trace().tasks().scope(stuck.wait.task), chains::is_blocked_forever(facts, stuck));
+    asleep.sort_by_key(group);
+    let groups = asleep.chunk_by(|one, other| group(one) == group(other));
+    outcome.findings.extend(groups.map(|asleep| standstill(facts, asleep)));
     outcome.gaps.extend(cut_waits(facts, &cut_short));
     outcome
 }
@@ -109,8 +114,7 @@ fn blocked_by_cycle(
     cycle: &Cycle,
     (doubt, closed): (Option<&str>, EventId),
 ) -> Finding {
-    let fix = "break the cycle at the end of the wait chain";
-    let mut finding = chained(facts, stuck, chains::class(doubt), closed, fix);
+    let mut finding = chained(facts, stuck, chains::class(doubt), closed);
     // The finding for the cycle names all of its tasks, so a few are enough for the link.
     let tasks = cycle.steps.iter().take(MAX_WAITS_SHOWN).map(|step| step.wait.task);
     finding.suffers = tasks.map(|task| (Object::Task(task), stuck.wait.begin)).collect();
@@ -125,10 +129,13 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
         parts.truncate(MAX_WAITS_SHOWN);
         parts.push(format!("{} more are blocked", asleep.len() - MAX_WAITS_SHOWN));
     }
-    let left = if chains::shows_all(facts, asleep[0]) { "no task" } else { "no recorded task" };
+    let shows_all = asleep.iter().all(|stuck| chains::shows_all(facts, stuck));
+    let left = if shows_all { "no task" } else { "no recorded task" };
     let title = format!("{}, and {left} can end the wait", enumerate(&parts));
-    let fix = "find the task that should have sent, notified or called `done`, and check whether it did so too early, ended or blocked";
-    let fix = socket_fix(facts, asleep).map_or_else(|| chains::or_mark(facts, asleep[0], fix), String::from);
+    let fix = match asleep {
+        [only] => shared_advice::for_nil_channel(facts, &only.wait),
+        _ => socket_fix(facts, asleep),
+    };
     let key_event = asleep.iter().map(|stuck| stuck.wait.begin).max().unwrap_or(EventId(0));
     let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, key_event, title, fix);
     asleep.iter().take(MAX_WAITS_SHOWN).for_each(|stuck| add_wait_witnesses(facts, &stuck.wait, None, &mut finding));
@@ -139,34 +146,29 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     finding
 }
 
-/// The advice for a standstill in which a task waits for a connection.
-fn socket_fix(facts: &Facts<'_>, asleep: &[&Stuck]) -> Option<&'static str> {
+/// The advice for a standstill in which both ends of a connection wait. It is empty for any other.
+fn socket_fix(facts: &Facts<'_>, asleep: &[&Stuck]) -> &'static str {
     let awaited: FxHashSet<WaitOn> = asleep.iter().map(|stuck| stuck.wait.on).collect();
     let mut opposed = asleep.iter().filter_map(|stuck| facts.sockets().opposite(stuck.wait.on));
     match opposed.find(|on| awaited.contains(on)) {
         Some(WaitOn::Channel { sends: true, .. }) => {
-            Some("both ends of a connection write and its buffers are full: read in another task while writing")
+            "both ends of a connection write and its buffers are full: read in another task while writing"
         }
-        Some(_) => Some("both ends of a connection read: check which one should write, flush or close first"),
-        None => asleep
-            .iter()
-            .all(|stuck| facts.sockets().of(stuck.wait.on).is_some())
-            .then_some("find the task that should have used or closed the other end of the socket, or set a deadline"),
+        Some(_) => "both ends of a connection read: check which one should write, flush or close first",
+        None => "",
     }
 }
 
 /// Reports a task whose wait chain ends at an async task that has no waker.
 fn blocked_by_lost_waker(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
-    let fix = "fix the future at the end of the wait chain, which returns `Pending` without storing a waker";
-    let mut finding = chained(facts, stuck, Class::Happened, stuck.wait.begin, fix);
+    let mut finding = chained(facts, stuck, Class::Happened, stuck.wait.begin);
     finding.suffers = vec![(Object::Task(forsaken), stuck.wait.begin)];
     finding
 }
 
 /// Reports a task whose wait chain ends in a global deadlock.
 fn blocked_by_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
-    let fix = "fix the hang at the end of the wait chain";
-    let mut finding = chained(facts, stuck, chains::class_if_hung(facts, stuck), stuck.wait.begin, fix);
+    let mut finding = chained(facts, stuck, chains::class_if_hung(facts, stuck), stuck.wait.begin);
     let last = facts.wait_graph().end(stuck.wait.task).map(|(last, _)| last.wait.task);
     finding.suffers = last.into_iter().map(|task| (Object::Task(task), stuck.wait.begin)).collect();
     finding
@@ -176,12 +178,8 @@ fn blocked_by_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
 fn blocked_by_ended_holder(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) -> Finding {
     let words = Words(facts.trace());
     let end = facts.trace().lifetime(holder).end;
-    let fix = format!(
-        "release the lock on every exit path of {}; use a guard in Rust, or defer in Go",
-        words.author(acquire)
-    );
     let class = chains::class_if_hung(facts, stuck);
-    let mut finding = chained(facts, stuck, class, end.unwrap_or(acquire), &fix);
+    let mut finding = chained(facts, stuck, class, end.unwrap_or(acquire));
     finding.witness(acquire, words.taking(facts, acquire));
     if let Some(end) = end {
         finding.witness(end, format!("{} ends without releasing it", words.author(end)));
@@ -193,8 +191,7 @@ fn blocked_by_ended_holder(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acq
 
 /// Reports a task that was still blocked when the program ended, with no proof that it hangs.
 fn waiting(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
-    let fix = "if the task should finish before the program exits, find what should have woken it; otherwise mark it as a daemon";
-    let mut finding = chained(facts, stuck, Class::Suspected, stuck.wait.begin, fix);
+    let mut finding = chained(facts, stuck, Class::Suspected, stuck.wait.begin);
     let last = facts.wait_graph().end(stuck.wait.task).filter(|(_, waits)| *waits > 1);
     // Link only to the holds at the two ends of the chain. The tasks in between have their own findings, and listing
     // all holds of all chains would be quadratic.
@@ -206,7 +203,7 @@ fn waiting(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     finding
 }
 
-fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId, fix: &str) -> Finding {
+fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId) -> Finding {
     let wait = &stuck.wait;
     let sure = match class {
         Class::Happened => "is blocked forever",
@@ -218,7 +215,7 @@ fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId, fix: &
         Words(facts.trace()).waiter(wait),
         chains::chain(facts, facts.wait_graph(), wait.task)
     );
-    let mut finding = Finding::new(class, Nature::Violation, wait.begin.max(root), title, fix);
+    let mut finding = Finding::new(class, Nature::Violation, wait.begin.max(root), title, "");
     add_wait_witnesses(facts, wait, stuck.via, &mut finding);
     // Show the wait of the blocking task. The title describes the rest of the chain, and cycles have their own
     // findings.

@@ -190,8 +190,7 @@ fn poller(event: Event<'_>) -> Option<TaskId> {
 fn passed_over(facts: &Facts<'_>, ready: &Ready, other: TaskId, rounds: u64) -> Finding {
     let words = Words(facts.trace());
     let since = format!("although its thread has since polled {} {rounds} times", words.task(other));
-    let fix = "keep driving its `LocalSet` or executor until all tasks finish";
-    finding_for(facts, ready, &since, fix)
+    finding_for(facts, ready, &since, "")
 }
 
 /// The fix for a thread that has left its runtime.

@@ -114,12 +114,11 @@ fn report(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Fi
         "{who} runs for {lived_on} after its peer was killed and {sleeps_or_waits} {} more times{until}",
         sleeps.len()
     );
-    let fix = "check in every iteration whether the peer was killed, and return if so";
     // A tester disconnects the peers that it kills, so there the task only wastes time.
     let has_tester = gaps::written(facts, &[Kind::Role]) || trace.source(trace.event(first).source()).is_go();
     let is_tested = trace.event(first).test().is_some() && has_tester;
     let nature = if is_tested { Nature::Habit } else { Nature::Violation };
-    let mut finding = Finding::new(Class::Happened, nature, first, title, fix);
+    let mut finding = Finding::new(Class::Happened, nature, first, title, "");
     let killed = trace.event(first).peer().map_or_else(|| "its peer".into(), |peer| words.peer(peer));
     finding.witness(stop.event, format!("{killed} is killed"));
     finding.witness(first, format!("{who} {sleeps_or_waits} after the kill"));

@@ -33,8 +33,8 @@ that it was handling get no reply, and its waiters are never notified.",
 Then, in every other task:
   self.state.lock().unwrap()            // panics: PoisonError",
         how_to_fix: "\
-Fix the first panic; the others are its consequences. Return an error instead of unwrapping external input. Join tasks \
-and check their results.",
+Fix the first panic; the others are its consequences. Check the values used at its line, and where they came from. \
+Return an error instead of unwrapping external input. Join tasks and check their results.",
         trace: include_str!("examples/task_panicked.txt"),
     },
     needs: &[Need::Holds, Need::Rpcs, Need::WaitGraph],
@@ -184,12 +184,7 @@ fn report(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Obje
         survivor.map_or_else(String::new, |joined| format!("; {} joined it and continued", words.author(joined)));
     let last = if panic.is_last_word { " at the end of the trace" } else { "" };
     let title = format!("{who} {panicked}{last}{message}{it}{seen}");
-    let place = trace.event(key_event).src().map_or_else(String::new, |src| format!(" at {src}"));
-    let fix = match is_go {
-        true => format!("check the values used{place}, and where they came from"),
-        false => format!("fix the panic{place}; for invalid external input, return an error instead"),
-    };
-    let mut finding = Finding::new(class, Nature::Violation, key_event, title, fix);
+    let mut finding = Finding::new(class, Nature::Violation, key_event, title, "");
     for (hold, found) in &left.poisoned {
         finding.witness(hold.acquire, words.taking(facts, hold.acquire));
         let lock = words.lock(facts, hold.lock, trace.event(*found).peer());
