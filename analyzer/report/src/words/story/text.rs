@@ -116,6 +116,9 @@ pub(super) fn fields(event: Event<'_>) -> String {
         "leader_commit" => Some(format!("leaderCommit {value}")),
         "last_index" => Some(format!("{last}Index {value}")),
         "last_term" => Some(format!("{last}Term {value}")),
+        "limit" if let Some(ns) = event.field(field).filter(|_| event.kind() == Some(Kind::RpcSend)) => {
+            Some(format!("time limit {}", roughly(ns)))
+        }
         "count" => entries(event),
         "granted" | "success" => answer(event).map(str::to_owned),
         _ => Some(format!("{field} {}", safe(&text, 24))),
