@@ -208,10 +208,25 @@ pub struct FindingNote {
     pub witnesses: Vec<WitnessNote>,
     /// The ids of the findings that caused it.
     pub caused_by: Vec<String>,
-    /// The suggested fix.
+    /// The suggested fix. Empty unless the trace shows the premise of some advice.
     pub fix: String,
     /// For a prediction, the interleaving that triggers the bug: all events up to these, in trace order.
     pub schedule: Vec<u32>,
+}
+
+// The fields of a finding are a released interface that cannot grow, so its `fix` also carries these two facts.
+impl FindingNote {
+    /// Whether it shows a failure that nothing in the trace explains.
+    #[doc(hidden, alias = "internal")]
+    pub fn is_cause_unknown(&self) -> bool {
+        self.fix.starts_with(crate::diagnose::finding::CAUSE_UNKNOWN)
+    }
+
+    /// Whether it shows that a snapshot and an entry have reached a service out of order.
+    #[doc(hidden, alias = "internal")]
+    pub fn is_misordered_delivery(&self) -> bool {
+        self.fix == crate::diagnose::finding::DELIVER_IN_ORDER
+    }
 }
 
 /// A witness: an event that is evidence for a finding.
@@ -370,7 +385,7 @@ impl Report {
         let groups = self.groups();
         let first = groups.chunk_by(|_, next| next.depth > 0).next().unwrap_or_default();
         let mut bug = first.iter().map(|group| &self.findings[group.shown]).peekable();
-        let proven = bug.peek().copied().filter(|it| !it.fix.starts_with(crate::diagnose::finding::CAUSE_UNKNOWN));
+        let proven = bug.peek().copied().filter(|it| !it.is_cause_unknown());
         let others = groups.iter().filter(|group| group.depth == 0 && !group.is_unrelated);
         let others = others.map(|group| &self.findings[group.shown]);
         let others = others.filter(|it| proven.is_some() && !values::is_symptom(it));

@@ -14,7 +14,7 @@ use super::{Detail, FindingNote, Format, Group, Report};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::{CUT_OFF, LOG_ENDS, STOPPED};
 use crate::detect::registry;
-use crate::diagnose::finding::{CAUSE_UNKNOWN, TASK_PANICKED};
+use crate::diagnose::finding::TASK_PANICKED;
 use crate::text::count;
 
 /// The width at which paragraphs are wrapped.
@@ -128,7 +128,7 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
         Some(first) => {
             let is_only_bug = groups[1..].iter().all(|group| group.depth > 0 || is_side_finding(report, groups, group));
             let bug = &groups[..=groups[1..].iter().take_while(|group| group.depth > 0).count()];
-            let unknown = if first.fix.starts_with(CAUSE_UNKNOWN) { " (cause unknown)" } else { "" };
+            let unknown = if first.is_cause_unknown() { " (cause unknown)" } else { "" };
             let is_root = is_only_bug && bug.iter().any(|it| is_cause(report, it)) && unknown.is_empty();
             let label = if is_root { "root cause" } else { "first" };
             let is_other_error = |it: &&Group| it.is_unrelated && report.findings[it.shown].severity == Severity::Error;

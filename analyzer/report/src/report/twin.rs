@@ -19,7 +19,6 @@ use super::style::{Ink, Pen};
 use super::text::{MAX_TITLE, WIDTH};
 use super::{Report, Style};
 use crate::detect::finding::Severity;
-use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::model::Trace;
 use crate::read::{self, Error, ProblemKind, Reading};
 
@@ -38,7 +37,7 @@ pub struct Flaky {
 
 /// Removes the advice for a failure of unknown cause from `report`.
 pub fn remove_unknown_cause(report: &mut Report) {
-    report.findings.iter_mut().filter(|it| it.fix.starts_with(CAUSE_UNKNOWN)).for_each(|it| it.fix.clear());
+    report.findings.iter_mut().filter(|it| it.is_cause_unknown()).for_each(|it| it.fix.clear());
 }
 
 impl Flaky {

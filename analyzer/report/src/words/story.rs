@@ -23,7 +23,6 @@ pub(crate) use self::lanes::{Lanes, Owner};
 use self::select::Selection;
 pub(crate) use self::select::witnesses;
 use super::plumbing::Plumbing;
-use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, TaskId};
 use crate::report::twin::Cause;
@@ -202,7 +201,7 @@ impl<'a, 't> Stories<'a, 't> {
                 Some(number) => report.findings[index].witnesses[number - 1].lead_up = std::mem::take(&mut lines),
                 None if matches!(step.kind, StepKind::Consequence | StepKind::Statement) => {}
                 // The witnesses of a failure without a cause already are its context.
-                None if step.kind == StepKind::Context && report.findings[index].fix.starts_with(CAUSE_UNKNOWN) => {}
+                None if step.kind == StepKind::Context && report.findings[index].is_cause_unknown() => {}
                 None => lines.push(step.sentence()),
             }
         }

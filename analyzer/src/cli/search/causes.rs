@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::impact::Impact;
 use super::summary::{Found, Summary, Test};
 use crate::detect::registry;
-use crate::diagnose::finding::{DELIVER_IN_ORDER, TEST_FAILED};
+use crate::diagnose::finding::TEST_FAILED;
 use crate::engine::bugs::Group;
 use crate::engine::{Verdict, identity, schedules};
 use crate::explore::schedule::Sources;
@@ -85,7 +85,7 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let verdict = &found.run.verdict;
         let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
         let finding = finding.map(|(report, index)| &report.findings[index]);
-        let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery);
+        let delivery = finding.filter(|it| it.is_misordered_delivery()).map(|_| Key::Delivery);
         let own_rule = finding.filter(|it| registry::find(it.detector).is_none());
         let own_rule = own_rule.into_iter().flat_map(|it| {
             let lines = it.witnesses.iter().filter_map(|witness| witness.src.as_deref());

@@ -13,7 +13,7 @@ use super::{Question, Replay, links};
 use crate::course::{self, Symptom};
 use crate::detect::finding::{Class, Severity, TEST_FAILED};
 use crate::detect::registry;
-use crate::diagnose::finding::{CAUSE_UNKNOWN, TASK_PANICKED};
+use crate::diagnose::finding::TASK_PANICKED;
 use crate::diagnose::request::{self, FailedRequest, Trouble};
 use crate::facts::Facts;
 use crate::facts::trace::failures::is_failed_assertion;
@@ -33,14 +33,14 @@ pub fn is_symptom(finding: &FindingNote) -> bool {
     finding.severity != Severity::Error
         || [TEST_FAILED, TASK_PANICKED].contains(&finding.detector)
         || finding.class != Class::Happened
-        || finding.fix.starts_with(CAUSE_UNKNOWN)
+        || finding.is_cause_unknown()
 }
 
 impl FindingNote {
     /// Whether it shows that something went wrong, but not where. A wrong history only has the lines of the clients' calls.
     #[doc(hidden)]
     pub fn blames_no_line(&self) -> bool {
-        self.fix.starts_with(CAUSE_UNKNOWN)
+        self.is_cause_unknown()
             || self.detector == TEST_FAILED && self.caused_by.is_empty()
             || self.responsible().is_some_and(|it| it.kind == Kind::OpReturn.name())
     }
@@ -123,7 +123,7 @@ fn in_helper(search: &Search<'_>, failure: Event<'_>, step: Number) -> Option<Nu
 fn follow_witnesses(search: &mut Search<'_>, (trace, first): (&Trace, &FindingNote), moment: Number) {
     let (log, trail) = (search.log, Trail::default());
     let step_of = |event| links::cause_of(log, trace.event(event)).filter(|step| *step < moment);
-    for witness in first.witnesses.iter().rev().filter(|_| !first.fix.starts_with(CAUSE_UNKNOWN)) {
+    for witness in first.witnesses.iter().rev().filter(|_| !first.is_cause_unknown()) {
         let is_operation = matches!(trace.event(EventId(witness.event)).kind(), Some(Kind::OpCall | Kind::OpReturn));
         if let Some(step) = step_of(EventId(witness.event)).filter(|step| !is_operation && !search.is_tester(*step)) {
             search.follow_early_exit(step, trail.plus(costs::EARLY_EXIT));
