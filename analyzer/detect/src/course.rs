@@ -4,11 +4,13 @@
 //! what its failure messages mean, and which of its assertions assume timing. Keeping this in one module lets all parts
 //! of the analyzer agree on it.
 
+mod checks;
 mod messages;
 mod timing;
 
 use peerscope_format::vocabulary::Kind;
 
+pub(crate) use self::checks::Check;
 pub use self::messages::{Symptom, classify};
 pub(crate) use self::messages::{number_after, numbers_after};
 pub use self::timing::{assumes_instant_kill, assumes_timing};

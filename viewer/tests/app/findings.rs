@@ -85,10 +85,3 @@ fn a_bug_without_a_link_to_the_failure_is_not_called_its_root_cause() {
     assert!(shows(&viewer, "no link to the failure") && shows(&viewer, "which led to"));
     assert!(!shows(&viewer, "root cause"));
 }
-
-#[test]
-fn advice_does_not_refer_to_the_layout_of_the_text_report() {
-    let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/../samples/tests/reports/raft-timer-reset.buggy.jsonl");
-    let viewer = Viewer::open(&[trace.as_ref()], Some(At::Finding("test-failed/1".into())));
-    assert!(shows(&viewer, "start at the last requests") && !shows(&viewer, "above"));
-}

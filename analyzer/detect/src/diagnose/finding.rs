@@ -13,8 +13,13 @@ pub const TEST_FAILED: &str = "test-failed";
 /// How the fix of a failed test begins if no finding explains it.
 pub const CAUSE_UNKNOWN: &str = "cause unknown";
 /// The fix for every way in which snapshots and entries can reach a service out of order. They are one bug.
-pub const DELIVER_IN_ORDER: &str = "deliver snapshots and entries from one task, which chooses each message under \
-    the lock: a snapshot only if it ends after lastApplied, and then the entry after it (section 7)";
+pub const DELIVER_IN_ORDER: &str = "deliver snapshots and entries in the order in which they are chosen under the \
+    lock: a snapshot only if it ends after lastApplied, and then the entry after it (section 7)";
+
+/// The fix of a finding whose cause is unknown. `fact` is what the trace does show, and may be empty.
+pub(crate) fn cause_unknown(fact: &str) -> String {
+    if fact.is_empty() { CAUSE_UNKNOWN.into() } else { format!("{CAUSE_UNKNOWN}; {fact}") }
+}
 
 /// The detector that reports a panic.
 pub const TASK_PANICKED: &str = "task-panicked";
@@ -162,7 +167,7 @@ pub struct Finding {
     pub term: Option<Term>,
     /// The events that prove it, in causal order.
     pub witnesses: Vec<Witness>,
-    /// What to change.
+    /// What to change. Empty unless the trace shows the premise of some advice.
     pub fix: String,
     /// The objects that this bug affects from its key event on, such as a lock hold that it never releases. Read it
     /// with [`Finding::affects`].

@@ -9,7 +9,8 @@ use super::Linked;
 use super::explain::NEEDS_RESTART;
 use super::finding::{DELIVER_IN_ORDER, Severity, TASK_PANICKED, TEST_FAILED};
 use super::steps::STACK_TOPIC;
-use crate::course;
+use crate::course::{self, Check};
+use crate::facts::Facts;
 use crate::model::{Event, EventId, Trace};
 
 fn is_in_scenario(trace: &Trace, linked: &Linked) -> bool {
@@ -24,31 +25,24 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
     }
 }
 
-/// The checks of our drivers that imply a fix, by a phrase of their message. The first match decides.
-const FIXES: [(&str, &str); 7] = [
-    ("its first write erases it", "read the snapshot from the persister in Make, and pass it to every later write"),
-    ("CondInstallSnapshot", "make CondInstallSnapshot return false unless the snapshot ends after commitIndex"),
-    (
-        "Start has returned",
-        "return the index of the new entry in the whole log, from the critical section that appends it",
-    ),
-    (
-        "persists a log that begins",
-        "save the trimmed log and its snapshot in one write, and keep that snapshot in later writes until a newer one comes",
-    ),
-    (
-        "as that of index",
-        "read a snapshot's bytes and its index in one critical section, both for InstallSnapshot and for the ApplyMsg",
-    ),
-    ("the snapshot of index", DELIVER_IN_ORDER),
-    (" after index ", "send each committed entry to the service once, in the order of the log, and all from one task"),
-];
-
-pub(super) fn advise(trace: &Trace, all: &mut [Linked]) {
+/// Adds the advice that follows from a failed check of our drivers.
+pub(super) fn advise(facts: &Facts<'_>, all: &mut [Linked]) {
+    let trace = facts.trace();
     for Linked { finding, .. } in all.iter_mut().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it)) {
-        if let Some((_, fix)) = FIXES.iter().find(|(phrase, _)| finding.title.contains(phrase)) {
-            finding.fix = (*fix).into();
-        }
+        let failed_at = finding.affected_by().first().map(|(_, event)| *event);
+        let failure = facts.failures().iter().find(|it| Some(it.event) == failed_at);
+        let fix = match failure.and_then(|it| Check::of(it.message)) {
+            Some(Check::ErasedSnapshot) => {
+                "read the snapshot from the persister in Make, and pass it to every later write"
+            }
+            Some(Check::TornWrite) => {
+                "save the trimmed log and its snapshot in one write, and keep that snapshot in later writes until a newer \
+                 one comes"
+            }
+            Some(Check::SnapshotOrder) => DELIVER_IN_ORDER,
+            None => continue,
+        };
+        finding.fix = fix.into();
     }
 }
 

@@ -1,8 +1,7 @@
 //! Adds context to the report of a test failure, so that the user knows where to start debugging.
 //!
-//! If no detected bug explains the failure, this lists the last relevant events, such as the votes of a disputed term,
-//! with a hint. For a panic, it adds the callers, the message that was being handled and the bounds of the peer's Raft
-//! log.
+//! If no detected bug explains the failure, this lists the last relevant events, such as the votes of a disputed term.
+//! For a panic, it adds the callers, the message that was being handled and the bounds of the peer's Raft log.
 //!
 //! The number of events in each list is a judgement. It aims to show one complete instance of the failed step. Fewer
 //! would cut that step off, and many more would bury it.
@@ -17,31 +16,13 @@ use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
 use crate::describe::Words;
 use crate::describe::constants::message_fields;
-use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding, Witness};
+use crate::diagnose::finding::{Finding, Witness, cause_unknown};
 use crate::facts::Facts;
 use crate::model::{Event, PeerId};
 use crate::text::duration;
 
 /// The topic of the log events that follow a panic, one for each caller.
 pub(super) const STACK_TOPIC: &str = "stack";
-
-/// The fixes for the Go panics whose message implies one.
-const PANIC_FIXES: [(&str, &str); 2] = [
-    ("nlock of unlocked", "unlock exactly once on every path, counting deferred unlocks"),
-    (
-        "assignment to entry in nil map",
-        "create the map with make before writing to it, also after decoding or copying its owner",
-    ),
-];
-
-/// The same for panics that come from gob in a lab, but can have other causes elsewhere.
-const LAB_PANIC_FIXES: [(&str, &str); 2] = [
-    ("type not registered for interface", "register this type with labgob.Register when the server starts"),
-    (
-        "interface conversion",
-        "assert the type that was submitted; gob decodes a pointer as the type that was registered",
-    ),
-];
 
 fn is(event: Event<'_>, kinds: &[Kind]) -> bool {
     event.kind().is_some_and(|kind| kinds.contains(&kind))
@@ -80,6 +61,8 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
     text.extend(event.term().map(|term| format!(" in term {term}")));
     let mut fields = message_fields(event);
     fields.retain(|(name, _)| !matches!(*name, "rpc" | "method" | "model" | "via"));
+    // The time limit of a call is no part of its request.
+    fields.retain(|(name, _)| *name != "limit" || !is(event, &[Kind::RpcSend]));
     for (number, (name, mut value)) in fields.into_iter().enumerate() {
         if let Some((cut, _)) = value.char_indices().nth(MAX_VALUE) {
             value.replace_range(cut.., "...");
@@ -99,8 +82,8 @@ fn add(finding: &mut Finding, witnesses: impl IntoIterator<Item = Witness>) {
     finding.witnesses.sort_by_key(|witness| witness.event);
 }
 
-/// Adds the events that led to the failure, and a hint, to a `test-failed` finding that has no cause. The hint claims
-/// only what the added events show.
+/// Adds the events that concern the failure to a `test-failed` finding that has no cause, and says which step of Raft
+/// was stalled, if one was.
 pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, finding: &mut Finding) {
     let facts = failure.facts;
     let of_peer = |event: Event<'_>| failure.peer().is_none_or(|peer| event.peer() == Some(peer));
@@ -110,64 +93,48 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     {
         return show_request(failure, request, finding);
     }
-    let (events, hint) = match (failure.symptom, stall) {
-        _ if !waits.roots.is_empty() && !awaits_client(failure) => {
-            (Vec::new(), "start at the task that the others wait for".to_owned())
+    // The test waits for a blocked task, so the steps of Raft do not matter.
+    let is_blocked = !waits.roots.is_empty() && !awaits_client(failure);
+    let mut fact = std::mem::take(&mut finding.fix);
+    let events = match (failure.symptom, stall) {
+        _ if is_blocked => Vec::new(),
+        (_, Some(stall)) => {
+            fact = describe_stall(failure, stall);
+            last_attempt(failure, extents, stall)
         }
-        (_, Some(stall)) => stalled(failure, extents, stall),
         (Symptom::Divergence, _) if failure.index().is_some() => {
             let index = failure.index().unwrap_or(0);
             let touches = |event| extents.indexes(event).is_some_and(|(first, last)| (first..=last).contains(&index));
             // Nine events cover the append, commit and apply of the entry on three peers.
-            let events =
-                failure.latest(9, |event| is(event, &[Kind::LogAppend, Kind::Commit, Kind::Apply]) && touches(event));
-            (events, format!("follow entry {index} from its append to its apply on each peer"))
+            failure.latest(9, |event| is(event, &[Kind::LogAppend, Kind::Commit, Kind::Apply]) && touches(event))
         }
         (Symptom::ApplyOrder | Symptom::Divergence, _) => {
             let kinds = [Kind::PeerStart, Kind::Snapshot, Kind::Commit, Kind::Apply];
             // Six events cover a restart and a snapshot, with the commits and applies around them.
-            let events = failure.latest(6, |event| is(event, &kinds) && of_peer(event));
-            (events, "start at the last commits, applies, snapshots and restarts, listed here".into())
+            failure.latest(6, |event| is(event, &kinds) && of_peer(event))
         }
         (Symptom::WrongLeader, _) => {
             let terms = failure.terms();
             let in_term = |event: Event<'_>| event.term().is_some_and(|term| terms.contains(&term.0));
             // Eight events cover about one election in a small cluster: the votes and the role changes.
-            let events = failure.latest(8, |event| is(event, &[Kind::Role, Kind::Vote]) && in_term(event));
-            (events, "start at the last votes and role changes of that term, listed here".into())
+            failure.latest(8, |event| is(event, &[Kind::Role, Kind::Vote]) && in_term(event))
         }
         (Symptom::Size, _) => {
             // Two of each kind, so that the reader can see whether the saved state grows or shrinks.
-            let events = [Kind::Snapshot, Kind::Persist].map(|kind| failure.latest(2, |event| is(event, &[kind])));
-            (events.concat(), "start at the last saved state, listed here".into())
+            [Kind::Snapshot, Kind::Persist].map(|kind| failure.latest(2, |event| is(event, &[kind]))).concat()
         }
         (Symptom::RpcCount, _) => {
             // Six requests cover three rounds to two followers, which is enough to show their rate.
-            let events = failure.latest(6, |event| is(event, &[Kind::RpcSend]));
-            (events, "start at the last requests, listed here".into())
+            failure.latest(6, |event| is(event, &[Kind::RpcSend]))
         }
-        (Symptom::NoLeader | Symptom::NoAgreement, _) if facts.coverage().writes(Kind::RpcRecv) => {
-            let has_entries = |event: Event<'_>| is(event, &[Kind::RpcRecv]) && event.field::<u64>("count") > Some(0);
-            let mut requests = failure.latest(1, has_entries);
-            requests.extend(failure.latest(1, |event| is(event, &[Kind::RpcRecv])));
-            let events = requests.into_iter().flat_map(|request| round_trip(failure, request)).collect();
-            (events, "start at the last requests and their replies, listed here".into())
-        }
-        _ => (Vec::new(), String::new()),
-    };
-    let advice = if !events.is_empty() || !waits.roots.is_empty() {
-        hint
-    } else if failure.peers.is_empty() || !facts.trace().has_terms() {
-        std::mem::take(&mut finding.fix)
-    } else {
-        "read the events before the failure".into()
+        _ => Vec::new(),
     };
     add(finding, events.into_iter().map(|event| witness(facts, event)));
     let longest = hang::longest_waits(facts, failure.event);
     finding.witnesses.retain(|known| longest.iter().all(|wait| wait.event != known.event));
     add(finding, longest);
     add_waits(failure, finding);
-    finding.fix = format!("{CAUSE_UNKNOWN}; {advice}");
+    finding.fix = cause_unknown(&fact);
 }
 
 /// Whether the test only waits for a client that is still sending. A lab's test ends its clients with a send, which blocks
@@ -194,7 +161,7 @@ fn show_request(failure: &Failure<'_, '_>, request: FailedRequest, finding: &mut
         Symptom::RemovedGroup => {
             "limit this retry loop, and then read the configuration again: a newer one no longer has that group".into()
         }
-        _ => format!("{CAUSE_UNKNOWN}; {}", request.summary),
+        _ => cause_unknown(&request.summary),
     };
 }
 
@@ -204,17 +171,20 @@ fn add_waits(failure: &Failure<'_, '_>, finding: &mut Finding) {
     add(finding, waits.map(|wait| Witness::new(wait.begin, Words(facts.trace()).waiting(facts, wait))));
 }
 
-/// Returns the send, receive, reply and return events of the RPC that `request` belongs to.
-fn round_trip<'t>(failure: &Failure<'_, 't>, request: Event<'t>) -> Vec<Event<'t>> {
-    let Some(id) = request.field::<u64>("rpc") else { return vec![request] };
-    let steps = [Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::RpcReturn];
-    failure.latest(steps.len(), |event| is(event, &steps) && event.field("rpc") == Some(id))
+/// Returns the request and the reply of the RPC that `received` belongs to, and its return if that is no success.
+fn round_trip<'t>(failure: &Failure<'_, 't>, received: Event<'t>) -> Vec<Event<'t>> {
+    let Some(id) = received.field::<u64>("rpc") else { return vec![received] };
+    let step = |kind| failure.latest(1, |event| is(event, &[kind]) && event.field("rpc") == Some(id)).pop();
+    let reply = step(Kind::RpcReply);
+    // The arrival only repeats the request, unless it is the last that the trace has of the handler.
+    let arrival = reply.is_none().then_some(received);
+    let failed = step(Kind::RpcReturn).filter(|it| it.field("outcome") != Some("ok"));
+    [step(Kind::RpcSend).or(Some(received)), arrival, reply, failed].into_iter().flatten().collect()
 }
 
-/// Returns the events of the last attempt at the stalled step, and a hint that describes the stall.
-fn stalled<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Stall) -> (Vec<Event<'t>>, String) {
+/// Returns the events of the last attempt at the stalled step.
+fn last_attempt<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Stall) -> Vec<Event<'t>> {
     let (trace, index) = (failure.facts.trace(), stall.index);
-    let who = Words(trace).peers(&stall.peers);
     let is_slow = |event: Event<'_>| event.peer().is_some_and(|peer| stall.peers.contains(&peer));
     let by_leader = |event: Event<'_>| event.peer() == stall.leader;
     let caller = |event: Event<'_>| -> Option<PeerId> { trace.peer_of(event, event.field("from")?) };
@@ -237,17 +207,20 @@ fn stalled<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Sta
         }
         events.extend(failure.latest(1, |event| is(event, &[Kind::Progress]) && by_leader(event)));
     }
-    let since = trace.event(stall.since);
-    events.push(since);
-    let time = duration::format(elapsed(since, failure.event));
+    events.push(trace.event(stall.since));
+    events
+}
+
+fn describe_stall(failure: &Failure<'_, '_>, stall: &Stall) -> String {
+    let (trace, index) = (failure.facts.trace(), stall.index);
+    let who = Words(trace).peers(&stall.peers);
+    let time = duration::format(elapsed(trace.event(stall.since), failure.event));
     let term_at = |index| failure.facts.logs().at(stall.leader?, failure.event.id())?.slot(index).entry()?.term;
     let last_term = stall.leader.and_then(|leader| term_at(failure.states.get(leader).log_end?));
-    let advice = match stall.step {
-        Step::Election => format!("there was no leader among {who} for the last {time}: follow their vote requests"),
+    match stall.step {
+        Step::Election => format!("there was no leader among {who} for the last {time}"),
         Step::Replication => {
-            format!(
-                "entry {index} did not reach {who} in the last {time}: follow the leader's requests and their replies"
-            )
+            format!("entry {index} was not stored on {who} in the last {time}")
         }
         Step::Commit
             if last_term.is_some_and(|term| term.0 < stall.term)
@@ -260,8 +233,7 @@ fn stalled<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Sta
         }
         Step::Commit => format!("entry {index} was stored but not committed on {who} for the last {time}"),
         Step::Apply => format!("entry {index} was committed but not applied on {who} for the last {time}"),
-    };
-    (events, advice)
+    }
 }
 
 /// Adds a panic's callers, the input that its task was handling and, for an index out of range, its peer's log bounds.
@@ -270,17 +242,12 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
     let Some(events) = panic.task().map(|task| trace.task_events(task)) else { return };
     let frames =
         events.after(panic.id()).iter().map(|id| trace.event(id)).take_while(|it| it.topic() == Some(STACK_TOPIC));
-    let caller = |frame: Event<'_>| Witness::new(frame.id(), frame.field::<&str>("msg").unwrap_or_default());
-    add(
-        finding,
-        frames.filter(|frame| !(failure.is_lab && frame.src().is_some_and(course::is_tester_file))).map(caller),
-    );
-    if let Some((_, fix)) = PANIC_FIXES
-        .iter()
-        .chain(LAB_PANIC_FIXES.iter().filter(|_| failure.is_lab))
-        .find(|(words, _)| failure.message.contains(words))
+    add(finding, callers(frames.filter(|it| !(failure.is_lab && it.src().is_some_and(course::is_tester_file)))));
+    if failure.is_lab
+        && trace.source(panic.source()).is_go()
+        && let Some(fix) = fix_for_gob(failure.message)
     {
-        finding.fix = (*fix).into();
+        finding.fix = fix.into();
     }
     if failure.message.contains("nlock of unlocked") {
         let release = failure.latest(1, |event| is(event, &[Kind::LockRelease]) && event.task() == panic.task());
@@ -288,7 +255,7 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
     }
     let Some(peer) = panic.peer() else { return };
     let is_own = |event: Event<'_>| event.peer() == Some(peer) && event.incarnation() == panic.incarnation();
-    let applied = failure.latest(1, |event| is(event, &[Kind::Apply]) && is_own(event));
+    let applied = failure.latest(1, |event| is(event, &[Kind::Apply]) && !event.restored() && is_own(event));
     let mut inputs = failure.input();
     let is_handler = !inputs.is_empty();
     // A task that handles no message is probably working on the entry that was just applied. The limit of 100 ms allows
@@ -321,22 +288,112 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
                 format!("{who} restarts from a snapshot up to index {index}, and applies no entry after that"),
             )],
         );
-        finding.fix = format!(
-            "if this reads the log at lastApplied or commitIndex, set both to the snapshot index ({index}) on restart"
-        );
     } else if failure.message.contains("out of") {
         add(finding, [Witness::new(event, format!("the log of {who} now starts after index {index}"))]);
-        finding.fix = format!(
-            "if this indexes the log, first check that the index is after the snapshot ({index}) and not after the last \
-             entry; a snapshot can be taken whenever the lock is released"
-        );
     }
+}
+
+/// Folds the innermost frames of a stack into one step, at the line of the first.
+fn callers<'t>(mut frames: impl Iterator<Item = Event<'t>>) -> Option<Witness> {
+    const MAX_FRAMES: usize = 3;
+    let text = |frame: Event<'t>| frame.field::<&str>("msg").unwrap_or_default();
+    let first = frames.next()?;
+    let mut step = Witness::new(first.id(), text(first));
+    for frame in frames.take(MAX_FRAMES - 1) {
+        step.text += &format!(", {}", text(frame));
+        step.text.extend(frame.src().map(|line| format!(" at {line}")));
+    }
+    Some(step)
+}
+
+/// The advice for a panic in a Go lab, where commands pass through gob. Go gives a panic no more than its message.
+fn fix_for_gob(message: &str) -> Option<&'static str> {
+    if message.contains("gob: type not registered for interface") {
+        return Some("register this type with labgob.Register when the server starts");
+    }
+    let (_, conversion) = message.split_once("interface conversion: ")?;
+    let (actual, asserted) = conversion.split_once(" is ")?.1.split_once(", not ")?;
+    let differs_by_pointer = actual != asserted && actual.trim_start_matches('*') == asserted.trim_start_matches('*');
+    differs_by_pointer
+        .then_some("submit, register and assert the same type: gob decodes a command as the registered one")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::diagnose::finding::TASK_PANICKED;
+    use crate::test_support::fixture::detect_all;
     use crate::testing::trace_from_jsonl;
+
+    /// The finding of a lab in `language` whose peer panics with `message`, five calls deep.
+    fn panic_of(language: &str, message: &str) -> Finding {
+        let frames = (1..5).map(|it| {
+            format!(r#"{{"ts":3,"peer":0,"task":2,"kind":"log","topic":"stack","msg":"called from f{it}","src":"a.go:{it}"}}"#)
+        });
+        let trace = trace_from_jsonl(&format!(
+            r#"{{"peerscope":1,"unit":"ns","meta":{{"language":"{language}","lab":true}}}}
+            {{"ts":2,"peer":0,"task":2,"kind":"log","topic":"panic","msg":"{message}","src":"a.go:9"}}
+            {}
+            {{"ts":4,"peer":0,"task":2,"kind":"task.end","how":"panic: {message}"}}
+            {{"ts":5,"task":1,"kind":"test.end","verdict":"fail"}}"#,
+            Vec::from_iter(frames).join("\n")
+        ));
+        let found = detect_all(&trace, &[]).findings;
+        found.into_iter().find(|it| it.detector == TASK_PANICKED).unwrap().finding
+    }
+
+    #[test]
+    fn the_first_three_callers_are_one_step() {
+        let steps = panic_of("go", "no").witnesses.into_iter().map(|it| it.text).filter(|it| it.starts_with("called"));
+        assert_eq!(Vec::from_iter(steps), ["called from f1, called from f2 at a.go:2, called from f3 at a.go:3"]);
+    }
+
+    #[test]
+    fn advice_about_gob_needs_go_and_a_panic_that_gob_explains() {
+        let unregistered = "gob: type not registered for interface: kv.Op";
+        for (language, message, is_advised) in [
+            ("go", unregistered, true),
+            ("rust", unregistered, false),
+            ("go", "interface conversion: interface {} is kv.Op, not *kv.Op", true),
+            ("go", "interface conversion: interface {} is nil, not kv.Op", false),
+        ] {
+            assert_eq!(panic_of(language, message).fix.contains("gob"), is_advised, "{language}: {message}");
+        }
+    }
+
+    /// The finding of a test that fails with `message` after one successful heartbeat.
+    fn failure_of(test: &str, message: &str) -> Finding {
+        let trace = trace_from_jsonl(&format!(
+            r#"{{"ts":1,"test":"{test}","peer":0,"term":1,"kind":"role","role":"leader"}}
+            {{"ts":2,"test":"{test}","peer":0,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":1}}
+            {{"ts":3,"test":"{test}","peer":1,"kind":"rpc.recv","rpc":1,"method":"AppendEntries","from":0}}
+            {{"ts":4,"test":"{test}","peer":1,"kind":"rpc.reply","rpc":1,"success":true}}
+            {{"ts":5,"test":"{test}","kind":"test.end","verdict":"fail","why":"{message}"}}"#
+        ));
+        detect_all(&trace, &[]).findings.remove(0).finding
+    }
+
+    #[test]
+    fn an_unexplained_failure_has_neither_advice_nor_healthy_traffic() {
+        let finding = failure_of("t", "failed to reach agreement");
+        assert_eq!(finding.fix, "cause unknown");
+        assert!(finding.witnesses.iter().all(|it| !it.text.contains("AppendEntries")), "{:?}", finding.witnesses);
+    }
+
+    #[test]
+    fn only_some_checks_of_a_scenario_imply_advice() {
+        let torn = "peer 0 persists a log that begins after index 9 together with no snapshot";
+        let erased = "peer 0 restarts with a snapshot up to index 9, and its first write erases it";
+        for (test, message, fix) in [
+            (course::SCENARIO_TEST, torn, "save the trimmed log"),
+            (course::SCENARIO_TEST, erased, "read the snapshot"),
+            (course::SCENARIO_TEST, "peer 0 applies index 3 after the snapshot of index 9", "deliver snapshots"),
+            (course::SCENARIO_TEST, "peer 0 applies index 3 after index 1", "cause unknown"),
+            ("t", torn, "cause unknown"),
+        ] {
+            assert!(failure_of(test, message).fix.starts_with(fix), "{test}: {message}");
+        }
+    }
 
     #[test]
     fn a_snapshot_is_described_by_its_origin() {

@@ -109,7 +109,10 @@ fn findings(detector: &str, events: &[Value]) -> Vec<String> {
     let verdict = detect::run(&Facts::new(&trace, &[]), &Thresholds::default(), |it| it.name == detector);
     let found = verdict.findings.iter().map(|linked| &linked.finding);
     let src = |event| trace.event(event).src().unwrap_or("?");
-    found.map(|it| format!("{}: {}; {} at {}", it.severity().name(), it.title, it.fix, src(it.key_event()))).collect()
+    let fix = |fix: &str| if fix.is_empty() { "no fix".to_owned() } else { fix.to_owned() };
+    found
+        .map(|it| format!("{}: {}; {} at {}", it.severity().name(), it.title, fix(&it.fix), src(it.key_event())))
+        .collect()
 }
 
 /// Asserts that `detector` reports nothing if `expected` is empty, and otherwise one finding that contains all of it.

@@ -111,8 +111,7 @@ mod tests {
             String::from_utf8(out).unwrap()
         };
         let text = written(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
-        for part in ["### error `double-vote` at `lib.rs:1`", "```rust\n>    1  //! Turns", "votes for peer 1", "fix: "]
-        {
+        for part in ["### error `double-vote` at `lib.rs:1`", "```rust\n>    1  //! Turns", "votes for peer 1"] {
             assert!(text.contains(part), "{text}");
         }
         assert!(!written(root.path()).contains("```rust"));

@@ -52,7 +52,7 @@ fn an_earlier_error_off_the_path_leaves_the_cause_unknown() {
     let text = text(&report);
     for part in [
         "(cause unknown)",
-        "entry 1 did not reach peers 1 and 2",
+        "entry 1 was not stored on peers 1 and 2",
         "count=0",
         "also found, with no proven link to the failure",
         "2 votes for peer 1 in term 1",
@@ -135,7 +135,7 @@ fn an_entry_that_is_under_way_when_the_run_is_stopped_is_no_hint() {
         text(&check(&events, "test timed out", &[]))
     };
     let (stalled, flowing) = (text(5), text(4_999_000_000));
-    assert!(stalled.contains("entry 1 did not reach"), "{stalled}");
+    assert!(stalled.contains("entry 1 was not stored on"), "{stalled}");
     assert!(!flowing.contains("entry 1") && flowing.contains("Get has not returned after 2 s"), "{flowing}");
     assert!(flowing.contains("Err="), "{flowing}");
 }
@@ -144,8 +144,7 @@ fn an_entry_that_is_under_way_when_the_run_is_stopped_is_no_hint() {
 fn a_cluster_without_a_majority_is_no_hint() {
     let events = r#"{"ts":5,"test":"t","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
         {"ts":6,"test":"t","kind":"fault","what":"disconnect","peers":[1,2]}"#;
-    let text = text(&check(events, "one(1) failed to reach agreement", &[]));
-    assert!(text.contains("cause unknown; read the events before the failure"), "{text}");
+    assert_eq!(check(events, "one(1) failed to reach agreement", &[]).findings[0].fix, "cause unknown");
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Detectors that check a recorded run against the rules of the Raft consensus protocol, and the code that they share.
 
+#[cfg(test)]
+mod advice_tests;
 pub(crate) mod election;
 pub(crate) mod elections;
 mod indexes;

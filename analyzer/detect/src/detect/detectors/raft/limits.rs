@@ -26,15 +26,16 @@ pub(super) fn failures<'t>(facts: &Facts<'t>, phrases: &[&str], kinds: &[Kind]) 
 }
 
 /// An error that ends with the failure.
-pub(super) fn error(failure: Event<'_>, event: Event<'_>, title: String, fix: &str) -> Finding {
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, event.id(), title, fix);
+pub(super) fn error(failure: Event<'_>, event: Event<'_>, title: String) -> Finding {
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, event.id(), title, "");
     finding.witness(failure.id(), "the test fails");
     finding.peers.extend(event.peer());
     finding
 }
 
-/// Shows the sleep or timer that the task of `event`, or one that spawned it, last waited for.
-pub(super) fn witness_pause(trace: &Trace, finding: &mut Finding, event: EventId) {
+/// Shows the sleep or timer that the task of `event`, or one that spawned it, last waited for. Returns whether
+/// there is one.
+pub(super) fn witness_pause(trace: &Trace, finding: &mut Finding, event: EventId) -> bool {
     const MAX_SPAWNS: usize = 3;
     const MAX_DISTANCE: usize = 64;
     let spawn = |event: &EventId| trace.lifetime(trace.event(*event).task()?).spawn;
@@ -43,13 +44,16 @@ pub(super) fn witness_pause(trace: &Trace, finding: &mut Finding, event: EventId
         events.unwrap_or_default().iter().rev().take(MAX_DISTANCE).map(|it| trace.event(it))
     });
     let waits = [Kind::Sleep, Kind::TimerFire, Kind::CondWait, Kind::RpcRecv];
-    let Some(wait) = earlier.into_iter().find(|it| it.kind().is_some_and(|kind| waits.contains(&kind))) else { return };
+    let Some(wait) = earlier.into_iter().find(|it| it.kind().is_some_and(|kind| waits.contains(&kind))) else {
+        return false;
+    };
     let actor = Words(trace).actor(wait.id());
     match (wait.kind(), wait.field::<u64>("for")) {
         (Some(Kind::Sleep), Some(ns)) => {
             finding.witness(wait.id(), format!("{actor} sleeps for {}", duration::format(ns)))
         }
         (Some(Kind::TimerFire), _) => finding.witness(wait.id(), format!("a timer of {actor} fires")),
-        _ => {}
+        _ => return false,
     }
+    true
 }

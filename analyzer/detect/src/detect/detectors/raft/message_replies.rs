@@ -105,9 +105,7 @@ fn void(
         }
         _ => format!("{who} acts in term {now} on {method}{from}, sent in term {given}"),
     };
-    let fix = "drop a reply unless its term equals currentTerm and the role is unchanged since the request \
-        (implied by section 5.1)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, used.id(), title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, used.id(), title, "");
     finding.witness(answer, format!("{who} receives {method}{from}, sent in term {given}"));
     let moved = changes.between(peer, EventId(0), used.id());
     let newer = moved.partition_point(|change| trace.event(*change).term() <= Some(given));

@@ -26,8 +26,8 @@ pub(super) fn blame_snapshot_term(facts: &Facts<'_>, finding: &mut Finding, read
         };
         let first = trace.events_with_field(&[Kind::Log], "wrong_term_at").find(|it| value(it) == value(&write));
         let write = first.unwrap_or(write);
-        let fix = "take the term from the snapshot's last entry, before trimming the log or changing its offset; \
-            store, persist and restore it with the snapshot's index (section 7)";
+        let fix = "the snapshot's term is that of its last entry: read it before trimming the log, and keep it \
+            wherever the snapshot's index is kept (section 7)";
         blame(facts, finding, write, fix);
     }
 }
@@ -35,9 +35,7 @@ pub(super) fn blame_snapshot_term(facts: &Facts<'_>, finding: &mut Finding, read
 /// Blames the write that has moved `lastApplied` back to `index`, before the peer of `read` continues from there.
 pub(super) fn blame_rewind(facts: &Facts<'_>, finding: &mut Finding, read: EventId, index: u64) {
     if let Some(write) = last_write(facts, "last_applied", index, read) {
-        let fix = "never decrease lastApplied: the service already has those entries; ignore a snapshot that it has \
-            passed, and compare again after taking the lock (Figure 2, State)";
-        blame(facts, finding, write, fix);
+        blame(facts, finding, write, "");
     }
 }
 

@@ -34,8 +34,12 @@ happen: election, replication, commit or apply.",
         example: "\
 The test submits a command and waits for all peers to apply it. Two of three peers are disconnected, so it times out.",
         how_to_fix: "\
-Fix the root cause if one is listed. Otherwise start at the last progress: without a connected leader, check the election; if log \
-ends differ, replication; if commitIndex lags, the commit rule; if lastApplied lags, the apply loop.",
+Fix the root cause if one is listed. Otherwise start at the last progress: without a connected leader, check the \
+election; if log ends differ, replication; if commitIndex lags, the commit rule; if lastApplied lags, the apply \
+loop. If Start returned another index than the one applied, check that it counts the entries in the snapshot. If a \
+snapshot has the contents of another index, read its bytes and its index in one critical section. If entries are \
+applied out of order, send them all from one task. CondInstallSnapshot must refuse a snapshot that does not end \
+after commitIndex.",
         trace: include_str!("examples/test_failed.txt"),
     },
     needs: &[Need::Roles],
@@ -75,13 +79,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
     let subject = if failure.name.is_empty() { "the run".to_owned() } else { format!("test `{}`", failure.name) };
     let title = format!("{subject} failed{}{message}", if message.is_empty() { "" } else { ": " });
     let progress = last_progress(trace, cluster, failure.event);
-    let fix = match progress {
-        Some(_) => {
-            "read the events after the last progress to see which step did not happen: election, replication, commit or apply"
-        }
-        None if has_dump => "run `peerscope stuck` on this file to see where its goroutines wait",
-        None => "read the events before the failure",
-    };
+    let fix = if has_dump { "run `peerscope stuck` on this file to see where its goroutines wait" } else { "" };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, failure.event, title, fix);
     finding.witnesses.extend(progress);
     let active = || cluster.iter().filter_map(|(peer, state)| Some((*peer, *state, state.changed?)));

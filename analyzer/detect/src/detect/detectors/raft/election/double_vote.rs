@@ -36,7 +36,8 @@ win the same term and append conflicting entries.",
   peer 2, restarted in term 3: has no votedFor, and votes for peer 1",
         how_to_fix: "\
 Grant a vote only if votedFor is null or candidateId (Figure 2, RequestVote, step 2). Clear votedFor only when \
-currentTerm increases. Persist both before replying, and restore both before handling requests (Figure 2, State).",
+currentTerm increases. Persist both before replying, and restore both before handling requests (Figure 2, State). A \
+vote is also forgotten if its file or its directory was not synced before a loss of power.",
         trace: include_str!("examples/double_vote.txt"),
     },
     needs: &[Need::Order, Need::Ballots, Need::Holds],
@@ -156,18 +157,7 @@ fn report(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
     let cleared = facts.ballots().cleared_between(first, second).filter(|at| trace.event(*at).term() == Some(term));
     // A peer that persists nothing forgets its vote anyway.
     let cleared = cleared.filter(|_| !restarted || facts.coverage().peer(first.voter).writes(Kind::Persist));
-    let fix = if restarted && cleared.is_none() {
-        format!(
-            "{voter} must persist votedFor before replying, and restore it before handling requests (Figure 2, State)"
-        )
-    } else if cleared.is_some() {
-        "clear votedFor only when currentTerm increases, not whenever the peer changes its role (Figure 2, State)"
-            .into()
-    } else {
-        "grant a vote only if votedFor is null or candidateId (Figure 2, RequestVote, step 2); clear \
-            votedFor only when currentTerm increases"
-            .into()
-    };
+    let fix = if cleared.is_some() { "clear votedFor only when currentTerm increases (Figure 2, State)" } else { "" };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, cleared.unwrap_or(second.event), title, fix);
     finding.witness(first.event, describe::raft::change_text(trace, first.event));
     if let Some(cleared) = cleared {

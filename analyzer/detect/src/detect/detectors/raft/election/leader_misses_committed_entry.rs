@@ -35,7 +35,8 @@ be lost, even on peers that have applied it.",
         how_to_fix: "\
 Check how the leader was elected and how the entry was committed. Common causes are a vote for a stale log (section \
 5.4.1), votes counted from another term, an entry acknowledged before it was persisted, and an entry of an earlier \
-term committed by counting replicas (section 5.4.2).",
+term committed by counting replicas (section 5.4.2). The voting can also be right, and a restart have lost a log \
+whose file or directory was not synced.",
         trace: include_str!("examples/leader_misses_committed_entry.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances],
@@ -121,9 +122,7 @@ fn report(
     let before = trace.event(committed.at.event).term().map_or_else(String::new, |term| format!(" in term {term}"));
     let has = instead.as_ref().map_or_else(String::new, |instead| format!(": it has {}", name(instead)));
     let title = format!("{leader} leads term {} without {what}, which {committer} committed{before}{has}", claim.term);
-    let fix = "grant a vote only if the candidate's log is at least as up-to-date (Figure 2, RequestVote, step \
-        2), and become leader only with a majority of votes";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, "");
     for entry in entry.iter().chain(&instead) {
         finding.witness(entry.event, writing(words, entry));
     }

@@ -38,7 +38,9 @@ Five peers, two of them partitioned:
   peer 0: counts a duplicate reply, and becomes leader with two of five votes",
         how_to_fix: "\
 Count voters, not replies: keep the set of peers that granted their vote in currentTerm, and clear it for each \
-election. Become leader when it contains a majority of the current configuration (Figure 2, Candidates).",
+election. Become leader when it contains a majority of the current configuration (Figure 2, Candidates). Count a \
+reply only if voteGranted is true. Convert to follower in the critical section that adopts a higher term (Figure 2, \
+All Servers).",
         trace: include_str!("examples/leader_without_majority.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Ballots, Need::Configs, Need::Rpcs, Need::Holds],
@@ -136,19 +138,12 @@ fn report(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
     let words = Words(trace);
     let (leader, term) = (words.peer(claim.peer), claim.term);
     let is_elected = trace.event(claim.event).kind() == Some(Kind::Role);
-    let (title, fix) = if is_elected {
-        let fix = "become leader only with votes from a majority in currentTerm (Figure 2, Candidates); count each \
-            voter once";
-        (format!("{leader} leads term {term} with votes from {minority}"), fix)
+    let title = if is_elected {
+        format!("{leader} leads term {term} with votes from {minority}")
     } else {
-        let title = format!("{leader} remains leader in term {term} without being elected in it");
-        (
-            title,
-            "if a request or reply has term > currentTerm, set currentTerm = term and convert to follower in \
-                the same critical section (Figure 2, All Servers)",
-        )
+        format!("{leader} remains leader in term {term} without being elected in it")
     };
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, "");
     let election = past.election(claim);
     let began = election.candidacy.filter(|_| election.led.is_none()).or(election.led);
     began.into_iter().for_each(|(began, _)| finding.witness(began, describe::raft::change_text(trace, began)));
@@ -163,7 +158,6 @@ fn report(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
         finding
             .witness(reply, format!("{leader} receives voteGranted=false from {}, and counts it", words.peer(voter)));
         finding.title.push_str(": it counts a refused vote");
-        finding.fix = "count a reply only if voteGranted is true (Figure 2, Candidates)".into();
     }
     if let Some((led, _)) = election.led {
         let changes = facts.changes().between(claim.peer, led, claim.event).iter().map(|at| trace.event(*at));

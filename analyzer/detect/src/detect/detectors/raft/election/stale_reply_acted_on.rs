@@ -249,8 +249,10 @@ fn report(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stal
         }
         Stale::Unknown(_) => format!("{peer} acts on {reply}"),
     };
-    let fix = "after receiving the reply and reacquiring the lock, drop the reply unless currentTerm equals the \
-        term of the request and the role is unchanged (implied by section 5.1)";
+    let fix = match stale {
+        Stale::Term { .. } => "keep the term of the request, and drop its reply unless currentTerm still equals it",
+        _ => "",
+    };
     let class = if matches!(stale, Stale::Role { sure: false, .. }) { Class::Suspected } else { Class::Happened };
     let mut finding = Finding::new(class, Nature::Violation, used, title, fix);
     let in_term =

@@ -320,10 +320,8 @@ const MOST_TERMS: usize = 16;
 fn report(facts: &Facts<'_>, (from, earlier): (Term, EventId), (to, later): (Term, EventId)) -> Finding {
     let trace = facts.trace();
     let peer = Words(trace).actor(later);
-    let fix = "set currentTerm = term only if term > currentTerm, in the same critical section as the comparison \
-        (Figure 2, All Servers)";
     let title = format!("currentTerm of {peer} decreases from {from} to {to}");
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, later, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, later, title, "");
     finding.witness(earlier, describe::raft::change_text(trace, earlier));
     finding.witness(later, describe::raft::change_text(trace, later));
     finding.peers.extend(trace.event(later).peer());

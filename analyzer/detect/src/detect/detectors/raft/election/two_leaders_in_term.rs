@@ -110,7 +110,7 @@ fn report(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     let term = claims[0].term;
     let title =
         format!("{} {} claim to lead term {term}", words.peers(&peers), if peers.len() == 2 { "both" } else { "all" });
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, claims[1].event, title, fix(facts, &elections));
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, claims[1].event, title, "");
     let mut evidence = evidence(facts, past.changes, &elections);
     evidence.sort();
     evidence.dedup_by_key(|(_, event)| *event);
@@ -186,43 +186,6 @@ fn evidence(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec
         }
     }
     evidence
-}
-
-fn fix(facts: &Facts<'_>, elections: &[Election]) -> String {
-    let words = Words(facts.trace());
-    for Election { claim, candidacy, led, .. } in elections {
-        if led.is_some() {
-            return format!(
-                "{} remains leader in a new term: convert to follower whenever currentTerm increases (Figure 2, \
-                    All Servers)",
-                words.peer(claim.peer)
-            );
-        }
-        if let Some((_, Some(stood_in))) = candidacy
-            && *stood_in != claim.term
-        {
-            return format!(
-                "{} started an election in term {stood_in} but claims term {}: before counting a vote, check that \
-                    currentTerm equals the term of the request; convert to follower on a higher \
-                    term (Figure 2, All Servers)",
-                words.peer(claim.peer),
-                claim.term
-            );
-        }
-    }
-    for (place, election) in elections.iter().enumerate() {
-        for (voter, _) in &election.votes {
-            if elections[..place].iter().any(|other| other.votes.iter().any(|(double, _)| double == voter)) {
-                return format!(
-                    "{} voted twice in term {}: check votedFor before granting a vote, and persist it before replying \
-                        (Figure 2, RequestVote and State)",
-                    words.peer(*voter),
-                    election.claim.term
-                );
-            }
-        }
-    }
-    "become leader only with votes from a majority in currentTerm (Figure 2, Candidates)".into()
 }
 
 /// The coverage gaps that could hide a claim.

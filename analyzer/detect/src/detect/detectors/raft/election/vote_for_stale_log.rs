@@ -222,9 +222,7 @@ fn report(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_inde
     };
     let title =
         format!("{voter}, which has {}, votes in term {} for {candidate}, whose log {ends}", name(own), ballot.term);
-    let fix = "refuse the vote if lastLogTerm is lower than the voter's, or equal with a lower lastLogIndex \
-        (Figure 2, RequestVote, step 2; section 5.4.1)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, ballot.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, ballot.event, title, "");
     finding.witness(own.event, writing(words, own));
     finding.witness(claimed, format!("{candidate} starts an election in term {}: its log {ends}", ballot.term));
     finding.witness(ballot.event, describe::raft::change_text(trace, ballot.event));

@@ -140,10 +140,8 @@ fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Find
         applied + 1,
         streak.rounds
     );
-    let fix = "while commitIndex > lastApplied, increment lastApplied and apply log[lastApplied] (Figure 2, All Servers); \
-               wake the applier wherever commitIndex changes";
     let key_event = last.map_or(commit.event, |mark| mark.event);
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, false), key_event, title, fix);
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, false), key_event, title, "");
     finding.witness(commit.event, format!("{name} sets commitIndex={}", commit.index));
     finding.suffers = vec![(Object::Progress(peer), backlog.since)];
     if let Some(last) = last {

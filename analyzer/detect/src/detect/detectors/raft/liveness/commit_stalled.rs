@@ -41,7 +41,8 @@ and tests fail to reach agreement.",
         how_to_fix: "\
 On the leader, commit the highest N with a majority of matchIndex[i] >= N, counting the leader, and log[N].term == \
 currentTerm (Figure 2, Leaders). On a follower, set commitIndex = min(leaderCommit, index of last new entry), also \
-for heartbeats (Figure 2, AppendEntries, step 5).",
+for heartbeats (Figure 2, AppendEntries, step 5). The search for N must include the last index, and continue past \
+entries of earlier terms.",
         trace: include_str!("examples/commit_stalled.txt"),
     },
     needs: &[Need::Rpcs, Need::Logs, Need::Advances, Need::Configs, Need::Roles],
@@ -158,12 +159,8 @@ fn of_leader(
     let fix = if of != term {
         "append a no-op entry after winning an election (section 8): entries of earlier terms are committed only together \
          with one of currentTerm"
-    } else if stalls::entry_term(facts, leader.peer, end, commit + 1).is_some_and(|next| next < term) {
-        "commit the highest N with a majority of matchIndex[i] >= N and log[N].term == currentTerm (Figure 2, Leaders); the \
-         entry after commitIndex is of an earlier term, and the search must continue past it"
     } else {
-        "after each success, update matchIndex and commit the highest N with a majority of matchIndex[i] >= N and \
-         log[N].term == currentTerm (Figure 2, Leaders); count the leader itself, and include the last index"
+        ""
     };
     let (words, key_event) = (Words(trace), decisive.returned);
     let name = words.peer(leader.peer);
@@ -242,11 +239,7 @@ fn of_follower(
              (Figure 2, AppendEntries, step 5)",
         )
     } else {
-        (
-            reply.id(),
-            "if leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry), also when the \
-             request has no entries (Figure 2, AppendEntries, step 5)",
-        )
+        (reply.id(), "")
     };
     let title = format!(
         "{} keeps commitIndex={commit} for {} successful round trips, although its leader has committed index {}",
@@ -321,7 +314,7 @@ mod tests {
 
     #[test]
     fn the_leader_never_commits() {
-        expect(DETECTOR.name, &["error", "commitIndex=0", "count the leader"], |run| {
+        expect(DETECTOR.name, &["error", "commitIndex=0", "no fix"], |run| {
             replicate(run);
             run.append(10, 2, 0, true);
         });
@@ -329,7 +322,7 @@ mod tests {
 
     #[test]
     fn the_search_stops_at_an_older_term() {
-        expect(DETECTOR.name, &["error", "continue past it"], |run| {
+        expect(DETECTOR.name, &["error", "no fix"], |run| {
             replicate(run);
             run.elect(0, 3..=3);
             run.append(11, 2, 1, true);
@@ -387,7 +380,7 @@ mod tests {
 
     #[test]
     fn a_follower_ignores_leader_commit() {
-        expect(DETECTOR.name, &["error", "peer 1 keeps commitIndex=1", "step 5"], |run| {
+        expect(DETECTOR.name, &["error", "peer 1 keeps commitIndex=1", "no fix"], |run| {
             replicate(run);
             run.commit(0, 2);
             run.commit(1, 1);
@@ -403,6 +396,17 @@ mod tests {
             run.commit(1, 1);
             run.leader_commit = 1;
             run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn heartbeats_match_nothing() {
+        expect(DETECTOR.name, &["error", "in heartbeats too"], |run| {
+            replicate(run);
+            run.commit(0, 2);
+            run.commit(1, 1);
+            run.append(1, 0, 2, true);
+            run.append(10, 0, 0, true);
         });
     }
 

@@ -264,10 +264,8 @@ fn evaluate(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool
         last.0,
         row.len()
     );
-    let fix = "choose a new random election timeout for every election, from a wide range and with a different \
-        seed on each peer (section 5.2)";
     let nature = stalls::nature(facts, last.1[0].2, ended);
-    let mut finding = Finding::new(Class::Happened, nature, last.1[0].2, title, fix);
+    let mut finding = Finding::new(Class::Happened, nature, last.1[0].2, title, "");
     // One vote for each candidate of the first and of the last term.
     for (term, votes) in [first, last] {
         let mut reported = BTreeSet::new();

@@ -38,7 +38,9 @@ to reach agreement, and one more failure can stop the cluster.",
         how_to_fix: "\
 After a rejection, decrease nextIndex and retry. After a success, advance nextIndex and matchIndex. Send entries \
 whenever last log index >= nextIndex (Figure 2, Leaders). After InstallSnapshot, the follower must accept \
-prevLogIndex = lastIncludedIndex (section 7).",
+prevLogIndex = lastIncludedIndex (section 7). Handle the replies to heartbeats too, and back up even if the conflict \
+hint points no lower. Index 0 always matches. Acknowledge a snapshot only if it is installed or its entries are \
+committed, and discard a log that conflicts with it (Figure 13).",
         trace: include_str!("examples/follower_never_catches_up.txt"),
     },
     needs: &[Need::Rpcs, Need::Logs, Need::Advances, Need::Roles],
@@ -272,15 +274,14 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     };
     let dropped = snapshot.is_none().then(|| dropped_snapshot(facts, stall.link, streak.first, rejected?)).flatten();
     let snapshot = snapshot.or(dropped);
-    let (key_event, symptom, fix) = match (snapshot, rejected, resent) {
+    let mut fix = "";
+    let (key_event, symptom) = match (snapshot, rejected, resent) {
         (Some(snapshot), ..) if dropped.is_some() => (
             snapshot.replied,
             format!(
                 "it acknowledges InstallSnapshot up to index {} without installing it, then keeps rejecting prevLogIndex={prev}",
                 snapshot.last.get().unwrap_or(0)
             ),
-            "acknowledge a snapshot only if it is installed or its entries are already committed (Figure 13, steps 5 to 8); \
-             if installing fails, reply with an error, so that the leader sends it again",
         ),
         (Some(snapshot), ..) if is_ignored(snapshot) => (
             snapshot.replied,
@@ -288,15 +289,15 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
                 "it replies to InstallSnapshot up to index {} without installing it",
                 snapshot.last.get().unwrap_or(0)
             ),
-            "ignore a snapshot only if term < currentTerm (Figure 13, step 1) or its entries are already committed; a candidate \
-             that receives one in its own term converts to follower, as for AppendEntries (Figure 2, Candidates)",
         ),
-        (_, Some(rejected), _) if let Some(end) = snapshot_end(facts, rejected).filter(|end| prev < *end) => (
-            rejected.replied,
-            format!("it keeps rejecting prevLogIndex={prev}, which is inside its snapshot up to index {end}"),
-            "entries in a snapshot are committed, so they match: skip them and accept the rest of the request, or reply \
-             with a hint that moves nextIndex to lastIncludedIndex + 1 (section 7)",
-        ),
+        (_, Some(rejected), _) if let Some(end) = snapshot_end(facts, rejected).filter(|end| prev < *end) => {
+            fix = "entries in a snapshot are committed, so they match: skip them and accept the rest of the request, or reply \
+                   with a hint that moves nextIndex to lastIncludedIndex + 1 (section 7)";
+            (
+                rejected.replied,
+                format!("it keeps rejecting prevLogIndex={prev}, which is inside its snapshot up to index {end}"),
+            )
+        }
         (Some(snapshot), Some(rejected), _)
             if snapshot.last.get().is_some_and(|last| last < prev) && !should_match(rejected) =>
         {
@@ -305,44 +306,33 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
                 format!(
                     "it keeps rejecting prevLogIndex={prev}, and the leader sends an older snapshot instead of backing up"
                 ),
-                "after a rejection, decrease nextIndex (Figure 2, Leaders); after InstallSnapshot, continue from \
-             lastIncludedIndex + 1",
             )
         }
         (Some(snapshot), Some(_), _) => (
             snapshot.replied,
             format!("it is sent the same snapshot again and again, and still rejects prevLogIndex={prev}"),
-            "in InstallSnapshot, discard the log unless it has an entry with the snapshot's last index and term (Figure 13, \
-             steps 6 and 7); in AppendEntries, compare prevLogTerm with lastIncludedTerm at lastIncludedIndex",
         ),
-        (Some(snapshot), None, _) => (
-            snapshot.returned,
-            "it is sent the same snapshot again and again".to_owned(),
-            "once the follower has the snapshot, set matchIndex = lastIncludedIndex and nextIndex = matchIndex + 1, \
-             as after AppendEntries (Figure 2, Leaders)",
-        ),
-        (None, Some(rejected), _) if should_match(rejected) => (
-            rejected.replied,
-            format!("it keeps rejecting prevLogIndex={prev}, where its log matches"),
-            "reply false only if term < currentTerm or the log has no entry at prevLogIndex with prevLogTerm; index 0 \
-             always matches (Figure 2, AppendEntries, steps 1 and 2)",
-        ),
+        (Some(snapshot), None, _) => {
+            // A leader that sends an empty snapshot has backed up too far.
+            if snapshot.last.get() > Some(0) {
+                fix = "once the follower has the snapshot, set matchIndex = lastIncludedIndex and nextIndex = \
+                       matchIndex + 1, as after AppendEntries (Figure 2, Leaders)";
+            }
+            (snapshot.returned, "it is sent the same snapshot again and again".to_owned())
+        }
+        (None, Some(rejected), _) if should_match(rejected) => {
+            (rejected.replied, format!("it keeps rejecting prevLogIndex={prev}, where its log matches"))
+        }
         (None, Some(rejected), _) if ever_backs_up && is_empty(rejected) && next(rejected).is_none() => (
             rejected.returned,
             format!("it keeps rejecting heartbeats with prevLogIndex={prev}, and the leader ignores these replies"),
-            "handle the reply to a heartbeat like that to any other AppendEntries: after a rejection, decrease \
-             nextIndex and retry (Figure 2, Leaders)",
         ),
-        (None, Some(rejected), _) => (
-            rejected.returned,
-            format!("it keeps rejecting prevLogIndex={prev}, and the leader backs up no further"),
-            "after a rejection, decrease nextIndex and retry (Figure 2, Leaders), even if the conflict hint points no \
-             lower; send InstallSnapshot if that entry is compacted",
-        ),
+        (None, Some(rejected), _) => {
+            (rejected.returned, format!("it keeps rejecting prevLogIndex={prev}, and the leader backs up no further"))
+        }
         (None, None, Some(resent)) => (
             resent.returned,
             format!("it has acknowledged index {matched}, and is only sent entries that it already has"),
-            "after a success, set matchIndex = prevLogIndex + entries.len() and nextIndex = matchIndex + 1 (Figure 2, Leaders)",
         ),
         (None, None, None) => (
             streak.last.sent,
@@ -350,8 +340,6 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
                 "it has acknowledged index {matched} of {}, and receives only heartbeats",
                 log_end(facts, stall.leader, streak.last).unwrap_or(matched)
             ),
-            "if last log index >= nextIndex, send the entries from nextIndex on (Figure 2, Leaders), and retry if the \
-             request is lost",
         ),
     };
     let title = format!("{follower} does not catch up with {leader} in {} round trips: {symptom}", streak.rounds);

@@ -63,10 +63,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             streak.rounds,
             words.peer(streak.last.to)
         );
-        let fix = "put currentTerm in every reply; if a reply has term > currentTerm, set currentTerm = term and convert to \
-                   follower (Figure 2, All Servers)";
         let mut finding =
-            Finding::new(Class::Happened, stalls::nature(facts, key_event, recovered), key_event, title, fix);
+            Finding::new(Class::Happened, stalls::nature(facts, key_event, recovered), key_event, title, "");
         stalls::witness(facts, &mut finding, streak.first);
         finding.witness(key_event, format!("{name} receives the reply and stays in term {term}"));
         stalls::witness(facts, &mut finding, streak.last);

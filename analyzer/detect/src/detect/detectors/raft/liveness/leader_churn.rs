@@ -41,7 +41,8 @@ commits nothing at all.",
         how_to_fix: "\
 Reset the election timer on every AppendEntries from the current leader (Figure 2, Followers). Send heartbeats on \
 election and then several times per election timeout (Figure 2, Leaders). Use pre-vote against peers that the leader \
-cannot reach or has removed.",
+cannot reach or has removed. InstallSnapshot must reset the timer too, and a leader must not start an election. An \
+overloaded machine also delays heartbeats.",
         trace: include_str!("examples/leader_churn.txt"),
     },
     needs: &[Need::Rpcs, Need::Logs, Need::Advances, Need::Configs, Need::Roles],
@@ -163,34 +164,23 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
     if (row.len() as u64) < least || !(is_fatal || is_proven) {
         return None;
     }
-    let (key_event, why, fix) = match cause {
-        Cause::TimerNotReset if let Some(round) = first.heard.filter(|round| round.request == Request::Snapshot) => (
-            round.replied,
-            "elections start although snapshots arrive",
-            "reset the election timer on every InstallSnapshot from the current leader, as on AppendEntries (section 7)",
-        ),
+    let (key_event, why) = match cause {
+        Cause::TimerNotReset if let Some(round) = first.heard.filter(|round| round.request == Request::Snapshot) => {
+            (round.replied, "elections start although snapshots arrive")
+        }
         Cause::TimerNotReset => (
             first.heard.map_or(first.challenger.first, |round| round.replied),
             "elections start although heartbeats arrive",
-            "reset the election timer on every AppendEntries from the current leader, even an empty or rejected one \
-             (Figure 2, Followers); a leader must not start an election",
         ),
         Cause::LateHeartbeat => (
             first.heard.map_or(first.claim.event, |round| round.sent),
             "election timers fire before the next heartbeat",
-            "send heartbeats to all peers in parallel, on election and then several times per election timeout \
-             (Figure 2, Leaders; section 5.6); an overloaded machine also delays them",
         ),
-        Cause::Unreached => (
-            first.challenger.first,
-            "a peer that gets no heartbeats keeps starting elections",
-            "send heartbeats to every member (Figure 2, Leaders); against removed or half-connected peers, \
-             ignore RequestVote while a leader is active (section 6), or use pre-vote",
-        ),
+        Cause::Unreached => (first.challenger.first, "a peer that gets no heartbeats keeps starting elections"),
     };
     let (from, to) = (row.first()?.claim.term, row.last()?.claim.term);
     let title = format!("{} leaders in a row are deposed in terms {from} to {to}: {why}", row.len());
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, !is_fatal), key_event, title, fix);
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, !is_fatal), key_event, title, "");
     let words = Words(facts.trace());
     for Deposed { claim, challenger, heard, .. } in [last, first] {
         finding.witness(claim.event, format!("{} becomes leader of term {}", words.peer(claim.peer), claim.term));

@@ -11,7 +11,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{limits, stalls};
 use crate::detect::finding::{Finding, Outcome};
 use crate::detect::gaps;
-use crate::diagnose::finding::CAUSE_UNKNOWN;
+use crate::diagnose::finding::cause_unknown;
 use crate::facts::{Facts, Link, PeerStates, STATE_KINDS};
 use crate::model::{Event, PeerId, Trace};
 use crate::text::duration;
@@ -33,7 +33,8 @@ waits for it sends nothing meanwhile.",
       time.Sleep(interval)
   }",
         how_to_fix: "\
-Send each request in its own goroutine. Keep the election timer running in every role but leader, until the peer is killed.",
+Send heartbeats at a fixed interval, and each request from a task of its own. Keep the election timer running in \
+every role but leader, also after a vote, until the peer is killed.",
         trace: include_str!("examples/silent_peer.txt"),
     },
     needs: &[Need::Roles],
@@ -103,10 +104,15 @@ fn check<'t>(facts: &Facts<'t>, failure: Event<'t>, events: &[Event<'t>]) -> Opt
             let others = cluster.iter().filter(|peer| **peer != leader);
             let (to, silence) = others.filter_map(|to| Some((*to, silent(leader, *to, LEADER_LIMIT)?))).next()?;
             let length = duration::format(silence.connected_ns);
-            let title = format!("{}, a leader, sends nothing to {} for {length} while both are connected", words.peer(leader), words.peer(to));
-            let sender = events.iter().rfind(|it| it.kind() == Some(Kind::RpcSend) && it.peer() == Some(leader) && it.id() <= silence.since.id());
-            let fix = "send heartbeats to each follower at a fixed interval, each in its own goroutine: a lost request can take seconds to return";
-            report(facts, failure, silence.since, sender.map_or(silence.since, |it| *it), title, fix)
+            let title = format!(
+                "{}, a leader, sends nothing to {} for {length} while both are connected",
+                words.peer(leader),
+                words.peer(to)
+            );
+            let sender = events.iter().rfind(|it| {
+                it.kind() == Some(Kind::RpcSend) && it.peer() == Some(leader) && it.id() <= silence.since.id()
+            });
+            report(facts, failure, silence.since, sender.map_or(silence.since, |it| *it), title)
         });
     }
     let waits: Vec<_> = live.iter().map(|peer| silent(*peer, *peer, FOLLOWER_LIMIT)).collect::<Option<_>>()?;
@@ -120,15 +126,14 @@ fn check<'t>(facts: &Facts<'t>, failure: Event<'t>, events: &[Event<'t>]) -> Opt
         .last();
     let length = duration::format(silence.connected_ns);
     let title = format!("no election is started by {} in {length} without a leader", words.peers(&live));
-    let fix = "start an election whenever the timeout passes without a leader's request, also after voting or campaigning; \
-               the timer's task must not wait for replies (Figure 2, Followers and Candidates)";
     let Some(timer) = timer else {
-        let mut finding = limits::error(failure, failure, title, &format!("{CAUSE_UNKNOWN}; {fix}"));
+        let mut finding = limits::error(failure, failure, title);
+        finding.fix = cause_unknown("");
         finding.witness(silence.since.id(), "the silence begins");
         finding.order_witnesses();
         return Some(finding);
     };
-    report(facts, failure, silence.since, timer, title, fix)
+    report(facts, failure, silence.since, timer, title)
 }
 
 /// Shows what the task of `sender` does last. `None` if it is blocked, which other detectors explain.
@@ -138,7 +143,6 @@ fn report(
     since: Event<'_>,
     sender: Event<'_>,
     title: String,
-    fix: &str,
 ) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let last = last_activity(trace, sender, failure)?;
@@ -146,7 +150,6 @@ fn report(
     // A task that is still busy does not explain the silence.
     let is_explained = matches!(last.kind()?, Kind::RpcSend | Kind::Sleep | Kind::TaskEnd)
         || failure.ts().saturating_sub(last.ts()) >= LEADER_LIMIT;
-    let fix = &if is_explained { fix.to_owned() } else { format!("{CAUSE_UNKNOWN}; {fix}") };
     let text = match last.kind()? {
         Kind::RpcSend => format!("{task} waits for the {} reply", last.field::<&str>("method").unwrap_or("RPC")),
         Kind::Sleep => format!("{task} sleeps, and sends nothing when it wakes"),
@@ -155,7 +158,12 @@ fn report(
         _ if !is_explained => format!("{task} is still running, and sends nothing"),
         _ => format!("{task} gets no further than this"),
     };
-    let mut finding = limits::error(failure, last, title, fix);
+    let mut finding = limits::error(failure, last, title);
+    if !is_explained {
+        finding.fix = cause_unknown("");
+    } else if last.kind() == Some(Kind::RpcSend) {
+        finding.fix = "wait for each reply in a task of its own: a lost request can take seconds to return".into();
+    }
     finding.witness(last.id(), text);
     finding.witness(since.id(), "the silence begins");
     finding.order_witnesses();

@@ -28,7 +28,9 @@ A client sends one operation at a time, so a wait for a timer on this path limit
 Start only appends, and the entry leaves with the next heartbeat, 100 ms later:
   rf.log = append(rf.log, entry)",
         how_to_fix: "\
-Trigger each step from the previous one, with a condition variable or a channel, instead of a periodic loop.",
+Trigger each step from the previous one, with a condition variable or a channel, instead of a periodic loop. Send \
+AppendEntries as soon as an entry is appended, advance commitIndex on each reply, and wake the applier and the \
+handler. A client should remember the leader, and sleep only after it has tried all servers.",
         trace: include_str!("examples/slow_operations.txt"),
     },
     needs: &[Need::Roles],
@@ -55,29 +57,14 @@ const ACTIONS: [&str; 7] = [
     "gets the result",
 ];
 
-/// For the wait after each step: its description and its fix. Time in the network has no cause in the trace.
-const WAITS: [Option<(&str, &str)>; 6] = [
-    Some((
-        "before it reaches the leader's log",
-        "make the clerk remember the leader, and sleep only after it has tried all servers",
-    )),
-    Some((
-        "in the leader's log before it is sent",
-        "send AppendEntries as soon as Start appends, not with the next heartbeat; if Start does that, check its condition",
-    )),
+/// The description of the wait after each step. Time in the network has no cause in the trace.
+const WAITS: [Option<&str>; 6] = [
+    Some("before it reaches the leader's log"),
+    Some("in the leader's log before it is sent"),
     None,
-    Some((
-        "after the follower's reply before it is committed",
-        "advance commitIndex when a reply updates matchIndex, not periodically",
-    )),
-    Some((
-        "after its commit before it is applied",
-        "wake the apply loop when commitIndex advances, instead of polling",
-    )),
-    Some((
-        "after it is applied before the client gets the result",
-        "wake the handler when its entry is applied, instead of polling or timing out",
-    )),
+    Some("after the follower's reply before it is committed"),
+    Some("after its commit before it is applied"),
+    Some("after it is applied before the client gets the result"),
 ];
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
@@ -121,18 +108,23 @@ fn report(facts: &Facts<'_>, failure: Event<'_>, operations: &[Vec<Event<'_>>]) 
     let mean = |from, to| operations.iter().map(|steps| span(steps, from, to) / operations.len() as u64).sum::<u64>();
     let (total, step) = (mean(0, WAITS.len()), (0..WAITS.len()).max_by_key(|step| mean(*step, step + 1))?);
     let wait = mean(step, step + 1);
-    let (place, fix) = WAITS[step].filter(|_| wait > total / 2)?;
+    let place = WAITS[step].filter(|_| wait > total / 2)?;
     let steps = operations.iter().rfind(|steps| span(steps, step, step + 1) >= wait)?;
     let title = format!(
         "an operation takes {} on average, and waits {} {place}",
         duration::format(total),
         duration::format(wait)
     );
-    let mut finding = limits::error(failure, steps[step], title, fix);
+    let mut finding = limits::error(failure, steps[step], title);
     for (event, action) in steps.iter().zip(ACTIONS).take(step + 2).skip(step) {
         finding.witness(event.id(), format!("{} {action}", Words(facts.trace()).actor(event.id())));
     }
-    limits::witness_pause(facts.trace(), &mut finding, steps[step + 1].id());
+    let follows_pause = limits::witness_pause(facts.trace(), &mut finding, steps[step + 1].id());
+    // Nothing can wake a client that pauses between its attempts.
+    if follows_pause && step > 0 {
+        finding.fix =
+            "let the earlier step wake the task of the later one, which now waits for a sleep or a timer".into();
+    }
     finding.order_witnesses();
     Some(finding)
 }

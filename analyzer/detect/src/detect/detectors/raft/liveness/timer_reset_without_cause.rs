@@ -286,7 +286,7 @@ fn report(facts: &Facts<'_>, peer: PeerId, (handled, reset, count): (Handled, Ev
             format!("{who} rejects a request from the leader of term {term}"),
         ),
     };
-    let mut finding = Finding::new(Class::Happened, Nature::Habit, reset, title, FIX);
+    let mut finding = Finding::new(Class::Happened, Nature::Habit, reset, title, "");
     finding.witness(handled.request, request);
     finding.witness(reset, format!("{who} resets its election timer"));
     finding.count = count;
@@ -294,8 +294,6 @@ fn report(facts: &Facts<'_>, peer: PeerId, (handled, reset, count): (Handled, Ev
     finding.term = trace.event(reset).term();
     finding
 }
-
-const FIX: &str = "reset the election timer only when granting a vote, or in AppendEntries after the term check (Figure 2, Followers)";
 
 fn report_streak(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], count: usize) -> Finding {
     let trace = facts.trace();
@@ -311,7 +309,7 @@ fn report_streak(facts: &Facts<'_>, peer: PeerId, row: &[(EventId, EventId)], co
             .iter()
             .any(|claim| trace.peers().scope(claim.peer) == scope && Some(claim.term) >= term);
     let nature = if is_fatal { Nature::Violation } else { Nature::Habit };
-    let mut finding = Finding::new(Class::Happened, nature, row[0].1, title, FIX);
+    let mut finding = Finding::new(Class::Happened, nature, row[0].1, title, "");
     for (request, reset) in row {
         let term = trace.event(*reset).term().map_or_else(String::new, |term| format!(" of term {term}"));
         finding.witness(*request, format!("{who} receives a vote request{term} and refuses it"));

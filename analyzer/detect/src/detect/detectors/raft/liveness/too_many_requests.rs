@@ -30,7 +30,8 @@ many RPCs, and one line sent most of the requests of the last second, more than 
 nextIndex never advances, so each heartbeat carries the whole log:
   args.Entries = rf.log[rf.nextIndex[peer]:]",
         how_to_fix: "\
-After a successful reply, set nextIndex to prevLogIndex + len(entries) + 1. Send about ten heartbeats a second.",
+After a successful reply, set nextIndex to prevLogIndex + len(entries) + 1. Send about ten heartbeats a second. Wait \
+between retries, and let one request carry all new entries.",
         trace: include_str!("examples/too_many_requests.txt"),
     },
     needs: &[Need::Roles],
@@ -72,9 +73,7 @@ fn repeated(facts: &Facts<'_>, failure: Event<'_>, events: &[Event<'_>]) -> Opti
     let ((last, reply), send, prev) = *cases.last()?;
     let leader = Words(facts.trace()).actor(send.id());
     let title = format!("{leader} sends entries again that the follower has acknowledged");
-    let fix = "after a successful reply, set nextIndex to prevLogIndex + len(entries) + 1, and send only the entries from \
-               nextIndex on (Figure 2, Leaders)";
-    let mut finding = limits::error(failure, send, title, fix);
+    let mut finding = limits::error(failure, send, title);
     finding.witness(reply, format!("{leader} receives the acknowledgement of the entries up to index {last}"));
     finding.witness(send.id(), format!("{leader} sends that follower the entries from index {}", prev + 1));
     finding.count = cases.len();
@@ -96,8 +95,7 @@ fn frequent(facts: &Facts<'_>, failure: Event<'_>, sends: &[Event<'_>]) -> Optio
     let (leader, method) = (Words(facts.trace()).actor(last.id()), last.field::<&str>("method").unwrap_or("a request"));
     let period = duration::format(last.ts().saturating_sub(first.ts()) / (busiest.len() as u64 - 1));
     let title = format!("{leader} sends {method} to one peer {} times in a second, every {period}", busiest.len());
-    let fix = "send about ten heartbeats a second, wait between retries, and let one request carry all new entries";
-    let mut finding = limits::error(failure, last, title, fix);
+    let mut finding = limits::error(failure, last, title);
     finding.witness(last.id(), format!("{leader} sends the last of them"));
     limits::witness_pause(facts.trace(), &mut finding, last.id());
     finding.order_witnesses();

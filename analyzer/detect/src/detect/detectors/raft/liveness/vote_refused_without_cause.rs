@@ -120,10 +120,8 @@ fn report(facts: &Facts<'_>, refusals: &BTreeMap<Term, &Round>, recovered: bool)
         Words(facts.trace()).peer(first.to),
         refusals.len()
     );
-    let fix = "clear votedFor whenever currentTerm increases; grant the vote if lastLogTerm is higher than the voter's, or \
-               equal with lastLogIndex at least as high (Figure 2, RequestVote, step 2)";
     let mut finding =
-        Finding::new(Class::Happened, stalls::nature(facts, first.sent, recovered), first.replied, title, fix);
+        Finding::new(Class::Happened, stalls::nature(facts, first.sent, recovered), first.replied, title, "");
     // The step that adopts the term is the one that must clear the vote.
     let changes = facts.changes().between(first.to, first.sent, first.replied).iter();
     let adopts = |event: &&EventId| facts.trace().event(**event).kind() == Some(Kind::TermChange);

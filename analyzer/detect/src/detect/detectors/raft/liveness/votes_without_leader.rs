@@ -34,7 +34,8 @@ down, when every remaining vote is needed.",
   if granted(replies) > peers / 2 { .. }    // omits the candidate's own vote",
         how_to_fix: "\
 Count each vote when it arrives, starting with the candidate's own, and become leader as soon as votes > peers / 2 \
-(Figure 2, Candidates). Keep the election timeout well above the round-trip time (section 5.6).",
+(Figure 2, Candidates). Keep the election timeout well above the round-trip time (section 5.6). Send RequestVote to \
+all peers in parallel, and reset the election timer when an election starts.",
         trace: include_str!("examples/votes_without_leader.txt"),
     },
     needs: &[Need::Rpcs, Need::Logs, Need::Advances, Need::Configs, Need::Roles],
@@ -103,14 +104,10 @@ fn check(facts: &Facts<'_>, run: &Leaderless<'_>, least: u64) -> Option<Finding>
         let end = stalls::test_end(facts, won.decided).filter(|_| is_fatal && won.candidate.term == latest.term);
         end.is_some_and(|end| stalls::outlasts_grace(facts, won.decided, end))
     });
-    let (elections, outcome, fix) = if timely.len() as u64 >= least || hangs {
-        let fix = "count each vote when it arrives, including the candidate's own, and become leader as soon as \
-                   votes > peers / 2, without waiting for the other replies (Figure 2, Candidates)";
-        (timely, "and does not become leader", fix)
+    let (elections, outcome) = if timely.len() as u64 >= least || hangs {
+        (timely, "and does not become leader")
     } else if is_fatal && late.len() as u64 >= least.saturating_mul(2) {
-        let fix = "send RequestVote in parallel, reset the election timer when starting an election or granting a vote \
-                   (Figure 2), and keep the timeout well above the round-trip time (section 5.6)";
-        (late, "only after it has abandoned that election", fix)
+        (late, "only after it has abandoned that election")
     } else {
         return None;
     };
@@ -121,7 +118,7 @@ fn check(facts: &Facts<'_>, run: &Leaderless<'_>, least: u64) -> Option<Finding>
         title += &format!("; {} elections up to term {} end this way", elections.len(), last.candidate.term);
     }
     let mut finding =
-        Finding::new(Class::Happened, stalls::nature(facts, key_event, run.recovered), key_event, title, fix);
+        Finding::new(Class::Happened, stalls::nature(facts, key_event, run.recovered), key_event, title, "");
     for Won { candidate, votes, .. } in [first, last] {
         let (name, term) = (words.peer(candidate.peer), candidate.term);
         finding.witness(candidate.first, format!("{name} requests votes for term {term}"));

@@ -35,7 +35,7 @@ peer 0 is leader with commitIndex = 5; peer 2 has 3 entries
   a heartbeat carries leaderCommit = 5, and peer 2 sets commitIndex = 5",
         how_to_fix: "\
 Set commitIndex = min(leaderCommit, prevLogIndex + entries.len()), and never decrease it (Figure 2, AppendEntries, \
-step 5).",
+step 5). On a leader, check the values of matchIndex.",
         trace: include_str!("examples/commit_beyond_log.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances, Need::Rpcs],
@@ -92,7 +92,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usi
     let (peer, index) = (words.peer(advance.peer), advance.to.index);
     let end = last.map_or_else(|| "is empty".into(), |last| format!("ends with entry {}", last.index));
     let title = format!("{peer} commits up to index {index}, but its log {end}");
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, FIX);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
     if let Some(last) = last {
         finding.witness(last.event, writing(words, last));
     }
@@ -108,7 +108,8 @@ fn report_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -
         last => format!("entries up to {last}"),
     };
     let title = format!("{peer} commits {}, but the leader's request verifies {compared}", name(entry));
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, commit.to.event, title, FIX);
+    let fix = "limit commitIndex by prevLogIndex + entries.len() of the request (Figure 2, AppendEntries, step 5)";
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, commit.to.event, title, fix);
     finding.witness(entry.event, writing(words, entry));
     finding.witness(request.event, format!("{peer} receives a request that verifies {compared}"));
     let mut finding = finish(facts, finding, commit, count);
@@ -126,8 +127,6 @@ fn matches_leader(facts: &Facts<'_>, Uncompared { commit, entry, .. }: &Uncompar
         log.is_some_and(|log| log.slot(entry.index) == Slot::Entry(copy))
     })
 }
-
-const FIX: &str = "set commitIndex = min(leaderCommit, prevLogIndex + entries.len()) (Figure 2, AppendEntries, step 5)";
 
 fn finish(facts: &Facts<'_>, mut finding: Finding, advance: &Advance, count: usize) -> Finding {
     let trace = facts.trace();

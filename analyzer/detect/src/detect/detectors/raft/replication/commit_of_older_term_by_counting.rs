@@ -176,9 +176,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, comm
     let leader = words.peer(advance.peer);
     let term = role.term.unwrap_or_default();
     let title = format!("{leader}, the leader of term {term}, commits {} and none of its own term", name(entry));
-    let fix = "set commitIndex = N only if log[N].term == currentTerm (Figure 2, Leaders); earlier entries are \
-        committed along with it (section 5.4.2)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, commit, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, commit, title, "");
     finding.witness(entry.event, writing(words, entry));
     finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
     let at = crate::facts::Mark { index: entry.index, event: commit };

@@ -29,7 +29,7 @@ commitIndex advances again.",
   its handler sets commit_index = min(leader_commit, last_new_entry)",
         how_to_fix: "\
 Only increase it: commitIndex = max(commitIndex, min(leaderCommit, index of last new entry)) (Figure 2, \
-AppendEntries, step 5).",
+AppendEntries, step 5). Ignore a snapshot unless lastIncludedIndex > commitIndex.",
         trace: include_str!("examples/commit_regression.txt"),
     },
     needs: &[Need::Order, Need::Advances],
@@ -68,7 +68,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     let fix = if is_named(last_input(facts, advance.to.event).and_then(|request| request.field("method")), &["snap"]) {
         "ignore a snapshot unless lastIncludedIndex > commitIndex (implied by Figure 13, step 6)"
     } else {
-        "update commitIndex only if the new value is higher (Figure 2, State; AppendEntries, step 5)"
+        ""
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     let before = match trace.event(from.event).kind() {

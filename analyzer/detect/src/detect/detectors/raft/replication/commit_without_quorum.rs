@@ -42,8 +42,10 @@ Five peers:
   peer 0 appends entry 7, sends it, and peer 1 replies; the reply arrives twice
   peer 0 counts three, itself included, and commits entry 7",
         how_to_fix: "\
-Track matchIndex per follower instead of counting replies. Commit N only when a majority of the current configuration \
-has matchIndex[i] >= N (Figure 2, Leaders). The leader counts itself only for entries that it has persisted.",
+Track matchIndex per follower instead of counting replies. Commit N only when a majority of the current \
+configuration has matchIndex[i] >= N (Figure 2, Leaders). The leader counts itself only for entries that it has \
+persisted. Persist the log before acknowledging it. A follower sets commitIndex = min(leaderCommit, index of last \
+new entry).",
         trace: include_str!("examples/commit_without_quorum.txt"),
     },
     needs: &[Need::Order, Need::Roles, Need::Logs, Need::Advances, Need::Configs, Need::Holds],
@@ -231,15 +233,7 @@ fn report(
     let trace = facts.trace();
     let words = Words(trace);
     let title = format!("{} commits {}, which {holders}", words.peer(advance.peer), name(entry));
-    let commit = trace.event(advance.to.event);
-    let role = facts.roles().stated_at(advance.peer, commit.incarnation(), commit.id());
-    let fix = if role.is_some_and(|role| &*role.role == "follower") {
-        "set commitIndex = min(leaderCommit, index of last new entry) (Figure 2, AppendEntries, step 5)"
-    } else {
-        "commit index N only when a majority of the current voters has matchIndex[i] >= N (Figure 2, \
-        Leaders); count each voter once"
-    };
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
     if copies.len() * 2 > facts.cluster_of(advance.peer).len()
         && copies.iter().any(|it| !disks.may_have(facts, advance, it))
     {
@@ -247,10 +241,6 @@ fn report(
         // The leader has counted correctly, so the write that is not saved is to blame.
         let unsaved = copies.iter().find(|it| !disks.may_have(facts, advance, it));
         finding.deed = unsaved.map_or(finding.deed, |copy| copy.event);
-        finding.fix =
-            "persist the log after each change, before acknowledging the entries or counting the leader's own \
-            copy (Figure 2, State)"
-                .into();
     }
     for copy in copies.iter().take(MOST_COPIES) {
         let is_durable = disks.may_have(facts, advance, copy);

@@ -37,8 +37,9 @@ A delayed AppendEntries:
   the delayed request carries entries 4 and 5, which peer 1 has; its handler truncates the log after index 5",
         how_to_fix: "\
 Truncate the log only from the first conflicting entry (Figure 2, AppendEntries, step 3), and never at or below \
-commitIndex. If two peers committed different entries, check the elections in between for a vote for a stale log or a \
-leader without a majority.",
+commitIndex. If two peers committed different entries, check the elections in between for a vote for a stale log or \
+a leader without a majority. Other causes are an entry that was committed before a majority stored it, and a log \
+that a restart has lost.",
         trace: include_str!("examples/committed_entry_lost.txt"),
     },
     needs: &[Need::Order, Need::Logs, Need::Advances],
@@ -100,9 +101,7 @@ fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -
             (run.first, format!("{peer} removes {}", name(&had))),
         ),
     };
-    let fix = "truncate the log only from the first conflicting entry (Figure 2, AppendEntries, step 3), and \
-        never at or below commitIndex";
-    let fix = fix_in_snapshot(facts, run).unwrap_or(fix);
+    let fix = fix_in_snapshot(facts, run).unwrap_or_default();
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, &had));
     finding.witness(committed.event, committing(facts, run.peer, committed));
@@ -171,9 +170,7 @@ fn contradiction(facts: &Facts<'_>, [first, second]: [&Commitment; 2], [one, oth
         let committed = format!("{} commits {}{contents}", words.peer(second.peer), name(other));
         format!("{committed}, where {} committed {}", words.peer(first.peer), name(one))
     };
-    let fix = "check for a vote for a stale log (section 5.4.1), a leader without a majority, or an entry \
-        committed before a majority stored it (Figure 2, Leaders)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, second.at.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, second.at.event, title, "");
     for entry in [one, other] {
         finding.witness(entry.event, writing(words, entry));
     }

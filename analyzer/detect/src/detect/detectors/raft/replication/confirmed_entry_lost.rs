@@ -13,8 +13,9 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::origins::fix_in_snapshot;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::{Run, ends_in_later_term, runs};
-use crate::facts::raft::steps::handled_rpc;
+use crate::facts::raft::steps::{handled_rpc, last_input};
 use crate::facts::{Entry, Facts, Rewrite, Slot};
 
 /// The declaration.
@@ -119,10 +120,17 @@ fn report(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&En
         None => (format!("removes {} from its log", name(had)), (run.first, format!("{peer} removes {}", name(had)))),
     };
     let title = format!("{peer} {key_event} while still in term {term}, whose leader sent the entry");
-    let fix = fix_in_snapshot(facts, run).unwrap_or(
-        "reject requests with term < currentTerm, and truncate the log only from the first entry whose \
-         term conflicts (Figure 2, AppendEntries, steps 1 and 3)",
-    );
+    let request = last_input(facts, run.first).filter(|it| is_named(it.field("method"), &["append"]));
+    // A request of an earlier term should not have been accepted at all.
+    let is_current = request.is_some_and(|it| it.field::<u64>("msg_term").is_none_or(|sent| sent >= term.0));
+    let fix = match fix_in_snapshot(facts, run) {
+        Some(fix) => fix,
+        None if is_current && has.is_none() => {
+            "truncate the log only from the first entry whose term conflicts: requests can arrive out of order \
+             (Figure 2, AppendEntries, step 3)"
+        }
+        None => "",
+    };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, had));
     finding.witness(changing.0, changing.1);
@@ -168,11 +176,15 @@ mod tests {
 
     #[test]
     fn the_fix_depends_on_the_request() {
-        for (method, fix) in [("InstallSnapshot", "ignore a snapshot"), ("AppendEntries", "truncate the log only")] {
+        for (method, term, fix) in [
+            ("InstallSnapshot", 1, "ignore a snapshot"),
+            ("AppendEntries", 1, "truncate the log only"),
+            ("AppendEntries", 0, "no fix"),
+        ] {
             expect(DETECTOR.name, &["error", fix], |run| {
                 run.elect(0, 1..=2);
                 run.store(1, 1..=2);
-                run.emit(1, "rpc.recv", json!({"rpc": 1, "method": method}));
+                run.emit(1, "rpc.recv", json!({"rpc": 1, "method": method, "msg_term": term}));
                 run.emit(1, "log.truncate", json!({"from": 2}));
             });
         }

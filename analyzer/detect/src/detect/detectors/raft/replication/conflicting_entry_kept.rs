@@ -172,22 +172,11 @@ fn conflict_in_use(facts: &Facts<'_>, link: &Link, call: &Call) -> Option<Findin
 /// The finding at `event`, with the two entries as witnesses.
 fn describe(facts: &Facts<'_>, event: EventId, prev: Option<u64>, ours: &Entry, kept: &Entry) -> Finding {
     let words = Words(facts.trace());
-    let (position, fix) = match prev == Some(ours.index) {
-        true => (
-            "that follows",
-            "reply false unless the entry at prevLogIndex has prevLogTerm, also for a heartbeat (Figure 2, \
-             AppendEntries, step 2)",
-        ),
-        false => (
-            "with",
-            "if an existing entry has another term than a new one, delete it and all that follow it, then append the \
-             new entries (Figure 2, AppendEntries, steps 3 and 4)",
-        ),
-    };
+    let position = if prev == Some(ours.index) { "that follows" } else { "with" };
     let (leader, follower) = (words.peer(ours.peer), words.peer(kept.peer));
     let title =
         format!("{follower} accepts a request {position} {} from {leader}, but keeps {}", name(ours), name(kept));
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, "");
     finding.witness(kept.event, writing(words, kept));
     finding.witness(ours.event, writing(words, ours));
     finding
@@ -235,7 +224,7 @@ mod tests {
 
     #[test]
     fn the_log_is_not_truncated() {
-        expect(DETECTOR.name, &["error", "with entry 2 of term 2", "keeps entry 2 of term 1", "delete it"], |run| {
+        expect(DETECTOR.name, &["error", "with entry 2 of term 2", "keeps entry 2 of term 1", "no fix"], |run| {
             diverge(run);
             run.append(3, 1, 1, true);
         });
@@ -243,7 +232,7 @@ mod tests {
 
     #[test]
     fn a_heartbeat_is_not_checked() {
-        expect(DETECTOR.name, &["error", "that follows entry 2 of term 2", "also for a heartbeat"], |run| {
+        expect(DETECTOR.name, &["error", "that follows entry 2 of term 2", "no fix"], |run| {
             diverge(run);
             run.append(1, 2, 0, true);
         });

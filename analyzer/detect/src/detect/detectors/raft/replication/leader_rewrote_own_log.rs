@@ -94,9 +94,7 @@ fn report(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&E
             (run.first, format!("{leader} removes {}", name(had))),
         ),
     };
-    let fix = "a leader only appends (Figure 3): reject requests with term < currentTerm before changing the \
-        log, and convert to follower before accepting another leader's entries";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, "");
     finding.witness(had.event, writing(words, had));
     finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
     finding.witness(changing.0, changing.1);

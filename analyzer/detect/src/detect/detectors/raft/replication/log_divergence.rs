@@ -152,8 +152,7 @@ fn report(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
         "keep the entries after a snapshot only if the log has an entry with lastIncludedIndex and lastIncludedTerm; \
         otherwise discard the whole log (Figure 13, steps 6 and 7)"
     } else {
-        "accept entries only if the log matches prevLogIndex and prevLogTerm; on a conflict, delete the \
-        existing entry and all that follow it (Figure 2, AppendEntries, steps 2 and 3)"
+        ""
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, later.event, title, fix);
     for entry in before.iter().flatten().chain([first, second]) {
@@ -217,6 +216,7 @@ mod tests {
             r#""peer":0,"kind":"log.append","first":1,"entries":[{"term":3,"digest":"a"}]"#,
         ]);
         assert_eq!(finding.key_event(), finding.witnesses[0].event);
+        assert_eq!(finding.fix, "");
     }
 
     #[test]

@@ -116,10 +116,8 @@ fn check(
     let words = Words(facts.trace());
     let name = words.peer(peer);
     let title = format!("{name} changes the membership at index {index} before it has committed {missing}");
-    let fix = "append a no-op entry on election, and refuse membership changes until log[commitIndex].term == currentTerm \
-               and the previous change is committed";
     let nature = if rival.is_some() { Nature::Violation } else { Nature::Habit };
-    let mut finding = Finding::new(Class::Happened, nature, key_event, title, fix);
+    let mut finding = Finding::new(Class::Happened, nature, key_event, title, "");
     if let Some((event, voters)) = rival {
         finding.witness(event, format!("{} uses {} as voters", words.actor(event), words.peers(voters)));
     }

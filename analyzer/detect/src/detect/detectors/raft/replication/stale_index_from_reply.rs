@@ -36,7 +36,7 @@ the leader resends entries and commits late.",
   the reply arrives: success; leader: match_index[2] = log.last_index(), which is 8",
         how_to_fix: "\
 Use the values that were sent in the request: matchIndex = max(matchIndex, prevLogIndex + entries.len()) (Figure 2, \
-State and Leaders).",
+State and Leaders). After InstallSnapshot, use lastIncludedIndex. After each election, set matchIndex to 0.",
         trace: include_str!("examples/stale_index_from_reply.txt"),
     },
     needs: &[Need::Order, Need::Rpcs],
@@ -45,8 +45,6 @@ State and Leaders).",
     idle: |facts| (!gaps::written(facts, &[Kind::Progress])).then_some("no leader records matchIndex (`progress`)"),
     run,
 };
-
-const RESET: &str = "after each election, set matchIndex to 0 and nextIndex to the end of the log (Figure 2, State)";
 
 /// What a leader of one term knows of one follower.
 #[derive(Clone, Copy, Default)]
@@ -315,18 +313,16 @@ fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> F
         };
         (Nature::Violation, title, before)
     };
-    let rpc = trace.event(known.event).typed::<RpcReturn<'_>>().and_then(|body| trace.tables().rpcs.get((), body.rpc?));
-    let is_snapshot = rpc.and_then(|rpc| facts.rpcs().get(rpc).method).is_some_and(|method| method.contains("Snap"))
-        && trace.event(known.event).task() == trace.event(matched.event).task();
-    let end = if is_snapshot { "lastIncludedIndex" } else { "prevLogIndex + entries.len()" };
-    let fix = format!(
-        "use the values sent in the request: matchIndex = max(matchIndex, {end}) (Figure 2, State and Leaders)"
-    );
-    let mut finding = Finding::new(Class::Happened, nature, matched.event, title, fix);
     let election = found.is_since_election.then(|| last_of_section(facts, known.event, &[Kind::Progress]));
-    if matches!(election, Some(Section::Closed(last)) if last >= matched.event) {
-        finding.fix = RESET.into();
-    }
+    let own_end = facts.logs().at(leader, matched.event).and_then(|log| log.end());
+    let fix = if matches!(election, Some(Section::Closed(last)) if last >= matched.event) {
+        "after each election, set matchIndex to 0; only nextIndex starts at the end of the log (Figure 2, State)"
+    } else if !falls && own_end.is_some_and(|(end, _)| end == matched.index) {
+        "this is the end of the leader's own log: take matchIndex from the request that the follower has acknowledged"
+    } else {
+        ""
+    };
+    let mut finding = Finding::new(Class::Happened, nature, matched.event, title, fix);
     finding.witness(known.event, before);
     finding.witness(matched.event, noting(matched));
     finding.peers = vec![leader, follower];
@@ -344,7 +340,7 @@ fn blame_election(facts: &Facts<'_>, finding: &mut Finding, found: Found, earlie
     let value = format!("matchIndex[{}]={}", words.peer(finding.peers[1]), earlier.index);
     finding.deed = found.known.event;
     finding.title = format!("{leader} becomes leader, and keeps {value} from an earlier term");
-    finding.fix = RESET.into();
+    finding.fix.clear();
     finding.witnesses.pop();
     finding.witness(earlier.event, format!("{leader} sets {value}"));
     finding.witness(found.matched.event, format!("{leader} still has {value}"));

@@ -318,14 +318,12 @@ fn flag(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
             )
         }
     };
-    let fix = "persist currentTerm, votedFor and the log before replying (Figure 2, State)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, "");
     finding.witness(promise.made, made);
     finding.witness(answer, answered);
     if let Some(persist) = promise.dropped {
         finding.witness(persist, format!("{who} {}", describe::raft::persisting(trace, persist)));
-        finding.fix =
-            "include votedFor in the persisted state, and reply only after it is written (Figure 2, State)".into();
+        finding.fix = "include votedFor in the persisted state: a write after the vote does not have it".into();
     }
     if let Some((event, what)) = then {
         finding.witness(event, format!("{who} {what}"));

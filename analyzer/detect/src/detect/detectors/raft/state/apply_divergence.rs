@@ -111,9 +111,7 @@ fn report(facts: &Facts<'_>, peers: Vec<PeerId>, index: u64, events: [EventId; 2
     } else {
         format!("{} apply different entries at index {index}", words.peers(&peers))
     };
-    let fix = "find where the logs diverged; apply entries in log order and only up to commitIndex (Figure 2, \
-        All Servers)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, events[1], title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, events[1], title, "");
     for event in events {
         finding.witness(event, applying(trace.event(event)));
     }

@@ -187,9 +187,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     let last = jump.to.index - 1;
     let left_out = if missing == last { format!("entry {missing}") } else { format!("entries {missing} to {last}") };
     let title = format!("{peer} applies entry {} and skips {left_out}", jump.to.index);
-    let fix = "apply entries in one place: while commitIndex > lastApplied, increment lastApplied and apply \
-        log[lastApplied] (Figure 2, All Servers)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, jump.to.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, jump.to.event, title, "");
     let before = match trace.event(jump.from.event).kind() {
         Some(Kind::Apply) => format!("{peer} applies entry {}", jump.from.index),
         Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", jump.from.index),

@@ -87,7 +87,7 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
     } else if !is_again && trace.event(from.event).task() != trace.event(advance.to.event).task() {
         "deliver all entries from one task: two tasks that send to the service can overtake each other"
     } else {
-        "apply entries in one place, and increment lastApplied before delivering the entry (Figure 2, All Servers)"
+        ""
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     finding.witness(from.event, before);

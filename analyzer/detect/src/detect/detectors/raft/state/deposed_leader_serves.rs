@@ -190,9 +190,7 @@ fn report(
         "{who} serves `{what}` as leader of term {term}, although {other} led term {} before the call",
         newer.term
     );
-    let fix = "confirm leadership with a majority before serving a read (section 8); respond to a write only \
-        after applying it (Figure 2, Leaders)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, "");
     finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
     finding.witness(newer.event, describe::raft::change_text(trace, newer.event));
     finding.witness(call, format!("a client calls `{what}`"));

@@ -32,7 +32,9 @@ can vote twice or elect a leader that lacks committed entries.",
   after the restart, the code restores the term and the log, but not voted_for",
         how_to_fix: "\
 Restore currentTerm, votedFor and the log from one atomically written record before handling requests (Figure 2, \
-State). Test that the restored state equals the last persisted state.",
+State). Test that the restored state equals the last persisted state. Common causes are a constructor that resets a \
+field after restoring it, a snapshot's last index and term that are not saved with the log, and a file or directory \
+that is not synced. In Go, gob does not decode a field that is 0, so decode into a new struct.",
         trace: include_str!("examples/persisted_state_lost.txt"),
     },
     needs: &[Need::Order, Need::Logs],
@@ -297,24 +299,12 @@ impl Walk<'_, '_> {
         let restored =
             persistent_state(trace, read.term, read.vote.unwrap_or(Voted::Unrecorded), self.last_restored(peer, read));
         for (title, persist, objects) in lost {
-            let fix = "restore currentTerm, votedFor and the log before handling requests (Figure 2, State)";
             // A rewritten program records the restored term and vote at the lines that have assigned them last.
             let is_rewritten = trace.source(trace.event(persist).source()).is_rewritten();
             let vote = read.vote_event.filter(|_| is_rewritten && matches!(objects[..], [Object::Ballot(..)]));
             let term = read.term_event.filter(|_| is_rewritten && matches!(objects[..], [Object::Term(..), ..]));
             let line = vote.or(term).unwrap_or(read.end);
-            let mut finding = Finding::new(Class::Happened, Nature::Violation, line, title, fix);
-            if vote.is_some() {
-                finding.fix += ", and do not reset votedFor afterwards";
-                if trace.event(persist).field::<u64>("vote") == Some(0) {
-                    finding.fix += "; gob does not decode a field that is 0, so decode into a new struct";
-                }
-            }
-            let had_snapshot =
-                || trace.events_of(&[Kind::Snapshot]).any(|it| it.peer() == Some(peer) && it.id() < read.begin);
-            if matches!(objects[..], [Object::History(_)]) && had_snapshot() {
-                finding.fix += "; persist and restore the snapshot's last index and term with the log (section 7)";
-            }
+            let mut finding = Finding::new(Class::Happened, Nature::Violation, line, title, "");
             finding.witness(persist, format!("{who} {}", persisting(trace, persist)));
             finding.witness(read.begin, format!("{who} restarts"));
             finding.witness(finding.key_event(), format!("{who} restores {restored}"));

@@ -113,10 +113,8 @@ fn check(facts: &Facts<'_>, role: &Role, call: Event<'_>, response: Event<'_>, c
     let name = Words(trace).peer(peer);
     let title =
         format!("{name} serves a read at commitIndex={commit} before it has committed an entry of its own term {term}");
-    let fix = "append a no-op entry on election, and delay reads until an entry of currentTerm is committed and applied \
-               (section 8)";
     let nature = if missed.is_some() { Nature::Violation } else { Nature::Habit };
-    let mut finding = Finding::new(Class::Happened, nature, response.id(), title, fix);
+    let mut finding = Finding::new(Class::Happened, nature, response.id(), title, "");
     if let Some(Mark { index, event }) = missed {
         finding.witness(*event, format!("{} commits index {index}", Words(trace).actor(*event)));
     }

@@ -30,7 +30,8 @@ already be compacted.",
   the snapshot arrives, and peer 2 installs it",
         how_to_fix: "\
 While holding the lock, ignore a snapshot unless lastIncludedIndex > commitIndex (implied by Figure 13, step 6). If \
-the state machine is replaced later, check again at that point.",
+the state machine is replaced later, check again at that point. After a restart, commitIndex must begin at the \
+snapshot's last index.",
         trace: include_str!("examples/snapshot_regression.txt"),
     },
     needs: &[Need::Order, Need::Advances],
@@ -62,11 +63,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     };
     let had = if advance.step == Advanced::Compact { "its last snapshot reached" } else { "it had already reached" };
     let title = format!("{}, although {had} entry {}", recorded(advance.to.event, advance.to.index), from.index);
-    let mut fix = "ignore a snapshot unless lastIncludedIndex > commitIndex (implied by Figure 13, step 6)".to_owned();
-    if trace.event(from.event).kind() == Some(Kind::Snapshot) && trace.event(from.event).restored() {
-        fix += "; after a restart, commitIndex must begin at the snapshot's last index";
-    }
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
     finding.witness(from.event, recorded(from.event, from.index));
     finding.witness(advance.to.event, recorded(advance.to.event, advance.to.index));
     // The log may be replaced on one line, and the index moved back on another.

@@ -123,9 +123,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, committed: Mark) -> Finding {
         _ => format!("{peer} takes a snapshot up to entry {index}"),
     };
     let title = format!("{action} while commitIndex={}", committed.index);
-    let fix = "apply entries only up to commitIndex (Figure 2, All Servers), and take snapshots only up to \
-        lastApplied (section 7)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
     let before = match trace.event(committed.event).kind() {
         Some(Kind::Commit) => committing(facts, advance.peer, committed),
         Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", committed.index),

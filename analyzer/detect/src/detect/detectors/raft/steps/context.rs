@@ -61,6 +61,11 @@ impl<'f, 't> Context<'f, 't> {
         trace.source(trace.event(event).source()).is_rewritten()
     }
 
+    pub(super) fn is_go(&self, event: EventId) -> bool {
+        let trace = self.facts.trace();
+        trace.source(trace.event(event).source()).is_go()
+    }
+
     pub(super) fn term_at(&self, event: EventId) -> Option<Term> {
         self.facts.trace().event(event).term()
     }

@@ -7,7 +7,6 @@ use peerscope_format::vocabulary::{Kind, Progress};
 use rustc_hash::FxHashMap;
 
 use super::context::Context;
-use super::rules::KEEP_NEXT_INDEX;
 use crate::detect::detectors::raft::origins;
 use crate::detect::finding::{Class, Finding, Nature, Object};
 use crate::model::{Event, EventId, PeerId};
@@ -127,7 +126,7 @@ fn next_index(
     let value = next.map_or_else(|| "a negative index".into(), |next| next.to_string());
     let action = format!("{} sets nextIndex of {} to {value}", cx.name(peer), cx.name(follower));
     let title = format!("{action}, outside the range 1 to {} that its log allows", end.saturating_add(1));
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, KEEP_NEXT_INDEX);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, "");
     finding.witness(event, action);
     origins::blame_hint(cx.facts, &mut finding);
     Some(finding)

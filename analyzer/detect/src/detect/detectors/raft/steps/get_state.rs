@@ -13,9 +13,6 @@ use crate::course::{self, Symptom};
 use crate::describe::raft::change_text;
 use crate::detect::finding::{Class, Finding, Nature, Object};
 
-const FIX: &str = "make GetState return currentTerm and whether the role is leader, read in one critical section; if it reads \
-    a copy of either, update the copy wherever they change";
-
 /// One finding for each peer whose `GetState` contradicts its state.
 ///
 /// A claim to lead a term that the peer never led is an error. Any other result may come from a copy that lags for a
@@ -38,7 +35,7 @@ pub(super) fn check(cx: &Context<'_, '_>, repeats: u64) -> Vec<Finding> {
         let (name, role_name) = (cx.name(peer), role.map_or("follower", |it| &it.role));
         let title =
             format!("GetState of {name} returns ({returned}, {is_leader}), but {name} is a {role_name} in term {term}");
-        let mut finding = Finding::new(Class::Happened, Nature::Violation, event.id(), title, FIX);
+        let mut finding = Finding::new(Class::Happened, Nature::Violation, event.id(), title, "");
         role.into_iter().for_each(|role| finding.witness(role.begin, change_text(trace, role.begin)));
         finding.witness(event.id(), format!("GetState of {name} returns ({returned}, {is_leader})"));
         (finding.peers, finding.term, finding.acts) = (vec![peer], Some(term), vec![Object::Term(peer, term)]);

@@ -44,8 +44,13 @@ finding shows that step: the request, the state that the peer had, each assignme
         example: "  self.commit_index = args.leader_commit.min(self.last_index());   // too early
   if !self.matches(args.prev_log_index, args.prev_log_term) { return rejected }",
         how_to_fix: "\
-Follow the steps of Figure 2 in their order, and check the role and the term in the critical section that acts on \
-them. Each finding names its rule. Deviations that did no harm are not reported in tests that pass.",
+Follow the steps of Figures 2 and 13 in their order. Common causes: the role or the term is checked in one critical \
+section and used in another; a handler adopts a higher term only after other checks; commitIndex advances before the \
+consistency check; entries are stored by their position in the request, although a snapshot covers some; nextIndex \
+is not reset after an election, or is not computed from the request that a reply belongs to; the snapshot's term is \
+lost when the log is trimmed or restored; GetState reads a copy of the term or the role. In Go, make([]T, n) already \
+has n zero entries, so appending to it sends too many. Deviations that did no harm are not reported in tests that \
+pass.",
         trace: include_str!("examples/invalid_step.txt"),
     },
     needs: &[Need::Rpcs, Need::Order, Need::Logs, Need::Ballots, Need::Roles],
@@ -130,7 +135,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         };
         let event = facts.trace().event(deviation.event);
         let series = found.entry((event.peer().unwrap_or(step.peer), row, deviation.harm)).or_default();
-        series.add(deviation, event.term(), |deviation| report(&cx, step, RULES[row].fix, nature, deviation));
+        series.add(deviation, event.term(), |deviation| report(&cx, step, nature, deviation));
     });
     let repeats = thresholds.value(&REPEATS);
     found.retain(|(.., harm), series| *harm != Harm::Stall || series.findings[0].count as u64 >= repeats);
@@ -161,8 +166,8 @@ fn nature(harm: Harm, verdict: Verdict) -> Option<Nature> {
     }
 }
 
-fn report(cx: &Context<'_, '_>, step: &Step<'_>, fix: &str, nature: Nature, deviation: Deviation) -> Finding {
-    let mut finding = Finding::new(Class::Happened, nature, deviation.event, deviation.title, fix);
+fn report(cx: &Context<'_, '_>, step: &Step<'_>, nature: Nature, deviation: Deviation) -> Finding {
+    let mut finding = Finding::new(Class::Happened, nature, deviation.event, deviation.title, deviation.fix);
     finding.witnesses = deviation.witnesses;
     witnesses::add(cx, step, &mut finding);
     finding.order_witnesses();

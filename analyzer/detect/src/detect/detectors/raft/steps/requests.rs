@@ -191,7 +191,10 @@ pub(super) fn entries_overwritten(cx: &Context<'_, '_>, step: &Step<'_>) -> Opti
     let entry = cx.log_after(step)?.reaches().filter(|entry| entry.event >= first && entry.term > Some(term))?;
     let title = format!("{} sends {} in a request of term {term}", cx.name(sent.peer), name(&entry));
     let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
-    Some(with_origin(cx, Deviation::new(Harm::Proven, sent.event, title, affects), sent, &entry))
+    let fix = "copy the entries in the critical section that reads currentTerm: a slice of the log changes if the log is \
+        overwritten before the request is encoded";
+    let deviation = Deviation::new(Harm::Proven, sent.event, title, affects).advising(cx.is_go(sent.event), fix);
+    Some(with_origin(cx, deviation, sent, &entry))
 }
 
 pub(super) fn wrong_leader_commit(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -282,5 +285,7 @@ pub(super) fn reply_changed(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Dev
     let title =
         format!("{} reads {flag}=true from a reply in which {} sent false", cx.name(caller), cx.name(step.peer));
     let deviation = Deviation::new(Harm::Unsafe, returned, title, [affected, Object::Rpc(rpc.id)]);
+    let fix = "use a new reply value for each call: gob does not overwrite a field with false or 0";
+    let deviation = deviation.advising(cx.is_go(returned), fix);
     Some(deviation.with(returned, format!("{} receives {flag}=true", cx.name(caller))))
 }

@@ -78,7 +78,9 @@ pub(super) fn vote_without_candidate(cx: &Context<'_, '_>, step: &Step<'_>) -> O
         format!("{} sets votedFor in term {term} to {whom}, and refuses {}", cx.name(step.peer), cx.name(candidate));
     let harm = if cx.stays_leaderless(step.peer, term) { Harm::Stall } else { Harm::None };
     let affects = [Object::Election(cx.scope(step.peer), term), Object::Ballot(step.peer, term)];
-    Some(Deviation::new(harm, vote, title, affects).with(vote, change_text(facts.trace(), vote)))
+    let is_zero = facts.trace().event(vote).field::<u64>("for") == Some(0);
+    let fix = "0 is the id of a peer: to clear votedFor, use a value that names none";
+    Some(Deviation::new(harm, vote, title, affects).advising(is_zero, fix).with(vote, change_text(facts.trace(), vote)))
 }
 
 /// Whether the step's peer starts an election in `term`, as it may while the request waits for it.

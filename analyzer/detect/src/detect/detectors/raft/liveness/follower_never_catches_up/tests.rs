@@ -20,7 +20,7 @@ fn leader_commit_may_be_exclusive() {
 
 #[test]
 fn next_index_is_never_decreased() {
-    expect(DETECTOR.name, &["error", "rejecting prevLogIndex=3", "decrease nextIndex"], |run| {
+    expect(DETECTOR.name, &["error", "rejecting prevLogIndex=3", "no fix"], |run| {
         run.elect(0, 1..=4);
         run.append(11, 3, 1, false);
     });
@@ -50,7 +50,7 @@ fn a_matching_request_is_rejected() {
 
 #[test]
 fn a_request_from_before_the_snapshot_is_rejected() {
-    expect(DETECTOR.name, &["error", "inside its snapshot up to index 3"], |run| {
+    expect(DETECTOR.name, &["error", "inside its snapshot up to index 3", "skip them"], |run| {
         run.elect(0, 1..=4);
         run.emit(1, "snapshot", json!({"last_index": 3, "how": "installed"}));
         run.append(11, 1, 3, false);
@@ -75,7 +75,7 @@ fn entries_are_never_sent() {
 
 #[test]
 fn a_snapshot_does_not_help() {
-    expect(DETECTOR.name, &["error", "Figure 13"], |run| {
+    expect(DETECTOR.name, &["error", "still rejects", "no fix"], |run| {
         run.elect(0, 1..=4);
         for _ in 0..8 {
             run.append(1, 3, 1, false);
@@ -89,7 +89,7 @@ fn a_snapshot_does_not_help() {
 fn a_late_rejection_moves_next_index_into_the_snapshot() {
     // If the follower has not acknowledged those entries, it was right to back up.
     for (is_acknowledged, line) in [(true, "at raft.go:9"), (false, "at raft.go:5")] {
-        expect(DETECTOR.name, &["error", "the same snapshot", line], |run| {
+        expect(DETECTOR.name, &["error", "the same snapshot", "set matchIndex", line], |run| {
             run.elect(0, 1..=4);
             run.append(1, 0, 3, is_acknowledged);
             run.emit(0, "progress", json!({"of": 1, "match": if is_acknowledged { 3 } else { 0 }}));

@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use crate::detect::finding::Finding;
 use crate::test_support::fixture::detect_all;
 use crate::testing::trace_from_jsonl;
 
@@ -70,11 +71,19 @@ impl Run {
 
     /// The findings of `invalid-step`, as `severity: title`.
     fn findings(&self, verdict: &str) -> Vec<String> {
+        self.detect("", verdict).iter().map(|it| format!("{}: {}", it.severity().name(), it.title)).collect()
+    }
+
+    /// The advice of the first finding, if the program is written in `language`.
+    fn fix(&self, language: &str) -> String {
+        self.detect(&json!({"peerscope": 1, "meta": {"language": language}}).to_string(), "fail").remove(0).fix
+    }
+
+    fn detect(&self, header: &str, verdict: &str) -> Vec<Finding> {
         let end = json!({"ts": self.events.len(), "test": "t", "kind": "test.end", "verdict": verdict});
         let lines: Vec<_> = self.events.iter().chain([&end]).map(Value::to_string).collect();
-        let found = detect_all(&trace_from_jsonl(&lines.join("\n")), &[]).findings;
-        let own = found.iter().filter(|it| it.detector == "invalid-step");
-        own.map(|it| format!("{}: {}", it.finding.severity().name(), it.finding.title)).collect()
+        let found = detect_all(&trace_from_jsonl(&format!("{header}\n{}", lines.join("\n"))), &[]).findings;
+        found.into_iter().filter(|it| it.detector == "invalid-step").map(|it| it.finding).collect()
     }
 }
 
@@ -135,8 +144,10 @@ fn check(expected: &str, script: impl Fn(&mut Run, bool)) -> Run {
 
 /// Also checks that the bug is not reported if the test passes.
 #[track_caller]
-fn check_quiet(expected: &str, script: impl Fn(&mut Run, bool)) {
-    assert_eq!(check(expected, script).findings("pass"), [""; 0]);
+fn check_quiet(expected: &str, script: impl Fn(&mut Run, bool)) -> Run {
+    let run = check(expected, script);
+    assert_eq!(run.findings("pass"), [""; 0]);
+    run
 }
 
 fn only_if<T>(condition: bool, changes: &[T]) -> &[T] {
@@ -240,10 +251,12 @@ fn a_higher_term_is_ignored_or_adopted_without_stepping_down() {
 
 #[test]
 fn the_sender_is_blamed_for_an_entry_of_a_later_term_than_its_request() {
-    check("error: peer 0 sends entry 3 of term 3 in a request of term 2", |run, bug| {
+    let run = check("error: peer 0 sends entry 3 of term 3 in a request of term 2", |run, bug| {
         run.act(1, &[term(3), role("candidate"), vote(1), role("leader")]);
         run.call(0, 2, request(2, (1, 1), 2, 0), &[append(2, &[2, if bug { 3 } else { 2 }])], accepted(true));
     });
+    assert!(run.fix("go").contains("a slice of the log"));
+    assert_eq!(run.fix("rust"), "");
 }
 
 #[test]
@@ -282,10 +295,11 @@ fn a_vote_goes_to_a_peer_that_is_no_candidate() {
     };
     let expected = "error: peer 2 sets votedFor in term 3 to peer 0, which has not requested its vote";
     // A stale candidate is refused anyway.
-    check_quiet(expected, |run, bug| {
+    let run = check_quiet(expected, |run, bug| {
         run.act(2, only_if(!bug, &[append(2, &[2])]));
         campaign(run, 0, &|_, _| {}, (2, 1));
     });
+    assert!(run.fix("rust").starts_with("0 is the id of a peer"));
     // A peer may set `votedFor` to the one whose reply has the higher term.
     check_quiet(expected, |run, bug| {
         let learn = |run: &mut Run, next| {
@@ -294,10 +308,11 @@ fn a_vote_goes_to_a_peer_that_is_no_candidate() {
         };
         campaign(run, 0, &learn, (2, 1));
     });
-    check_quiet("error: peer 2 sets votedFor in term 3 to itself without being a candidate", |run, bug| {
+    let run = check_quiet("error: peer 2 sets votedFor in term 3 to itself without being a candidate", |run, bug| {
         let compete = |run: &mut Run, next| run.act(2, only_if(!bug, &[term(next), role("candidate")]));
         campaign(run, 2, &compete, (2, 1));
     });
+    assert_eq!(run.fix("rust"), "");
 }
 
 #[test]
@@ -454,10 +469,12 @@ fn a_leader_gives_up_its_term() {
 
 #[test]
 fn a_reused_reply_keeps_its_old_value() {
-    check_quiet("error: peer 0 reads success=true from a reply in which peer 2 sent false", |run, bug| {
+    let run = check_quiet("error: peer 0 reads success=true from a reply in which peer 2 sent false", |run, bug| {
         run.call(0, 2, request(2, (3, 2), 0, 0), &[], accepted(false));
         run.events.last_mut().unwrap()["success"] = bug.into();
     });
+    assert!(run.fix("go").contains("gob"));
+    assert_eq!(run.fix("rust"), "");
 }
 
 fn panic(run: &mut Run, peer: usize, position: i64) {
