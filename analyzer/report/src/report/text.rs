@@ -337,7 +337,6 @@ error [self-deadlock/1] raft.rs:77
     happened, at 0.020 ms, phase \"first election\"
      1  0.010 ms  task 1 of peer 0 acquires lock `raft`                                       raft.rs:40  #1
      2  0.020 ms  task 1 of peer 0 tries to acquire lock `raft` again and is blocked forever  raft.rs:77  #3
-    fix: acquire lock `raft` only in the outermost function, and pass the guard or the data to its callees
 
     which led to:
     error [stuck-task/1] raft.rs:77

@@ -115,7 +115,11 @@ impl<'e> Entry<'e> {
         let most = if self.detail == Detail::Whole { usize::MAX } else { MAX_TESTS };
         let mut named = vec![headline.to_owned()];
         for (test, found) in self.bug.failures.iter().take(most) {
-            write!(out, "  {} ({})", self.names.of(&test.id), counts(test, found))?;
+            write!(out, "  {}", self.names.of(&test.id))?;
+            let counts = counts(test, found);
+            if !headline.starts_with(&counts) {
+                write!(out, " ({counts})")?;
+            }
             let cause = found.run.verdict.cause();
             if !named.iter().any(|text| text.contains(&cause)) {
                 write!(out, ": {}", Escaped(&cause))?;
@@ -185,7 +189,7 @@ impl<'e> Entry<'e> {
     }
 
     fn write_commands(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (detector, line) = self.run.verdict.root_cause().map(|cause| cause.finding()).unwrap_or_default();
+        let line = self.run.verdict.root_cause().and_then(|cause| cause.finding().1);
         // A framework such as Ginkgo, or a panic hook, prints its message itself, so the trace lacks that.
         let needs_output = !self.is_proved() && (self.deciding().is_none() || line.is_none());
         let output = self.run.folder.join(OUTPUT);
@@ -200,13 +204,18 @@ impl<'e> Entry<'e> {
             return Ok(());
         }
         self.questions().write(out, "        ")?;
-        // `explain` lists the common causes, which the run does not tell apart.
-        let has_common_causes =
-            |name: &&str| registry::find(name).is_some() && ![TEST_FAILED, TASK_PANICKED].contains(name);
-        match detector.filter(has_common_causes) {
+        match self.detector_without_advice() {
             Some(name) => writeln!(out, "        peerscope explain {name}"),
             None => Ok(()),
         }
+    }
+
+    /// If the run does not show which advice applies, `explain` lists the common causes.
+    fn detector_without_advice(&self) -> Option<&'static str> {
+        let (report, index) = self.found.results.finding(self.run.verdict.root_cause()?)?;
+        let finding = &report.findings[index];
+        let detector = registry::find(finding.detector)?.name;
+        (finding.fix.is_empty() && detector != TEST_FAILED && detector != TASK_PANICKED).then_some(detector)
     }
 
     fn questions(&self) -> Next {

@@ -81,6 +81,10 @@ fn counts(mut tests: Vec<(&Test, u64)>, most: usize) -> String {
 /// Returns a few sentences on the course's tests, if the search is of a lab. It is not escaped.
 pub(super) fn of_all(summary: &Summary) -> Option<String> {
     course_tests(summary).find(|test| test.is_lab)?;
+    // The entry of a bug and the last line already say all about a single test.
+    if course_tests(summary).count() == 1 && summary.missed.is_empty() {
+        return None;
+    }
     let has_failed = |test: &&Test| {
         let is_own = |it: &Found| !it.run.verdict.provocation.has_faults && it.results.has_failed_by_itself();
         test.result.is_failure() && (test.sightings.unfaulted.failed > 0 || test.failures.iter().any(is_own))

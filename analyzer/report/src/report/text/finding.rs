@@ -72,7 +72,9 @@ pub(super) fn proof(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: u
 
 pub(crate) fn fix(pen: &mut Pen<'_>, note: &FindingNote, indent: usize) -> io::Result<()> {
     let Some(advice) = advice(note) else { return Ok(()) };
-    pen.paragraph(Ink::Plain, indent, WIDTH, &format!("fix: {advice}"))
+    // What follows "cause unknown" is a fact, and no advice.
+    let label = if note.is_cause_unknown() { "cause unknown;" } else { "fix:" };
+    pen.paragraph(Ink::Plain, indent, WIDTH, &format!("{label} {advice}"))
 }
 
 /// Returns what `note` advises. That its cause is unknown is in the headline.
