@@ -154,8 +154,8 @@ fn show_damage(end: Event<'_>, finding: &mut Finding, is_wanted: impl Fn(&Event<
             let (name, file) = (Words(trace).actor(change.id()), line.1.unwrap_or("a file"));
             let text = match change.field("fate") {
                 Some("interrupted") => format!("{name} crashes just after this change of {file}"),
-                Some("torn") => format!("{name} loses power, and part of this unsynced write to {file}"),
-                _ => format!("{name} loses power, and this unsynced change of {file}"),
+                Some("torn") => format!("{name} loses power, which undoes part of this unsynced write to {file}"),
+                _ => format!("{name} loses power, which undoes this unsynced change of {file}"),
             };
             finding.witness(change.id(), text);
             finding.witnesses.sort_by_key(|witness| witness.event);
