@@ -108,6 +108,8 @@ pub(super) fn fields(event: Event<'_>) -> String {
     let words = all.into_iter().filter_map(|(field, _, value, text)| match field {
         _ if matches!(value, ValueRef::Null) => None,
         "rpc" | "msg" | "method" | "to" | "from" | "outcome" | "via" | "protocol" => None,
+        // The recorder adds the timeout of a call in ns. It is not part of the message.
+        "limit" if event.field::<&str>("protocol").is_some() => None,
         // These repeat the sender.
         _ if ["leaderid", "candidateid"].iter().any(|it| field.eq_ignore_ascii_case(it)) => None,
         "msg_term" => Some(format!("term {value}")),
