@@ -262,7 +262,8 @@ impl WaitGraph {
     }
 
     /// Whether the task's runtime has shown that nothing can end its wait.
-    pub(crate) fn is_proven(&self, task: TaskId) -> bool {
+    #[doc(hidden, alias = "internal")]
+    pub fn is_proven(&self, task: TaskId) -> bool {
         self.proven.contains(&task)
     }
 
