@@ -1,11 +1,14 @@
 //! Decides whether a run failed, and finds its root cause.
 
 use std::fmt;
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::schedules;
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::explore::fairness;
+use crate::report::twin::Unsynced;
 use crate::report::{FindingNote, Options, Report};
 use crate::runner::outcome::Outcome;
 use crate::runner::supervisor::End;
@@ -40,6 +43,25 @@ pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause,
     let mut all = Report::default();
     outcome.reports.iter().for_each(|report| all.append(report.clone()));
     of(outcome.end, Some(Ok(all)), options)
+}
+
+/// Adds the root cause that an experiment has left in `folder` to the reports of that run. The [`Cause`] of the run stays
+/// the rule that broke, because only that tells whether another run fails in the same way.
+pub(crate) fn add_proved(outcome: &mut Outcome, folder: &Path, options: &Options) {
+    let Ok(Some(unsynced)) = Unsynced::find(&[folder.to_owned()]) else { return };
+    for (index, report) in outcome.reports.iter_mut().enumerate() {
+        if !schedules::trace_of(report).is_some_and(|trace| unsynced.explain(&trace, report, options)) {
+            continue;
+        }
+        // The new finding is the first of its report.
+        for test in outcome.tests.iter_mut().filter(|test| test.findings.0 == index) {
+            let places = &mut test.findings.1;
+            places.iter_mut().for_each(|place| *place += 1);
+            if places.iter().any(|place| report.proved_cause_of(*place) == 0) {
+                places.insert(0, 0);
+            }
+        }
+    }
 }
 
 /// Whether the command itself has failed, whatever the detectors say.

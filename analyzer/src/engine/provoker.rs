@@ -21,7 +21,7 @@ use super::stubs::Stubs;
 use super::trial::{Setup, Trial};
 use super::verdict::{Provocation, Verdict};
 use crate::explore::aim::Aim;
-use crate::explore::explain::MAX_DECIDING;
+use crate::explore::explain::{self, MAX_DECIDING};
 use crate::explore::fairness::Baseline;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
@@ -332,10 +332,10 @@ impl Provoker {
             && !matches!(trial.outcome.end, End::TookTooLong(_) | End::Interrupted);
         let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));
         let claim = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
-        let mut lost_write = None;
+        let (mut lost_write, mut unsynced) = (None, None);
         if is_repeatable {
             let proved = lock(&self.lost_writes).clone();
-            lost_write = attempts.find_lost_write(&trial, &proved)?;
+            (lost_write, unsynced) = attempts.find_lost_write(&trial, &proved)?.unzip();
             lock(&self.lost_writes).extend(lost_write.iter().map(|write| write.src.clone()));
             note.lacked_time = attempts.is_out_of_time() && run.seed.is_some();
             note.within_course = attempts.try_within_course(&trial)?;
@@ -350,12 +350,17 @@ impl Provoker {
         if lost_write.is_some() {
             trial.outcome.reports.iter_mut().for_each(twin::remove_unknown_cause);
         }
+        unsynced.iter().try_for_each(|it| it.write(folder)).map_err(Error::at(folder))?;
         if let Some(story) = &mut note.story {
             story.lost_write = lost_write;
         }
         // If the same choices can also pass, the experiments have shown nothing.
         let claim = if replay.has_passed { None } else { claim };
-        let (deciding, support) = claim.map(|it| (it.cause, it.support)).unzip();
+        let (mut deciding, support) = claim.map(|it| (it.cause, it.support)).unzip();
+        note.endless_wait = endless_wait(&attempts, &trial);
+        if let (Some(cause), Some(wait)) = (&mut deciding, &note.endless_wait) {
+            cause.text += &format!("; in the failing run, {wait}");
+        }
         deciding.iter().filter(|_| trial.counts()).try_for_each(|it| it.write(folder)).map_err(Error::at(folder))?;
         let paused_ns = trial.paused_ns();
         beside.retain(|cause| trial.cause() != Some(cause));
@@ -442,6 +447,14 @@ fn detector_knows_fix(failure: &Cause, deciding: &twin::Cause, trial: &Trial) ->
     };
     let is_missed = is_wait && !trial.profile.relies_on_detectors && deciding.limit.as_ref().is_some_and(is_sleep);
     !failure.is_assertion() && !is_missed
+}
+
+/// Describes the wait that nothing can end, if the test of a simulated `trial` has timed out on one.
+fn endless_wait(attempts: &Attempts<'_>, trial: &Trial) -> Option<String> {
+    let is_wanted = |cause: &&Cause| cause.is_assertion() && trial.counts() && attempts.run.seed.is_some();
+    let (_, at) = trial.cause().filter(is_wanted)?.finding();
+    let sources = schedules::sources(attempts.target.session().source_root());
+    trial.traces().find_map(|(trace, report)| explain::endless_wait(trace, report, at, &sources))
 }
 
 /// Saves the schedule of a failure, and describes it in `note`. With `verify`, also tries whether it repeats.

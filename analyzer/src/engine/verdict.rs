@@ -35,6 +35,9 @@ pub(crate) struct Provocation {
     pub(crate) delays: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) story: Option<Story>,
+    /// The wait that nothing can end, in words, if its test has timed out on one.
+    #[serde(skip)]
+    pub(crate) endless_wait: Option<String>,
     pub(crate) shrunk: bool,
     /// Whether the time ran out during the experiments.
     #[serde(skip)]
@@ -64,7 +67,7 @@ impl Provocation {
     pub(crate) fn write_conditions(&self, out: &mut dyn Write, indent: &str, are_cause: bool) -> io::Result<()> {
         if let Some(Story { steps, beyond_course, has_nodes, lost_write }) = &self.story {
             let start = if steps.is_empty() { " the cluster starts" } else { "" };
-            let whose = if *has_nodes { "" } else { " of Peerscope's, which is no test of the course" };
+            let whose = if *has_nodes { "" } else { " of Peerscope's own (not a test of the course)" };
             writeln!(out, "{indent}in this scenario{whose}:{start}")?;
             steps
                 .iter()
@@ -72,23 +75,18 @@ impl Provocation {
                 .try_for_each(|(step, number)| writeln!(out, "{indent}{number:3}. {}", Escaped(step)))?;
             if let Some(LostWrite { src, prevented, runs, .. }) = lost_write {
                 let src = Escaped(src);
-                let result = if *runs == 1 {
-                    "this run passes".into()
-                } else {
-                    format!("{prevented} of {runs} runs of these steps pass instead of failing")
+                let result = match runs {
+                    1 => "the same run passes".into(),
+                    _ => format!("{prevented} of {runs} runs of these steps change from failing to passing"),
                 };
-                writeln!(out, "{indent}With {src} synced at once, {result}.")?;
-                writeln!(
-                    out,
-                    "{indent}Sync that change before a reply or a rename relies on it, or let a restart cope without it."
-                )?;
+                writeln!(out, "{indent}If the change at {src} is synced right away, {result}.")?;
             }
             if !beyond_course.is_empty() {
                 let faults = Escaped(beyond_course.join(", or "));
                 let result = match self.within_course {
-                    Count { failed: 1.., .. } => "The bug has also happened without that.".into(),
-                    Count { runs: 0, .. } => "This scenario was not tried without that.".into(),
-                    Count { runs, .. } => format!("The bug was not seen without that, in {runs} runs of these steps."),
+                    Count { failed: 1.., .. } => "The bug also happens without that.".into(),
+                    Count { runs: 0, .. } => "Peerscope has not tried these steps without that.".into(),
+                    Count { runs, .. } => format!("Without that, {runs} runs of these steps did not show the bug."),
                 };
                 writeln!(out, "{indent}The course's tester does not produce {faults}. {result}")?;
             }

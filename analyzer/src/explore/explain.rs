@@ -1,7 +1,9 @@
-//! Describes the deciding choice of a failure in words, and the usual remedy.
+//! Describes the deciding choice of a failure in words.
 //!
 //! An experiment has found that choice. The words add only what the events of the failing run and of its twin state.
+//! There is a remedy only where those show its premise. The manual lists the usual fixes for each kind of choice.
 
+mod endless;
 mod limit;
 pub(crate) mod tally;
 
@@ -11,6 +13,7 @@ use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 
+pub(crate) use self::endless::endless_wait;
 use self::limit::Limit;
 pub(crate) use self::limit::suspected_timers;
 use super::choices::{self, Choice};
@@ -30,12 +33,11 @@ use crate::text::duration;
 /// More injections than these are no cause that a reader could act on, unless they are all values of one kind.
 pub(crate) const MAX_DECIDING: usize = 4;
 
-const UNAWAITED: &str =
-    "The test assumes that this task is done. Make it wait, unless the program promises to do that.";
+const UNAWAITED: &str = "The test does not wait for that task. Make it wait, unless the program promises to.";
 
 const SORT: &str = "Sort the entries, or compare them without regard to order.";
 
-const RECHECK: &str = "The state can change while a task waits there. Check it again after acquiring the lock.";
+const RECHECK: &str = "The task has released this lock in between. Check the state again after acquiring it.";
 
 /// What a comparison with the twin has shown about the deciding injections.
 #[derive(Default)]
@@ -110,15 +112,15 @@ impl<'t> Deciding<'t> {
         }
         if self.fired.len() > MAX_DECIDING && first.exact.is_preemption() {
             let (noun, at) = (noun(event), event.src().unwrap_or_default());
-            cause.text = format!("fails if a {noun} that reaches {at} is often held up there while others go on");
-            cause.remedy = "What a task has read before this line can be out of date after it.".into();
+            cause.text = format!("fails if a {noun} that reaches {at} is often held up there while others continue");
+            cause.remedy.clear();
         } else if self.fired.len() > MAX_DECIDING {
             let lines = BTreeSet::from_iter(self.fired.iter().filter_map(|it| it.exact.rule.at.as_deref()));
             let more = if lines.len() > MAX_DECIDING { " and elsewhere" } else { "" };
             let lines = Vec::from_iter(lines.into_iter().take(MAX_DECIDING)).join(", ");
-            cause.text = format!("many such choices at {lines}{more} decide the result together");
+            cause.text = format!("many choices at {lines}{more} decide the result together");
         } else if self.fired.len() > 1 {
-            cause.text += &format!(" (one of {} choices that it needs)", self.fired.len());
+            cause.text += &format!(" (one of {} conditions)", self.fired.len());
         }
         if self.fired.len() > 1 && !first.exact.is_choice() {
             cause.precision = cause.precision.max(Precision::Partial);
@@ -136,13 +138,11 @@ impl<'t> Deciding<'t> {
     pub(crate) fn cause_of_pass(&self) -> Option<Cause> {
         let first = self.fired.first()?;
         let mut cause = self.order(first);
-        if cause.order.is_none() {
-            cause.text = format!("can fail by itself, but passes if {}", self.held(self.trace.event(first.event)));
-        } else {
-            cause = self.cause()?;
+        if cause.order.is_some() {
+            return self.cause();
         }
-        cause.remedy =
-            "Nothing enforces the order that passes. Make the later operation wait for the earlier one.".into();
+        cause.text = format!("can fail by itself, but passes if {}", self.held(self.trace.event(first.event)));
+        cause.remedy.clear();
         Some(cause)
     }
 
@@ -167,14 +167,7 @@ impl<'t> Deciding<'t> {
     fn pause(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
         let event = self.trace.event(fired.event);
         let limit = self.exceeded(event);
-        // A lab must be correct at any speed, and its tests are not the student's to change.
-        let remedy = match (course::is_lab(self.trace), &limit) {
-            _ if self.is_between_locks(event) => RECHECK,
-            (true, _) if event.field("point") == Some("lock") => RECHECK,
-            (true, _) => "Other peers and goroutines go on during this delay. Handle what they can change meanwhile.",
-            (false, Some(limit)) => limit.remedy(),
-            (false, None) => limit::ANY_SPEED,
-        };
+        let remedy = if self.is_between_locks(event) { RECHECK } else { self.remedy_for(limit.as_ref()) };
         // If a reading of the clock decides, it does not matter what else has happened meanwhile.
         let is_reading = matches!(limit, Some(Limit::Reading(_) | Limit::OwnReading));
         let order = self.effects.order.as_ref().filter(|_| !is_reading);
@@ -185,14 +178,19 @@ impl<'t> Deciding<'t> {
 
     fn network(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
         let limit = (fired.exact.rule.duration_ns > 0).then(|| self.exceeded(self.trace.event(fired.event))).flatten();
-        let remedy = match (&limit, fired.exact.effect) {
-            (Some(limit), _) => limit.remedy(),
-            (None, Effect::Network(Fault::Split)) => "One read can return a part of a message. Read until it is whole.",
-            (None, Effect::Network(Fault::Late)) => "Wait for the message itself, and not for a time.",
-            _ => "A real network does this too. Retry, or make the receiver tolerate it.",
+        let remedy = match fired.exact.effect {
+            Effect::Network(Fault::Split) => {
+                "One read can return part of a message. Keep reading until it is complete."
+            }
+            _ => self.remedy_for(limit.as_ref()),
         };
         let limit = limit.as_ref().map(Limit::to_string).unwrap_or_default();
         (CauseKind::Network, format!("fails if {}{limit}", fired.exact), remedy)
+    }
+
+    fn remedy_for(&self, limit: Option<&Limit<'_>>) -> &'static str {
+        // The tests of a lab are not the student's to change.
+        limit.filter(|_| !course::is_lab(self.trace)).map_or("", Limit::remedy)
     }
 
     /// Whether the overtaken operation takes a lock of the program that its task had before the `pause`, and the failure
@@ -226,8 +224,6 @@ impl<'t> Deciding<'t> {
     }
 
     fn order(&self, fired: &Fired) -> Cause {
-        const EITHER: &str =
-            "If the program promises the other order, fix the program. Otherwise make the test enforce that order.";
         let late = self.trace.event(fired.event);
         let order = self.effects.order.clone();
         let lines = match &order {
@@ -243,23 +239,16 @@ impl<'t> Deciding<'t> {
         };
         let (text, remedy) = match (&order, assertion) {
             (Some(order), Some(_)) if !self.is_of_test(&order.second) => (order.to_string(), UNAWAITED),
-            (Some(order), None) if in_test == 2 => {
-                (order.to_string(), "Both lines are in the test. Order them with a channel, a lock or a join.")
-            }
-            (Some(order), None)
-                if in_test == 0 && !self.is_of_test(&order.first) && !self.is_of_test(&order.second) =>
-            {
-                (order.to_string(), "Both lines are in the program. Order them there, or make both orders correct.")
-            }
-            (Some(order), _) => (order.to_string(), EITHER),
+            // Even between two lines of the test, it can be the program that has failed to keep them in order.
+            (Some(order), _) => (order.to_string(), ""),
             (None, _) if let Some(Order { first, second }) = &self.effects.indirect => {
-                (format!("{first} and goes on, before {second}"), EITHER)
+                (format!("{first} and continues before {second}"), "")
             }
             (None, Some(assertion)) if is_held(assertion) && !self.effects.may_end_early => {
                 let (at, held) = (assertion.src().unwrap_or_default(), late.src().unwrap_or_default());
                 (format!("the test checks at {at} while {} is still at {held}", who(late)), UNAWAITED)
             }
-            (None, _) => (format!("fails if {}", self.held(late)), EITHER),
+            (None, _) => (format!("fails if {}", self.held(late)), ""),
         };
         let mut cause = Cause::new(CauseKind::Order, lines.last().map(|line| (*line).to_owned()), None, text, remedy);
         cause.is_race_in_program = assertion.is_none() && !self.is_idle_worker(late) && in_test == 0;
@@ -280,7 +269,7 @@ impl<'t> Deciding<'t> {
     /// Describes a preemption whose effect is not among the recorded operations.
     fn held(&self, preemption: Event<'_>) -> String {
         let at = preemption.src().unwrap_or_default();
-        format!("{} is held up at {at}{} while other tasks go on", who(preemption), arrival(preemption))
+        format!("{} is held up at {at}{} while other tasks continue", who(preemption), arrival(preemption))
     }
 
     /// Whether `preemption` holds a task of the program before it takes its next job, while only the test goes on. That
@@ -327,9 +316,11 @@ pub(crate) fn fails_during(trace: &Trace, preemption: &Fired) -> bool {
 pub(crate) fn other_tests(others: &[String], are_at_once: bool, order: Option<Order>) -> Cause {
     let names = others.iter().take(3).map(String::as_str).collect::<Vec<_>>().join(" and ");
     let more = if others.len() > 3 { format!(" and {} more", others.len() - 3) } else { String::new() };
-    let (how, remedy) = match are_at_once {
-        true => ("beside", "Give each test its own state, or make the tests that share it hold one lock."),
-        false => ("with", "Give each test its own state, or restore what a test changes when it ends."),
+    let (how, remedy) = match (are_at_once, &order) {
+        (true, Some(_)) => ("beside", "Give each test its own state, or make the tests that share it hold one lock."),
+        // The other test may only slow this one down.
+        (true, None) => ("beside", ""),
+        (false, _) => ("with", "Give each test its own state, or restore what a test changes when it ends."),
     };
     let race = order.as_ref().map(|order| format!("; {order}")).unwrap_or_default();
     let text = format!("fails in one process {how} {names}{more}, and passes alone{race}");
@@ -360,7 +351,7 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
             format!(
                 "the keys that tokio drew at {at} decide the result; `select!` and this thread's hash maps use them"
             ),
-            "Make the `select!` biased, or do not rely on the order of a hash map.",
+            "",
         ),
         // In Rust, a thread's first map draws the keys of all its maps.
         Choice::MapOrder if !event.trace().source(event.source()).is_go() => (
@@ -374,22 +365,29 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
             text,
             "A select takes any case that is ready. Check the preferred one first, by itself.",
         ),
-        Choice::Random => {
-            (CauseKind::Random, text, "Handle every value that can be drawn, or give the test a fixed seed.")
-        }
+        Choice::Random => (CauseKind::Random, text, ""),
         Choice::Clock | Choice::Files => {
             let mut phases =
                 event.trace().events_saying(&[Kind::Log], "salt").filter(|it| it.field("choice") == Some("clock"));
             let is_at_midnight = phases.any(|phase| phase.field("salt").is_some_and(choices::is_at_midnight));
             let unit = if is_at_midnight { "a minute, an hour or a day" } else { "a second" };
-            let text = format!("fails at one phase of the wall clock, such as the turn of {unit}, around {at}");
-            (CauseKind::Clock, text, "Read the clock once, allow for a difference, or inject a fake clock.")
+            let text = format!("fails at certain times, such as when {unit} ends while the test is near {at}");
+            (CauseKind::Clock, text, "")
         }
     }
 }
 
+/// Says which execution of its line `event` is, unless it is the first.
 fn arrival(event: Event<'_>) -> String {
-    event.field::<u64>("nth").filter(|nth| *nth > 1).map_or(String::new(), |nth| format!(" (arrival {nth})"))
+    let Some(nth) = event.field::<u64>("nth").filter(|nth| *nth > 1) else { return String::new() };
+    let suffix = match (nth % 100, nth % 10) {
+        (11..=13, _) => "th",
+        (_, 1) => "st",
+        (_, 2) => "nd",
+        (_, 3) => "rd",
+        _ => "th",
+    };
+    format!(" (the {nth}{suffix} time that line runs)")
 }
 
 /// Rounds up to two significant digits, which is what the measurement of a margin has.

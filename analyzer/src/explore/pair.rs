@@ -93,7 +93,7 @@ impl Access {
 
     /// Whether a dependency performs it without a line of the user's on the stack.
     fn is_foreign(&self) -> bool {
-        matches!(&self.stack[..], [src] if src.contains('@') || src.split('/').any(|part| part == "vendor"))
+        matches!(&self.stack[..], [src] if is_in_dependency(src))
     }
 
     /// Whether the order of the two calls can matter, unless both only read.
@@ -352,6 +352,7 @@ impl<'w> Runs<'w> {
                 call: own.call.clone(),
                 src: own.stack[0].clone(),
                 caller: caller(&own.stack, &other.stack, sources).cloned(),
+                called_by: called_by(&own.stack, sources).cloned(),
                 before_event: self.failing.get(own.key).map(next),
                 is_in_passing_run: self.passing.get(own.key).is_some(),
             })
@@ -376,6 +377,16 @@ fn caller<'s>(own: &'s [String], other: &[String], sources: Sources<'_>) -> Opti
         Some(depth) => own.get(depth),
         None => own.get(1),
     }
+}
+
+/// Returns the nearest line of the program in a `stack` that ends in test code.
+fn called_by<'s>(stack: &'s [String], sources: Sources<'_>) -> Option<&'s String> {
+    let (_, callers) = stack.split_first().filter(|(own, _)| is_test_code(own, sources))?;
+    callers.iter().find(|line| !is_test_code(line, sources) && !is_in_dependency(line))
+}
+
+fn is_in_dependency(src: &str) -> bool {
+    src.contains('@') || src.split('/').any(|part| part == "vendor")
 }
 
 /// Returns the task of `event` in words, such as "the goroutine started at a.go:12".

@@ -5,15 +5,19 @@
 
 mod cause;
 mod comparison;
+mod files;
 #[cfg(test)]
 mod tests;
+mod unsynced;
 
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 pub use self::cause::{Cause, CauseKind};
 pub use self::cause::{Operation, Order, Precision};
 pub use self::comparison::Comparison;
+#[doc(hidden, alias = "internal")]
+pub use self::unsynced::Unsynced;
 use super::escape::clip;
 use super::style::{Ink, Pen};
 use super::text::{MAX_TITLE, WIDTH};
@@ -47,15 +51,8 @@ impl Flaky {
     /// # Errors
     /// If there is a `cause.json`, but it is unreadable or invalid.
     pub fn find(paths: &[PathBuf]) -> Result<Option<Flaky>, Error> {
-        let [path] = paths else { return Ok(None) };
-        let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let dir = if path.is_dir() { path } else { parent };
-        let Some(cause) = Cause::read(dir).transpose() else { return Ok(None) };
-        let is_only_trace = |files: Vec<PathBuf>| files.iter().all(|file| read::is_same_file(file, path));
-        if !path.is_dir() && !read::files(&[dir.to_owned()]).is_ok_and(|(files, _)| is_only_trace(files)) {
-            return Ok(None);
-        }
-        Ok(Some(Flaky { dir: dir.to_owned(), cause: cause? }))
+        let Some(dir) = files::directory_with(cause::FILE, paths) else { return Ok(None) };
+        Ok(Cause::read(dir)?.map(|cause| Flaky { dir: dir.to_owned(), cause }))
     }
 
     /// Reads the passing twin, and compares the `failing` run with it.

@@ -3,10 +3,15 @@
 //! A loss of power undoes many changes that a correct system does not need. The experiment therefore repeats the scenario
 //! with the changes of one line synced at once.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
 use super::attempts::{Attempts, fails_alike};
+use crate::detect::finding::Severity;
 use crate::engine::trial::{Trial, reseeded};
 use crate::explore::scenario::{LostWrite, keep_writes};
 use crate::nodes;
+use crate::report::twin::Unsynced;
 use crate::runner::Error;
 
 /// A single twin can pass by chance, because a node that restarts with other data takes other turns from then on.
@@ -22,15 +27,19 @@ impl Attempts<'_> {
         &self,
         best: &Trial,
         proved: &[String],
-    ) -> Result<Option<LostWrite>, Error> {
+    ) -> Result<Option<(LostWrite, Unsynced)>, Error> {
         let mut lines = lost_lines(best);
-        lines.sort_by_key(|(_, write)| !proved.contains(&write.src));
-        for (origin, write) in lines {
+        lines.sort_by_key(|line| !proved.contains(&line.write.src));
+        for Line { origin, file, write } in lines {
+            let prevents = RefCell::default();
             let twin_plan = [&*best.plan, &[keep_writes(origin)]].concat();
             let pair = |number| {
                 let setup = if number == 0 { best.setup.clone() } else { reseeded(&best.setup, number) };
                 let twin = self.observe(&setup, &twin_plan)?.filter(|twin| !fails_alike(twin, best));
                 let Some(twin) = twin else { return Ok(Pair::Contradicts) };
+                if number == 0 {
+                    prevents.replace(prevented(best, &twin));
+                }
                 let fails = number == 0 || self.observe(&setup, &best.plan)?.is_some_and(|it| it.counts());
                 Ok(match (fails, twin.has_passed()) {
                     (true, true) => Pair::Supports,
@@ -41,11 +50,22 @@ impl Attempts<'_> {
             // The pair of `best` was selected, so it is no evidence by itself.
             let needed = if proved.contains(&write.src) { 1 } else { 1 + PAIRS };
             if let Some(runs) = collect(needed, pair)? {
-                return Ok(Some(LostWrite { prevented: needed, runs, ..write }));
+                let (src, text) = (write.src.clone(), write.text.clone());
+                let unsynced = Unsynced { src, file, text, prevents: prevents.take() };
+                return Ok(Some((LostWrite { prevented: needed, runs, ..write }, unsynced)));
             }
         }
         Ok(None)
     }
+}
+
+/// Returns the detectors that find an error in `best`, but none in its `twin`.
+fn prevented(best: &Trial, twin: &Trial) -> Vec<String> {
+    let [failing, synced] = [best, twin].map(|trial| {
+        let findings = trial.outcome.reports.iter().flat_map(|report| &report.findings);
+        BTreeSet::from_iter(findings.filter(|it| it.severity == Severity::Error).map(|it| it.detector))
+    });
+    failing.difference(&synced).map(|name| (*name).to_owned()).collect()
 }
 
 /// What two runs with one seed show about a line.
@@ -70,16 +90,26 @@ fn collect(needed: u64, pair: impl Fn(u64) -> Result<Pair, Error>) -> Result<Opt
     Ok((found == needed).then_some(seeds))
 }
 
-/// Returns the lines that have lost a change, each with the driver's number for it. Writes come first, because syncing
-/// one also keeps the name of its file.
-fn lost_lines(trial: &Trial) -> Vec<(u64, LostWrite)> {
+/// A line that has lost a change of one file.
+struct Line {
+    /// The driver's number for it.
+    origin: u64,
+    file: String,
+    write: LostWrite,
+}
+
+/// Returns the lines that have lost a change. Writes come first, because syncing one also keeps the name of its file.
+fn lost_lines(trial: &Trial) -> Vec<Line> {
     let changes = trial.outcome.traces.iter().flat_map(nodes::damaged_changes);
     let mut lost = Vec::from_iter(changes.filter(|it| it.field("fate") != Some("interrupted")));
     lost.sort_by_key(|it| it.field("change") != Some("write"));
-    let mut lines = Vec::<(u64, LostWrite)>::new();
-    for (origin, write) in lost.into_iter().filter_map(|it| Some((it.field("origin")?, LostWrite::of(it)?))) {
-        if lines.len() < MOST_LINES && lines.iter().all(|(other, _)| *other != origin) {
-            lines.push((origin, write));
+    let lost = lost.into_iter().filter_map(|it| {
+        Some(Line { origin: it.field("origin")?, file: it.field::<&str>("file")?.into(), write: LostWrite::of(it)? })
+    });
+    let mut lines = Vec::<Line>::new();
+    for line in lost {
+        if lines.len() < MOST_LINES && lines.iter().all(|other| other.origin != line.origin) {
+            lines.push(line);
         }
     }
     lines

@@ -29,12 +29,12 @@ impl Loss {
         }
     }
 
+    /// Continues the same sentence with how to get a result, if that is known.
     fn remedy(&self, has_nodes: bool) -> &'static str {
         match self {
-            Loss::Refused(_) if has_nodes => "avoid that in the test, or have its `System` go without this fault",
-            Loss::Refused(_) => "avoid that in the program, or search with `--scenarios never`",
-            Loss::Unrecorded(_) => "make the run record less",
-            Loss::TookTooLong => "look for a loop that makes no progress in the run that was set aside",
+            Loss::Refused(_) if has_nodes => "; avoid that in the test, or have its `System` go without this fault",
+            Loss::Refused(_) => "; avoid that in the program, or search with `--scenarios never`",
+            Loss::Unrecorded(_) | Loss::TookTooLong => "",
         }
     }
 }
@@ -89,7 +89,7 @@ impl LostRuns {
             }
             let asked = format!("{} in {test}", kind.name());
             let which = if *runs == 1 { "the only run".to_owned() } else { format!("all {runs} runs") };
-            let text = format!("{asked}, because {which} with them {}; {}", first.describe(), first.remedy(has_nodes));
+            let text = format!("{asked}, because {which} with them {}{}", first.describe(), first.remedy(has_nodes));
             let may_be_chance = *first == Loss::TookTooLong && *runs < MIN_SLOW_RUNS;
             account.add(if may_be_chance { Weight::Lesser } else { Weight::Unchecked(asked) }, text);
         }
@@ -131,6 +131,7 @@ mod tests {
             "resets in TestA, which no scenario of this search was sure to have",
         ];
         assert_eq!(texts, expected);
+        assert_eq!(Vec::from_iter(account.texts().take(2).map(|text| text.contains("; "))), [true, false]);
         assert_eq!(account.unchecked(), ["crashes in TestA"]);
         assert_eq!(runs.count(), 2);
     }

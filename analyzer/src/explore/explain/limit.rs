@@ -1,4 +1,4 @@
-//! The limit of time that a deciding delay has exceeded, in words, and the remedy that fits it.
+//! The limit of time that a deciding delay has exceeded, in words.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,8 +16,7 @@ use crate::explore::tuning::experiment::SHORT_PAUSE_NS;
 use crate::model::{Event, Trace};
 use crate::text::duration;
 
-/// The remedy that fits any delay.
-pub(super) const ANY_SPEED: &str = "Do not rely on how fast a task runs: wait for the event, or inject a fake clock.";
+const THE_TEST: &str = "the test";
 
 pub(super) enum Limit<'a> {
     /// A sleep ends too early.
@@ -44,14 +43,13 @@ pub(super) struct Line<'a> {
 }
 
 impl Limit<'_> {
+    /// Only a sleep of the test is known to stand in for an event. Any other limit may be a requirement or a period.
     pub(super) fn remedy(&self) -> &'static str {
         match self {
-            Limit::Sleep { .. } => {
+            Limit::Sleep { line: Line { owner: THE_TEST, .. }, .. } => {
                 "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping."
             }
-            Limit::Timer(_) => "Make that time much longer, or handle the case that it ends first.",
-            Limit::TimerBeforeFailure(_) | Limit::Timeout(_) | Limit::HiddenWait(_) => ANY_SPEED,
-            Limit::Reading(_) | Limit::OwnReading => "Inject a fake clock, or allow for much more time to pass.",
+            _ => "",
         }
     }
 }
@@ -120,7 +118,7 @@ impl Deciding<'_> {
         let is_lab = course::is_lab(self.trace);
         // The tester's network always has some timer that expires during a delay.
         let is_telling = |at: &str| !(is_lab && course::is_tester_file(at));
-        let line = |at| Line { at, owner: if is_test_code(at, self.sources) { "the test" } else { "the program" } };
+        let line = |at| Line { at, owner: if is_test_code(at, self.sources) { THE_TEST } else { "the program" } };
         let sleep = |at: &str| self.trace.events_of(&[Kind::Sleep]).filter(|it| it.src() == Some(at)).last();
         match self.limit {
             Some(Doubt::Deadline(at)) if delay.src() == Some(at) && delay.field("place") == Some("clock") => {

@@ -48,7 +48,7 @@ fn an_order_without_a_shared_object_names_only_the_task_that_is_held_up() {
         r#""kind":"chan.send","task":2,"chan":1,"src":"a.go:14""#,
         r#""kind":"log","task":1,"msg":"canceled","src":"a_test.go:10""#,
     ];
-    let text = "fails if the test is held up at a_test.go:9 while other tasks go on";
+    let text = "fails if the test is held up at a_test.go:9 while other tasks continue";
     assert_eq!(cause(&events, None).text, text);
 }
 
@@ -90,4 +90,85 @@ fn a_pause_has_the_length_that_the_trace_shows() {
     };
     assert_eq!(text(520_000), "fails if the thread at a.rs:1 is 520 µs late");
     assert_eq!(text(9_000_000), "fails if the thread at a.rs:1 is 28 µs late");
+}
+
+#[test]
+fn only_a_sleep_of_the_test_gets_advice() {
+    let pause = r#""kind":"fault","task":2,"what":"pause","point":"lock","for":9,"rule":0,"nth":12,"src":"a.go:13""#;
+    let with_sleep = |src: &str| {
+        let sleep = format!(r#""kind":"sleep","task":1,"for":5,"src":"{src}""#);
+        cause(&[&sleep, pause], Some(&Doubt::Slept(src.into())))
+    };
+    assert!(with_sleep("a_test.go:11").remedy.ends_with("instead of sleeping."));
+    assert_eq!(with_sleep("a.go:11").remedy, "");
+    let alone = cause(&[pause], None);
+    assert_eq!(alone.remedy, "");
+    assert!(alone.text.ends_with("late (the 12th time that line runs)"), "{}", alone.text);
+}
+
+#[test]
+fn the_test_is_told_to_wait_only_if_it_checks_while_the_task_is_held_up() {
+    let late = r#""kind":"fault","task":2,"what":"preempt","before":"lock","rule":0,"src":"a.go:14""#;
+    let check = r#""kind":"log","task":1,"topic":"test","level":"error","msg":"no","src":"a_test.go:9""#;
+    assert_eq!(cause(&[late, check], None).remedy, UNAWAITED);
+    assert_eq!(cause(&[late], None).remedy, "");
+}
+
+/// An order of two operations at these lines. The second one has the event with this number.
+fn order(lines: [&str; 2], event: u32) -> Order {
+    let [first, second] = lines.map(|src| Operation {
+        task: 2,
+        who: "a goroutine".into(),
+        call: "Lock".into(),
+        src: src.into(),
+        caller: None,
+        called_by: None,
+        before_event: Some(event),
+        is_in_passing_run: true,
+    });
+    Order { first, second }
+}
+
+fn remedy_with(order: Order, events: &[&str]) -> String {
+    let trace = trace_of(events);
+    let (fired, effects) = (&plan::fired(&trace), Effects { order: Some(order), ..Effects::default() });
+    Deciding { trace: &trace, fired, limit: None, needs_clock: false, effects, sources: &|_| None }
+        .cause()
+        .unwrap()
+        .remedy
+}
+
+#[test]
+fn two_lines_of_the_test_are_not_blamed_on_it() {
+    let late = r#""kind":"fault","task":2,"what":"preempt","before":"lock","rule":0,"src":"a.go:14""#;
+    assert_eq!(remedy_with(order(["a_test.go:1", "a_test.go:2"], 0), &[late]), "");
+}
+
+#[test]
+fn a_second_check_is_advised_only_between_two_acquisitions_of_one_lock() {
+    let remedy = |first_lock: u32| {
+        let events: [&str; 4] = [
+            &format!(r#""kind":"lock.acquire","task":2,"lock":{first_lock},"src":"a.go:1""#),
+            r#""kind":"fault","task":2,"what":"pause","point":"lock","for":9,"rule":0,"nth":1,"src":"a.go:5""#,
+            r#""kind":"lock.acquire","task":2,"lock":1,"src":"a.go:5""#,
+            r#""kind":"log","task":2,"topic":"panic","msg":"stale","src":"a.go:6""#,
+        ];
+        remedy_with(order(["a.go:9", "a.go:5"], 2), &events)
+    };
+    assert_eq!([remedy(1), remedy(2)], [RECHECK, ""]);
+}
+
+#[test]
+fn tests_that_run_at_once_need_a_race_for_advice() {
+    let has_advice = |are_at_once, order| !other_tests(&["B".into()], are_at_once, order).remedy.is_empty();
+    assert!(has_advice(true, Some(order(["a.go:1", "a.go:2"], 0))) && has_advice(false, None));
+    assert!(!has_advice(true, None));
+}
+
+#[test]
+fn a_choice_gets_advice_only_if_its_kind_has_one_fix() {
+    let trace = trace_of(&[r#""kind":"log","msg":"chosen","src":"a.go:1""#]);
+    let has_advice = |kind| !value(kind, trace.event(EventId(0))).2.is_empty();
+    assert_eq!([Choice::MapOrder, Choice::Select].map(has_advice), [true; 2]);
+    assert_eq!([Choice::Random, Choice::Clock].map(has_advice), [false; 2]);
 }

@@ -172,3 +172,25 @@ fn a_side_is_named_by_the_nearest_frame_that_differs() {
     assert_eq!(caller("a.go:1 a.go:2 a_test.go:3", "a.go:9").as_deref(), Some("a_test.go:3"));
     assert_eq!(caller("a_test.go:1 a_test.go:2", "a.go:9"), None);
 }
+
+#[test]
+fn a_callback_of_the_test_is_named_with_the_line_of_the_program_that_calls_it() {
+    let text = |callers: [&str; 2]| {
+        let access = |task: usize| {
+            let callers = callers[task - 1];
+            format!(
+                r#""kind":"log","topic":"access","by":{task},"number":1,"object":1,"call":"Add","src":"a_test.go:{task}","callers":"{callers}""#
+            )
+        };
+        let begins = [r#""kind":"task.begin","task":1"#, r#""kind":"task.begin","task":2"#];
+        let [trace, twin] =
+            [[1, 2], [2, 1]].map(|[one, other]| trace_of(&[begins[0], begins[1], &access(one), &access(other)]));
+        let [failing, passing] = [&trace, &twin].map(Watched::read);
+        let keys = [0, 1].map(|index| failing.accesses[index].key);
+        Runs::new(&failing, &passing).order(keys, &trace, &|_| None).unwrap().to_string()
+    };
+    let plain = "a thread runs `Add` at a_test.go:1 before another thread runs `Add` at a_test.go:2";
+    assert_eq!(text(["a_test.go:9", "vendor/b/b.go:3"]), plain);
+    assert_eq!(text(["a.go:7", "a.go:7"]), format!("a.go:7 calls back into the test, where {plain}"));
+    assert_eq!(text(["", "a.go:7"]), format!("{plain} (from a.go:7)"));
+}

@@ -1,4 +1,4 @@
-//! Keeps the findings of a project's own detectors in the directory of their run.
+//! Keeps the findings of a project's own detectors in the directory of their run, and adds those that a search has left there.
 //!
 //! A command that opens that directory later may not have the rules, and runs no invariant unless asked to.
 
@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::{Error, Invariant, Violation, load};
 use crate::detect::finding::Severity;
 use crate::model::{EventId, Trace};
+use crate::report::twin::Unsynced;
 use crate::report::{FindingNote, Options, Report};
 
 const FILE: &str = "own.findings.json";
@@ -41,6 +42,9 @@ pub fn add(paths: &[PathBuf], trace: &Trace, report: &mut Report, options: &Opti
         let mut invariants = load(&file, trace)?;
         invariants.retain(|it| options.selects_custom(&it.name) && options.thresholds.find_custom(&it.name).is_none());
         report.add_unlinked(trace, &invariants, options)?;
+    }
+    if let Some(unsynced) = Unsynced::find(paths).map_err(|error| Error(error.to_string()))? {
+        unsynced.explain(trace, report, options);
     }
     Ok(())
 }

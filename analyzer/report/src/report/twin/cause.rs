@@ -1,18 +1,16 @@
 //! Reads and writes `cause.json`, which names the choice that decides a flaky failure.
 
 use std::fmt;
-use std::fs::{self, File};
-use std::io::{self, Read};
+use std::fs;
+use std::io;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::files;
 use crate::read::Error;
-use crate::report::escape::clip;
 
-const FILE: &str = "cause.json";
-const VERSION: u32 = 1;
-const MAX_BYTES: u64 = 1 << 20;
+pub(super) const FILE: &str = "cause.json";
 
 /// The kind of choice that decides a flaky failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -66,7 +64,7 @@ pub struct Cause {
     pub margin_ms: Option<f64>,
     /// A description, such as "the goroutine at mail.go:13 is 3 ms late".
     pub text: String,
-    /// The usual remedy, in one sentence; may be empty.
+    /// Advice whose premise the runs have shown; often empty.
     #[serde(default)]
     pub remedy: String,
     /// Whether two operations of the program race, so that no change to the test can be a fix.
@@ -119,6 +117,9 @@ pub struct Operation {
     pub src: String,
     /// A line further up its stack, if that helps to recognize it.
     pub caller: Option<String>,
+    /// If `src` is in a callback of the test: the line of the program that has called it.
+    #[serde(skip)]
+    pub called_by: Option<String>,
     /// The number of the next event in the failing run. It is `None` if that run never gets there.
     pub before_event: Option<u32>,
     pub is_in_passing_run: bool,
@@ -142,7 +143,9 @@ impl fmt::Display for Operation {
             return write!(f, "the timer at {} fires", self.src);
         }
         write!(f, "{} runs `{}` at {}", self.who, self.call, self.src)?;
-        self.caller.iter().try_for_each(|caller| write!(f, " (from {caller})"))
+        let mut callers = Vec::from_iter(self.called_by.iter().chain(&self.caller).map(String::as_str));
+        callers.dedup();
+        if callers.is_empty() { Ok(()) } else { write!(f, " (from {})", callers.join(", ")) }
     }
 }
 
@@ -156,19 +159,15 @@ impl Order {
 impl fmt::Display for Order {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Order { first, second } = self;
+        if let Some(line) = first.called_by.as_ref().filter(|_| first.called_by == second.called_by) {
+            let [first, second] = [first, second].map(|it| Operation { called_by: None, ..it.clone() });
+            return write!(f, "{line} calls back into the test, where {}", Order { first, second });
+        }
         if (&first.call, &first.src, &first.caller) == (&second.call, &second.src, &second.caller) {
             return write!(f, "{first} ahead of {}, which gets there first in the passing run", second.who);
         }
         write!(f, "{first} before {second}")
     }
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(expecting = "an object with `version`, `kind` and `text`")]
-struct Versioned<T> {
-    version: u32,
-    #[serde(flatten)]
-    content: T,
 }
 
 impl Cause {
@@ -204,9 +203,7 @@ impl Cause {
     /// # Errors
     /// If the file cannot be written.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
-        let mut json = Vec::new();
-        crate::report::write_json(&mut json, &Versioned { version: VERSION, content: self })?;
-        fs::write(dir.join(FILE), json)
+        fs::write(dir.join(FILE), files::to_json(self)?)
     }
 
     /// Reads `cause.json` in `dir`. Returns `None` if there is no such file.
@@ -214,19 +211,6 @@ impl Cause {
     /// # Errors
     /// If the file is unreadable or invalid.
     pub fn read(dir: &Path) -> Result<Option<Cause>, Error> {
-        let path = dir.join(FILE);
-        path.is_file().then(|| parse(&path)).transpose().map_err(|why| Error { path, detail: clip(&why, 400).into() })
+        files::read(&dir.join(FILE))
     }
-}
-
-fn parse(path: &Path) -> Result<Cause, String> {
-    let mut json = Vec::new();
-    let read = File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut json));
-    read.map_err(|error| format!("cannot be read: {error}"))?;
-    let invalid = |error| format!("invalid cause file: {error}");
-    let file: Versioned<serde_json::Value> = serde_json::from_slice(&json).map_err(invalid)?;
-    if file.version != VERSION {
-        return Err(format!("unsupported version {}: expected {VERSION}", file.version));
-    }
-    serde_json::from_value(file.content).map_err(invalid)
 }

@@ -1,6 +1,7 @@
 //! Tests the cause file, and where a failing run and its twin part.
 
 use std::fs;
+use std::path::Path;
 
 use super::*;
 use crate::testing::trace_from_jsonl;
