@@ -145,6 +145,7 @@ impl Results {
         if let Some(replay) = &verdict.replay {
             replay.save(&folder, &outcome, launcher.session())?;
         }
+        engine::causes::add_proved(&mut outcome, &folder, launcher.session().checks());
         let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
         Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), launcher.session())?, verdict))
     }
@@ -278,7 +279,8 @@ impl Results {
         report.write_brief(index, &aside.unwrap_or_default(), out, output::style())
     }
 
-    /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows.
+    /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows. A cause that
+    /// an experiment has proved takes its place.
     pub(crate) fn finding(&self, cause: &engine::causes::Cause) -> Option<(&Report, usize)> {
         self.outcome.reports.iter().find_map(|report| {
             let shown = report.groups().into_iter().map(|group| group.shown);
@@ -286,7 +288,7 @@ impl Results {
                 let finding = &report.findings[*index];
                 (Some(finding.detector), finding.src()) == cause.finding()
             };
-            Some((report, shown.chain(0..report.findings.len()).find(is_cause)?))
+            Some((report, report.proved_cause_of(shown.chain(0..report.findings.len()).find(is_cause)?)))
         })
     }
 

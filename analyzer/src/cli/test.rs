@@ -315,6 +315,9 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     let is_repeated = applied.is_complete() && outcome.has_failed(launcher.session().checks());
     if let Some((path, schedule)) = schedule.as_ref().filter(|_| is_repeated) {
         provoked::write_cause(&mut printed.before, (path, schedule), &mut outcome.reports)?;
+        if let Some(folder) = path.parent().filter(|_| path.ends_with(schedules::SCHEDULE)) {
+            crate::engine::causes::add_proved(&mut outcome, folder, launcher.session().checks());
+        }
     }
     let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session())?;
     let keep = wanted.keep || results.need_attention() || printed.has_files;

@@ -36,6 +36,9 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
             format!("{frequency}: {}", clip(run.request.as_deref().unwrap_or_default(), 600))
         }
         Some(deciding) => clip(&deciding.headline(), 600).into(),
+        None if let Some(wait) = &run.verdict.provocation.endless_wait => {
+            format!("{frequency}: the test times out while {}", clip(wait, 600))
+        }
         None if is_own_check(test, run) => {
             let line = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
             // A failed check of nodes only has the line of one of the test's functions.
@@ -115,6 +118,7 @@ pub(super) fn title(run: &Kept) -> String {
 pub(super) fn in_list(test: &Test, run: &Kept) -> String {
     let is_named = is_named_by_finding(test, run)
         || run.verdict.deciding.is_some()
+        || run.verdict.provocation.endless_wait.is_some()
         || run.request.is_some()
         || is_own_check(test, run);
     if is_named { headline(test, run) } else { format!("{}: {}", headline(test, run), run.verdict.cause()) }
