@@ -28,7 +28,9 @@ const MAX_WITNESSES: usize = 3;
 /// The changes of one file at one line, whose loss has caused a failure. Its strings are untrusted.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Unsynced {
+    /// The line, as `file:line`.
     pub src: String,
+    /// The name of the changed file, as the events have it.
     pub file: String,
     /// The title of its finding.
     pub text: String,
