@@ -69,10 +69,9 @@ impl Provocation {
             let start = if steps.is_empty() { " the cluster starts" } else { "" };
             let whose = if *has_nodes { "" } else { " of Peerscope's own (not a test of the course)" };
             writeln!(out, "{indent}in this scenario{whose}:{start}")?;
-            steps
-                .iter()
-                .zip(1..)
-                .try_for_each(|(step, number)| writeln!(out, "{indent}{number:3}. {}", Escaped(step)))?;
+            for line in numbered(steps) {
+                writeln!(out, "{indent}{}", Escaped(line))?;
+            }
             if let Some(LostWrite { src, prevented, runs, .. }) = lost_write {
                 let src = Escaped(src);
                 let result = match runs {
@@ -122,6 +121,21 @@ impl Provocation {
     pub(crate) fn is_first_excused(&self) -> bool {
         self.excused.is_some() && self.shrunk
     }
+}
+
+/// Returns the numbered `steps` of a scenario. Those of a long one share lines, to leave room for the failure itself.
+fn numbered(steps: &[String]) -> Vec<String> {
+    const MOST_LINES: usize = 6;
+    const WIDTH: usize = 110;
+    let mut lines = Vec::<String>::new();
+    for (step, number) in steps.iter().zip(1..) {
+        let step = format!("{number:3}. {step}");
+        match lines.last_mut() {
+            Some(line) if steps.len() > MOST_LINES && line.len() + step.len() < WIDTH => *line += &format!("; {}", step.trim()),
+            _ => lines.push(step),
+        }
+    }
+    lines
 }
 
 /// The runs of the experiment that has found a cause.
@@ -226,6 +240,14 @@ fn is_better(own: &twin::Cause, other: &twin::Cause) -> bool {
 mod tests {
     use super::*;
     use crate::report::twin::Precision::{Exact, Partial};
+
+    #[test]
+    fn only_the_steps_of_a_long_scenario_share_lines() {
+        let steps = |count| numbered(&vec!["peer 1 is cut off".to_owned(); count]);
+        assert_eq!(steps(2), ["  1. peer 1 is cut off", "  2. peer 1 is cut off"]);
+        let long = steps(12);
+        assert!(long.len() < 6 && long.concat().matches("cut off").count() == 12, "{long:?}");
+    }
 
     #[test]
     fn precision_decides_between_similar_margins() {

@@ -121,7 +121,9 @@ impl<'e> Entry<'e> {
                 write!(out, " ({counts})")?;
             }
             let cause = found.run.verdict.cause();
-            if !named.iter().any(|text| text.contains(&cause)) {
+            // What follows from a lost write is among its consequences.
+            let is_consequence = found.run.verdict.lost_write().is_some();
+            if !is_consequence && !named.iter().any(|text| text.contains(&cause)) {
                 write!(out, ": {}", Escaped(&cause))?;
                 named.push(cause);
             }

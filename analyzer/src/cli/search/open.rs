@@ -50,7 +50,8 @@ pub(super) fn announcer(session: &Session, open: &[Saved], accepted: &[Saved]) -
         names.extend(again.clone());
         if !names.iter().any(|name| seen.contains(name)) {
             let choice = verdict.deciding.as_ref().filter(|_| !verdict.is_proved());
-            let cause = choice.map_or_else(|| verdict.cause(), |it| it.text.clone());
+            let proved = verdict.lost_write().map(|write| &write.text).or(choice.map(|choice| &choice.text));
+            let cause = proved.cloned().unwrap_or_else(|| verdict.cause());
             progress::say(&[format!("found{}: {} [{test}]", again.unwrap_or_default(), clip(&cause, 300))]);
         }
         seen.extend(names);
@@ -124,5 +125,7 @@ fn entry(bug: &causes::Bug<'_>, options: &str) -> bugs::Bug {
     let mut failures = bug.failures.clone();
     failures.sort_by_key(time_per_failure);
     let failures = failures.iter().map(occurrence).collect();
-    bugs::Bug { cause: bug.first().1.run.verdict.cause(), group: bug.group(), failures, ..bugs::Bug::default() }
+    let verdict = &bug.first().1.run.verdict;
+    let cause = verdict.lost_write().map_or_else(|| verdict.cause(), |write| write.text.clone());
+    bugs::Bug { cause, group: bug.group(), failures, ..bugs::Bug::default() }
 }
