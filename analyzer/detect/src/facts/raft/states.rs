@@ -124,7 +124,11 @@ impl<'t> PeerState<'t> {
                 self.log_end = self.log_end.max(last);
                 self.snapshot = last.filter(|last| *last > 0).zip(Some(event.id()));
                 if body.how == Some("installed") {
-                    (self.commit, self.applied) = (self.commit.max(last), self.applied.max(last));
+                    self.commit = self.commit.max(last);
+                    // If no apply is recorded, the snapshot's index would pass for the last applied one from here on.
+                    if event.trace().events_of(&[Kind::Apply]).next().is_some() {
+                        self.applied = self.applied.max(last);
+                    }
                 }
             }
             _ => {}
