@@ -476,6 +476,8 @@ impl<'r> Search<'r> {
         let of = reply.and_then(|(_, it)| log.program.type_of(it.shown_type())).map_or(0, |it| it.element);
         let place = Location { address: reply.map_or(0, |(_, it)| it.summary()), of, moment };
         if self.follow_location(place, path, trail).is_none()
+            // A call without a reply among its parameters is one that the handler has made.
+            && reply.is_some()
             && let Some(last) = log.last_step(handler)
         {
             let name = if let Some(Part::Field(name)) = path.first() { format!("`{name}` of ") } else { String::new() };
