@@ -216,7 +216,7 @@ impl<'t> Suite<'t> {
         failures::leave_failures_to_subtests(tests);
         gaps.add_lesser(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
-        gaps.add_lesser(ours.filter_map(|test| scenarios::gap(tests, &test.id)));
+        gaps.add_lesser(ours.filter_map(|test| scenarios::gap(tests, test)));
         // An entry with the race detector only repeats some runs of its test.
         for test in tests.iter().filter(|test| test.role == Role::Test) {
             test.lost.enter_lost_faults(&test.id, test.has_nodes(), gaps);
@@ -396,6 +396,7 @@ impl Strategy for Suite<'_> {
         {
             plan.injections.extend(scenarios::steps(&state.tests, &state.tests[turn.test], plan.seed));
         }
+        scenarios::note_steps(&mut state.tests[turn.test], job.plan.as_ref().map_or(&[], |plan| &plan.injections));
         let is_timed = matches!(step, Step::Repeat | Step::Overlong) && state.tests[turn.test].runs() > 0;
         if let Some(usual) = state.shares.tests[turn.test].usual().filter(|_| is_timed) {
             job.fail_after(tuning::hang_time(usual));

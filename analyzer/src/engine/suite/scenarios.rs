@@ -50,6 +50,11 @@ pub(super) fn steps(tests: &[Searched], test: &Searched, seed: u64) -> Vec<Injec
     if is_sharded(scenario) { generate::sharded_steps(seed, part) } else { generate::steps(seed, part) }
 }
 
+/// Notes that a run of `test` has these `injections`.
+pub(super) fn note_steps(test: &mut Searched, injections: &[Injection]) {
+    test.used_part = test.used_part.max(generate::part_used_by(injections));
+}
+
 fn is_rust(test: &TestId) -> bool {
     !test.module().is_empty()
 }
@@ -195,17 +200,26 @@ fn finished_part(tests: &[Searched], scenario: &TestId) -> Option<Part> {
     PARTS.iter().map(|part| part.0).take_while(|part| Some(*part) != first_open).last()
 }
 
-/// Returns what `scenario` has left out, unless that is not implemented. The report has its own line for stubs.
-pub(super) fn gap(tests: &[Searched], scenario: &TestId) -> Option<String> {
+/// Returns what the scenarios of `test` have left out, unless that is not implemented. The report has its own line for stubs.
+pub(super) fn gap(tests: &[Searched], test: &Searched) -> Option<String> {
+    let scenario = &test.id;
     let (_, is_written) = open_tests(tests, scenario).map(|(part, test)| (part, test.stub().is_none())).min()?;
     let module = if is_rust(scenario) { format!(" in {}", scenario.module()) } else { String::new() };
-    let (what, tests) = match finished_part(tests, scenario) {
+    let finished = finished_part(tests, scenario);
+    let (what, tests) = match finished {
         _ if !is_written => return None,
         None => ("any scenario", "the first tests of the lab"),
         Some(Part::Elections) => ("scenarios with commands", "the tests of the log"),
         Some(Part::Log) => ("scenarios with crashes", "the tests of persistence"),
         Some(Part::Persistence) => ("scenarios with snapshots", "the tests of snapshots"),
         Some(Part::Snapshots) => return None,
+    };
+    // A saved failure may have used that part, or a scenario before one of its tests failed.
+    let has_begun = test.used_part > finished;
+    let what = match finished {
+        None if has_begun => "further scenarios".to_owned(),
+        _ if has_begun => format!("further {what}"),
+        _ => what.to_owned(),
     };
     Some(format!("{what}{module}, because {tests} have not all passed; `--scenarios only` runs them anyway"))
 }

@@ -20,6 +20,7 @@ use crate::engine::profile::Profile;
 use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
 use crate::explore::plan::Injection;
+use crate::explore::scenario::generate::Part;
 use crate::explore::schedule::Date;
 use crate::explore::tuning::suite as tuning;
 use crate::report::FindingNote;
@@ -105,6 +106,8 @@ pub(crate) struct Searched {
     pub(super) is_surveyed: bool,
     /// Whether a run has passed by its own assertions, whatever the detectors found.
     pub(super) has_passed_assertions: bool,
+    /// Of a scenario: the last part of the lab that any of its runs has used.
+    pub(super) used_part: Option<Part>,
     /// The runs that come before the usual ones.
     pub(super) steps: VecDeque<Step>,
     /// The number of usual runs that have begun.
@@ -146,6 +149,7 @@ impl Searched {
             has_parallel_tests: false,
             is_surveyed: false,
             has_passed_assertions: false,
+            used_part: None,
             steps,
             position: 0,
             provoker,

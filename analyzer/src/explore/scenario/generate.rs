@@ -98,6 +98,16 @@ pub(crate) fn sharded_steps(seed: u64, part: Part) -> Vec<Injection> {
     draft.finish(part)
 }
 
+/// Returns the last part of the lab that the steps among `injections` need.
+#[cfg(feature = "cli")]
+pub(crate) fn part_used_by(injections: &[Injection]) -> Option<Part> {
+    let part = |injection: &Injection| match &injection.effect {
+        Effect::Step(step) => Some(needed_for(step.action)),
+        _ => None,
+    };
+    injections.iter().filter_map(part).max()
+}
+
 /// Returns the part of the lab without which a correct solution cannot survive `action`.
 fn needed_for(action: Action) -> Part {
     match action {
