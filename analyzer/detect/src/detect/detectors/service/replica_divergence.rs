@@ -54,12 +54,10 @@ fn report(facts: &Facts<'_>, divergence: &Divergence<'_>) -> Finding {
     let (trace, write) = (facts.trace(), &divergence.write);
     let entries = divergence.applied.map(|position| &facts.service().replicas.applied[position]);
     let ([one, other], index) = (entries.map(|entry| peer(trace, entry.event)), entries[0].index);
-    let fix = "make the result of an entry depend only on its command and on state that every replica has: not on the \
-        peer's role or the time, nor on data that a handler changes or a snapshot misplaces";
     let mut finding = match &divergence.difference {
         Difference::Skipped => {
             let title = format!("{one} writes `{}` for entry {index}, but {other} skips that write", write.field);
-            let mut finding = shared::error(write.event, title, fix);
+            let mut finding = shared::error(write.event, title, "");
             finding.witness(entries[1].event, format!("{other} applies entry {index} without that write"));
             shared::witness_path(trace, &mut finding, entries[1], None);
             finding
@@ -69,7 +67,7 @@ fn report(facts: &Facts<'_>, divergence: &Divergence<'_>) -> Finding {
                 part.map_or_else(|| format!("`{}`", write.field), |part| format!("`{part}` in `{}`", write.field));
             let [first, second] = values.map(shown);
             let title = format!("{field} diverges at entry {index}: {one} writes {first}, and {other} writes {second}");
-            let mut finding = shared::error(write.event.max(rival.event), title, fix);
+            let mut finding = shared::error(write.event.max(rival.event), title, "");
             shared::witness_write(trace, &mut finding, index, rival);
             shared::witness_path(trace, &mut finding, entries[0], Some(write.event));
             finding

@@ -32,8 +32,9 @@ A handler waits for an index, not for its command:
   peer 0 submits Put(k, x) as entry 7 and loses leadership
   the new leader commits another command at index 7; peer 0 applies it and replies OK",
         how_to_fix: "\
-Reply only when the applied entry is the submitted one: compare its term or request id. Give each call a new sequence \
-number. Retry until a server replies with success, and report a rejected retry as ErrMaybe.",
+Reply only when the applied entry is the submitted one: compare its term or request id. Give each clerk its own id \
+and each call a new sequence number, or the call is dropped as a duplicate. Send every operation, also one with an \
+empty key or value. Retry until a server replies with success, and report a rejected retry as ErrMaybe.",
         trace: include_str!("examples/reply_contradicts_execution.txt"),
     },
     needs: &[Need::Rpcs],
@@ -42,6 +43,9 @@ number. Retry until a server replies with success, and report a rejected retry a
     idle: shared::no_steps,
     run,
 };
+
+const REPORT_MAYBE: &str = "a retry is rejected if an earlier attempt succeeded, so return ErrMaybe unless the \
+    rejection answers the first attempt; an attempt that got ErrWrongLeader may still commit";
 
 enum Case<'a, 't> {
     /// It was reported as failed, and this write executed it.
@@ -152,8 +156,8 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
     let mut finding = match *case {
         Case::TookEffect(applied, write) => {
             let title = format!("{name} is reported as failed, but it took effect as entry {}", applied.index);
-            let fix = "a retry is rejected if an earlier attempt succeeded, so return ErrMaybe unless the rejection \
-                answers the first attempt; an attempt that got ErrWrongLeader may still commit";
+            let is_retried = request.deliveries.len() > 1;
+            let fix = if is_retried { REPORT_MAYBE } else { "" };
             let mut finding = shared::error(returned, title, fix);
             request.submission(applied).inspect(|submission| {
                 shared::witness_submission(trace, &mut finding, submission);
@@ -175,9 +179,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
         }
         Case::Skipped(applied) => {
             let title = format!("{name} is acknowledged, but its entry {} is applied without its write", applied.index);
-            let fix = "if the entry was dropped as a duplicate, give each call a new sequence number and each clerk its \
-                own id, and check the comparison; if it was rejected, reply with that error";
-            let mut finding = shared::error(applied.event, title, fix);
+            let mut finding = shared::error(applied.event, title, "");
             request.submission(applied).inspect(|it| shared::witness_submission(trace, &mut finding, it));
             let text =
                 format!("{} applies entry {} and does not store the value", peer(trace, applied.event), applied.index);
@@ -188,8 +190,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
         }
         Case::Unanswered(Some(last)) => {
             let title = format!("the clerk returns from {name} although no attempt succeeded");
-            let fix = "retry until a server replies with success; after a lost request or a wrong leader, try the next server";
-            let mut finding = shared::error(returned, title, fix);
+            let mut finding = shared::error(returned, title, "");
             let is_lost = trace.event(last).field("outcome") != Some("ok");
             finding
                 .witness(last, if is_lost { "its last attempt gets no reply" } else { "its last attempt is refused" });
@@ -197,13 +198,11 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
         }
         Case::Unanswered(None) => {
             let title = format!("the clerk returns from {name} without sending a request");
-            shared::error(returned, title, "send every operation to the service, also one with an empty key or value")
+            shared::error(returned, title, "")
         }
         Case::NotApplied => {
             let title = format!("{name} returns successfully, but no replica executes it");
-            let fix = "acknowledge a write only after its entry is applied; give each call a new sequence number, so \
-                that it is not taken for a duplicate; retry in the clerk until a server replies with success";
-            let mut finding = shared::error(replied.unwrap_or(returned), title, fix);
+            let mut finding = shared::error(replied.unwrap_or(returned), title, "");
             request.submissions.last().inspect(|it| shared::witness_submission(trace, &mut finding, it));
             finding
         }

@@ -142,7 +142,7 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
         entries.sort_by_key(|applied| applied.index);
         entries.dedup_by_key(|applied| applied.index);
     }
-    let mut finding = shared::error(case.key_event(), format!("{} is executed twice", name(request)), FIX);
+    let mut finding = shared::error(case.key_event(), format!("{} is executed twice", name(request)), "");
     if let [first, second, ..] = entries[..] {
         finding.title += &format!(", as entries {} and {}", first.index, second.index);
         if trace.event(first.event).cluster() != trace.event(second.event).cluster() {
@@ -153,6 +153,8 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
         } else if first.digest != second.digest {
             finding.title += ", whose commands differ";
             finding.fix = format!("give every retry of a call the same client id and sequence number; {FIX}");
+        } else {
+            finding.fix = FIX.into();
         }
         for applied in [first, second] {
             request.submission(applied).inspect(|it| shared::witness_submission(trace, &mut finding, it));
@@ -261,7 +263,8 @@ mod tests {
         let verdict = r#"error request-executed-twice: Append("k", "x") is executed twice
         op.call a client calls Append("k", "x")
         rpc.recv peer 0 receives the request, in attempt 2
-        op.return Get("k") returns "xx""#;
+        op.return Get("k") returns "xx"
+        no fix"#;
         check(&format!("{}\n\n{verdict}", history(true)));
     }
 }

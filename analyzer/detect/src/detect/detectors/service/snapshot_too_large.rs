@@ -27,7 +27,8 @@ State that grows with the number of requests defeats log compaction: snapshots g
 The duplicate table has one element per request instead of one per client:
   kv.seen[op.RequestID] = true",
         how_to_fix: "\
-Keep only the latest sequence number of each client, do not store the results of reads, and delete a shard once its \
+On every replica, take a snapshot after applying an entry if Raft's state has reached maxraftstate. Keep only the \
+latest sequence number of each client, do not store the results of reads, and delete a shard once its \
 new owner has it.",
         trace: include_str!("examples/snapshot_too_large.txt"),
     },
@@ -67,8 +68,7 @@ fn never_taken(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
     let last = others.max_by_key(|applied| applied.index)?;
     let name = peer(trace, last.event);
     let title = format!("{name} applies the entries up to index {} and never takes a snapshot", last.index);
-    let fix = "on every replica, call Snapshot after applying an entry if RaftStateSize() has reached maxraftstate";
-    let mut finding = shared::error(last.event, title, fix);
+    let mut finding = shared::error(last.event, title, "");
     finding.witness(last.event, format!("{name} applies entry {}", last.index));
     if let Some(other) = snapshots.last().map(|step| step.event.id()) {
         finding.witness(other, format!("{} takes a snapshot", peer(trace, other)));
@@ -86,10 +86,7 @@ fn report(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
     let (_, initial) =
         shared::sizes(first).into_iter().find(|(other, initial)| *other == name && size / 2 >= (*initial).max(1))?;
     let title = format!("the snapshot is too large: `{name}` grows from {initial} to {size} elements");
-    let fix = format!(
-        "bound `{name}`: keep one element per client instead of per request, and delete what is no longer needed"
-    );
-    let mut finding = shared::error(last.event.id(), title, fix);
+    let mut finding = shared::error(last.event.id(), title, "");
     for (step, size) in [(first, initial), (last, size)] {
         let (event, bytes) = (step.event.id(), step.get::<u64>("bytes").unwrap_or_default());
         finding

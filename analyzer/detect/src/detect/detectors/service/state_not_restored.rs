@@ -28,7 +28,8 @@ returns to an old configuration.",
 The snapshot contains the store, but not the duplicate table:
   e.Encode(kv.data)      // kv.lastSeq is missing",
         how_to_fix: "\
-Encode every field that applying an entry changes, with exported names, and decode them in the same order. Restore the \
+Encode every field that applying an entry changes, and decode the same types in the same order. In Go, gob skips \
+the unexported fields of a struct. Restore the \
 snapshot at start, after initializing the fields, and whenever Raft delivers one.",
         trace: include_str!("examples/state_not_restored.txt"),
     },
@@ -69,17 +70,17 @@ fn report(facts: &Facts<'_>, omission: &Omission<'_>) -> Finding {
         (Some("boot"), _) => (
             format!("{peer} restarts without restoring its snapshot, so it lacks {fields} of entries 1 to {index}"),
             "starts the service and decodes no snapshot".into(),
-            "at start, restore the state from persister.ReadSnapshot() before applying entries".into(),
+            String::new(),
         ),
         (Some("install"), _) => (
             format!("{peer} continues after entry {index} without restoring the snapshot, so it lacks {fields}"),
             "receives the snapshot and does not decode it".into(),
-            "restore the state from each snapshot that is ahead of the last applied entry".into(),
+            String::new(),
         ),
         (_, Some(error)) => (
             format!("{peer} cannot decode its snapshot at index {index}, so it lacks {fields}"),
             format!("fails to decode `{}`: {error}", text("target").unwrap_or_default()),
-            "decode the same types in the same order as they are encoded, and check the errors of Encode".into(),
+            String::new(),
         ),
         _ if omission.reset.is_some() => (
             format!("{peer} empties {fields} after restoring the snapshot at index {index}"),
@@ -91,9 +92,7 @@ fn report(facts: &Facts<'_>, omission: &Omission<'_>) -> Finding {
                 "{peer} restores the snapshot at index {index} without {fields}, which the entries before it wrote"
             ),
             format!("decodes the snapshot and does not set {fields}"),
-            format!(
-                "encode {fields} in the snapshot and assign it when restoring; gob skips unexported fields of a struct"
-            ),
+            format!("encode {fields} in the snapshot and assign it when restoring"),
         ),
     };
     let fix: String = fix;

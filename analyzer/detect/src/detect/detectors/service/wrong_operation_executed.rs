@@ -160,9 +160,7 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
     let (own, other) = (capitalized(request.op), capitalized(case.other));
     let effect = if case.other == "append" { "extends" } else { "replaces" };
     let title = format!("{} is executed as {other}: it {effect} the previous value", name(request));
-    let fix =
-        format!("check that the command says {own}, and that the apply loop takes the branch for {own} when it does");
-    let mut finding = shared::error(case.key_event(), title, fix);
+    let mut finding = shared::error(case.key_event(), title, "");
     shared::witness_call(&mut finding, request);
     match case.evidence {
         Evidence::Command(submission, field) => {
