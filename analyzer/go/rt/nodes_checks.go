@@ -184,8 +184,24 @@ func (w *world) checkWrite(write *request, limit time.Duration) {
 		if h == nil {
 			w.fail(lineOf(w.Put), "no progress: no Get succeeds within %v after the last fault (%s)", limit, errors)
 		} else if got != value && !h.isRemoved {
-			w.fail(lineOf(w.Get), "an acknowledged write is lost: node %d has acknowledged %s = %s, but node %d returns %.60q %v after the last fault",
-				write.host.id, key, value, h.id, got, limit)
+			w.failWrite(write, h, got, limit)
 		}
 	}
+}
+
+// failWrite reports that reader lacks a write. That is not lost if another node still returns it.
+func (w *world) failWrite(write *request, reader *host, got string, limit time.Duration) {
+	key, value := privateCopy(write.key), privateCopy(write.value)
+	problem := "an acknowledged write is lost"
+	for _, other := range w.hosts {
+		if !w.StaleReads || other == reader || other.isRemoved {
+			continue
+		}
+		if result, err := other.call(checkingClient, key, "", patientCall); err == nil && result == value {
+			problem = fmt.Sprintf("a node lacks a write that node %d has", other.id)
+			break
+		}
+	}
+	w.fail(lineOf(w.Get), "%s: node %d has acknowledged %s = %s, but node %d returns %.60q %v after the last fault",
+		problem, write.host.id, key, value, reader.id, got, limit)
 }

@@ -131,15 +131,26 @@ impl World {
             let reply = self.deadline(limit).await_value(reader, [key, value], || self.write_more())?;
             let (node, got) = reply.map_err(|errors| self.no_progress("Get", limit, &errors))?;
             if got != *value && !self.host(node).is_removed {
+                let problem = match self.other_holder(node, [key, value]) {
+                    Some(other) => format!("a node lacks a write that node {other} has"),
+                    None => "an acknowledged write is lost".into(),
+                };
                 let why = format!(
-                    "an acknowledged write is lost: node {writer} has acknowledged {key} = {value}, but node {node} \
-                     returns {} {limit:?} after the last fault",
+                    "{problem}: node {writer} has acknowledged {key} = {value}, but node {node} returns {} {limit:?} \
+                     after the last fault",
                     quoted(&got)
                 );
                 return Err(self.fail(Some(self.system.lines.get), why));
             }
         }
         Ok(())
+    }
+
+    /// If reads may be stale, returns a node besides `reader` at which the key has this value.
+    fn other_holder(&'static self, reader: usize, [key, value]: [&str; 2]) -> Option<usize> {
+        let is_asked = |node: &usize| self.system.has_stale_reads && *node != reader && !self.host(*node).is_removed;
+        let read = |node| self.call(CHECKING_CLIENT, node, Operation::get(key), PATIENT_CALL);
+        self.ids().filter(is_asked).find(|node| read(*node).is_ok_and(|(_, got)| got == value))
     }
 
     /// A node may only learn of the last entry from a later one.
