@@ -1,8 +1,8 @@
 //! Recognizes the traces of a scenario with nodes. Its test has any name, so the driver marks it with an event.
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Fault, Kind};
 
-use crate::model::{Event, TestId, Trace};
+use crate::model::{Event, EventId, PeerId, TestId, Trace};
 
 /// How the message of a test begins if its system fails before the first fault.
 pub const FAILS_WITHOUT_FAULTS: &str = "the system does not work even without faults";
@@ -43,6 +43,27 @@ pub fn damaged_changes(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
     trace.events_of(&[Kind::Fault]).filter(|fault| fault.field("what") == Some("disk"))
 }
 
+/// Returns the fault by which a scenario has cut `peer` off from the majority, if that lasts at the event `at`.
+pub(crate) fn partition_of(trace: &Trace, peer: PeerId, at: EventId) -> Option<EventId> {
+    // The partitions of other tests also name the side that has the majority.
+    if !run_in(trace, trace.event(at).test()) {
+        return None;
+    }
+    let faults = trace.events_of(&[Kind::Fault]).take_while(|fault| fault.id() < at);
+    // Each partition of a scenario replaces the one before it.
+    let latest = faults.filter(|fault| matches!(fault.field("what"), Some("partition" | "heal"))).last()?;
+    let fault: Fault<'_> = latest.typed()?;
+    let is_inside = fault.peers?.iter().any(|id| trace.peer_of(latest, id) == Some(peer));
+    (is_inside && fault.what == Some("partition")).then_some(latest.id())
+}
+
+/// Returns the value that a driver's last check could not read back, and the node that it has asked.
+pub(crate) fn unread_write(message: &str) -> Option<(&str, &str)> {
+    let (_, write) = message.split_once(" has acknowledged ")?;
+    let (value, read) = write.split_once(" = ")?.1.split_once(", but node ")?;
+    Some((value, read.split_once(' ')?.0))
+}
+
 /// Whether this is the title of a check that has failed after the first fault.
 pub fn is_check(title: &str) -> bool {
     title.contains("the nodes disagree: node ") || title.contains(" after the last fault")
@@ -50,5 +71,5 @@ pub fn is_check(title: &str) -> bool {
 
 /// Whether this is the title of a check that has waited in vain for the system to recover.
 pub fn is_stall(title: &str) -> bool {
-    title.contains(" after the last fault") && !title.contains("an acknowledged write is lost")
+    title.contains(" after the last fault") && unread_write(title).is_none()
 }

@@ -1,16 +1,18 @@
-//! Adds to the findings of a scenario what its nodes show: which one answered, its partition, and what its crash undid.
+//! Adds to the findings of a scenario what its nodes show: which one answered, and what its crash undid.
 //!
 //! These are facts of the run, and none is called a cause. Only an experiment of the search names a lost write as one.
 
 mod stall;
 
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::Kind;
 
 use super::Raised;
-use super::finding::{CAUSE_UNKNOWN, Finding, Severity, TEST_FAILED};
+use super::finding::{CAUSE_UNKNOWN, Finding, Severity, TEST_FAILED, Witness};
+use super::request::history::{Call, Fate, History, Read, server_of};
+use super::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use crate::describe::Words;
 use crate::facts::Facts;
-use crate::model::{Event, EventId, PeerId, Trace};
+use crate::model::{Event, EventId};
 use crate::nodes;
 
 const NOT_LINEARIZABLE: &str = "not-linearizable";
@@ -37,7 +39,7 @@ pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
         for Raised { detector, finding } in raised.iter_mut().filter(|it| is_own(it) && is_error(it)) {
             let key = trace.event(finding.key_event());
             if *detector == NOT_LINEARIZABLE {
-                show_read(facts, key, finding);
+                show_read(key, finding);
             } else {
                 show_damage(key, finding, |change| {
                     change.peer() == key.peer() && change.incarnation() + 1 == key.incarnation()
@@ -56,22 +58,15 @@ pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: 
         let kept = [failure.id(), finding.key_event()];
         finding.witnesses.retain(|witness| kept.contains(&witness.event));
     }
-    let value = message.split_once(" = ").and_then(|(_, rest)| Some(rest.split_once(", but node")?.0));
     if message.starts_with(nodes::FAILS_WITHOUT_FAULTS) {
         finding.fix = "check the functions that start a node, write and read, and the nodes' output; if an election \
             takes seconds, raise the scenario's timeout"
             .into();
-    } else if let Some(reply) = value.and_then(|value| reply_to_write(start, value)) {
-        finding.fix = format!(
-            "{CAUSE_UNKNOWN}; check that a majority has synced a write before it is acknowledged, and that a restart \
-             and a new leader keep it"
-        );
-        show_reply(facts, reply, finding);
-        let name = server(reply).map_or("a node".into(), |peer| Words(trace).peer(peer));
-        finding.witness(reply.id(), format!("{name} acknowledges the write of {}", value.unwrap_or_default()));
-        show_damage(failure, finding, |change| change.id() > reply.id());
+    } else if let Some((value, reader)) = nodes::unread_write(message) {
+        finding.fix = CAUSE_UNKNOWN.into();
+        show_unread_write(facts, failure, (value, reader), finding);
     } else {
-        finding.fix = format!("{CAUSE_UNKNOWN}; read the events before the failure");
+        finding.fix = CAUSE_UNKNOWN.into();
         if let Some(quiet) = nodes::end_of_faults(start)
             && message.contains("after the last fault")
         {
@@ -87,35 +82,54 @@ fn first_fault(start: Event<'_>) -> EventId {
     nodes::first_fault(start).map_or(EventId(u32::MAX), |step| step.id())
 }
 
-fn server(reply: Event<'_>) -> Option<PeerId> {
-    let Body::OpReturn(body) = reply.body() else { return None };
-    reply.trace().peer_of(reply, body.server?)
-}
-
-fn reply_to_write<'t>(start: Event<'t>, value: &str) -> Option<Event<'t>> {
-    let mut operations =
-        start.trace().events_of(&[Kind::OpCall, Kind::OpReturn]).filter(|it| it.test() == start.test());
-    let call = operations.find(|it| it.field("args") == Some(value))?;
-    operations.find(|it| it.field::<u64>("client") == call.field("client"))
-}
-
-fn show_read(facts: &Facts<'_>, reply: Event<'_>, finding: &mut Finding) {
-    let Some(peer) = server(reply) else { return };
-    let since = finding.witnesses.first().map(|witness| witness.event);
-    finding.title += &format!("; {} answers", Words(facts.trace()).peer(peer));
-    if show_reply(facts, reply, finding) {
-        finding.title += " while it is cut off";
-        finding.fix =
-            "ask a majority before answering a read; if stale reads are intended, allow them in the test".into();
+/// Replaces the states of the peers with the history of the write of `value`, which the node `reader` lacks.
+fn show_unread_write(facts: &Facts<'_>, failure: Event<'_>, (value, reader): (&str, &str), finding: &mut Finding) {
+    let trace = facts.trace();
+    let is_reader = |peer: &_| trace.peers().scope(*peer).test == failure.test() && trace.peers().name(*peer) == reader;
+    let Some((write, reader)) = write_of(facts, failure, value).zip(trace.peers().ids().find(is_reader)) else {
+        return;
+    };
+    let history = History::of(facts, write, Read::Check(reader, failure.id()));
+    // The last change of a peer's state has no bearing on the write, so its line would mislead.
+    let text = format!("{} still lacks it{}", Words(trace).peer(reader), history.reader_state(facts));
+    finding.witnesses = vec![Witness::new(failure.id(), text)];
+    history.show(facts, value, finding);
+    if !history.has_entry() {
+        show_handler(trace.event(write.end), finding);
     }
-    show_damage(reply, finding, |change| Some(change.id()) > since);
+    // A crash has no part in a write that was never committed, or that the others still have.
+    if matches!(history.fate, None | Some(Fate::Lost)) {
+        show_damage(failure, finding, |change| change.id() > write.begin);
+    }
+}
+
+fn write_of(facts: &Facts<'_>, failure: Event<'_>, value: &str) -> Option<Call> {
+    let operations = facts.trace().events_of(&[Kind::OpCall, Kind::OpReturn]);
+    let mut operations = operations.filter(|it| it.test() == failure.test());
+    let call = operations.find(|it| it.field("args") == Some(value))?;
+    let end = operations.find(|it| it.field::<u64>("client") == call.field("client"))?;
+    Call::new(facts, call.id(), end.id())
+}
+
+/// Shows the handler that is at fault, or else what crashes have undone since the first step.
+fn show_read(reply: Event<'_>, finding: &mut Finding) {
+    let trace = reply.trace();
+    let since = finding.witnesses.first().map(|witness| witness.event);
+    if finding.fix == ACKNOWLEDGE_AFTER_COMMIT {
+        let mut steps = finding.witnesses.iter().map(|witness| trace.event(witness.event));
+        let acknowledgement = steps.find(|step| step.kind() == Some(Kind::OpReturn));
+        acknowledgement.into_iter().for_each(|it| show_handler(it, finding));
+    } else if finding.fix == READ_THROUGH_MAJORITY {
+        show_handler(reply, finding);
+    } else {
+        show_damage(reply, finding, |change| Some(change.id()) > since);
+    }
     finding.order_witnesses();
 }
 
-/// Shows where the server of `reply` has handled the request, and its partition. Returns whether it has one.
-fn show_reply(facts: &Facts<'_>, reply: Event<'_>, finding: &mut Finding) -> bool {
-    let trace = facts.trace();
-    let Some(peer) = server(reply) else { return false };
+/// Shows where the server of `reply` has handled the request.
+fn show_handler(reply: Event<'_>, finding: &mut Finding) {
+    let (trace, Some(peer)) = (reply.trace(), server_of(reply)) else { return };
     let name = Words(trace).peer(peer);
     let earlier = (0..reply.id().0).rev().map(|id| trace.event(EventId(id)));
     let is_call =
@@ -130,17 +144,6 @@ fn show_reply(facts: &Facts<'_>, reply: Event<'_>, finding: &mut Finding) -> boo
     } else if let Some(lock) = during.iter().rfind(|it| it.kind() == Some(Kind::LockAcquire) && it.src().is_some()) {
         finding.witness(lock.id(), format!("{name} takes this lock first after the call"));
     }
-    let partition = partition_of(trace, peer, reply.id());
-    partition.inspect(|fault| finding.witness(*fault, format!("{name} is cut off from the majority"))).is_some()
-}
-
-/// Each partition of a scenario replaces the one before it.
-fn partition_of(trace: &Trace, peer: PeerId, at: EventId) -> Option<EventId> {
-    let faults = trace.events_of(&[Kind::Fault]).take_while(|fault| fault.id() < at);
-    let latest = faults.filter(|fault| matches!(fault.field("what"), Some("partition" | "heal"))).last()?;
-    let Body::Fault(fault) = latest.body() else { return None };
-    let is_inside = fault.peers?.iter().any(|id| trace.peer_of(latest, id) == Some(peer));
-    (is_inside && fault.what == Some("partition")).then_some(latest.id())
 }
 
 /// Shows the first changes of files that crashes have undone or interrupted before `end`, one for each line and file.
@@ -191,19 +194,10 @@ mod tests {
     }
 
     #[test]
-    fn a_read_names_the_partition_only_of_its_own_node_and_until_it_heals() {
-        let events = r#"{"ts":1,"peer":0,"kind":"peer.start"}
-            {"ts":2,"peer":1,"kind":"peer.start"}
-            {"ts":3,"kind":"fault","what":"partition","peers":[1]}
-            {"ts":4,"kind":"op.return","client":0,"server":1}
-            {"ts":5,"kind":"op.return","client":0,"server":0}
-            {"ts":6,"kind":"fault","what":"heal","peers":[0,1]}
-            {"ts":7,"kind":"op.return","client":0,"server":1}"#;
-        let titles = [4, 5, 7].map(|at| completed(events, NOT_LINEARIZABLE, &[at]).remove(0).title);
-        assert_eq!(completed(events, NOT_LINEARIZABLE, &[5, 4]).len(), 1);
-        assert_eq!(
-            titles,
-            ["title; peer 1 answers while it is cut off", "title; peer 0 answers", "title; peer 1 answers"]
-        );
+    fn only_the_first_wrong_read_of_a_scenario_is_reported() {
+        let events = r#"{"ts":1,"kind":"op.return","client":0}
+            {"ts":2,"kind":"op.return","client":0}"#;
+        let kept = completed(events, NOT_LINEARIZABLE, &[2, 1]);
+        assert_eq!(Vec::from_iter(kept.iter().map(Finding::key_event)), [EventId(1)]);
     }
 }

@@ -3,6 +3,7 @@
 //! - `operations` lists the calls of clients, and `choice` picks the one that the failure is about.
 //! - `attempt` follows one RPC to its handler, its log entry and its reply, and `answers` groups the retries.
 //! - `conflict` finds the earlier write that a result lacks, and `delay` the wait that made a call slow.
+//! - `lacking` decides which write that is, and `history` what has become of it.
 //! - `raft` does the same for a command on which a cluster did not agree.
 //! - `value` finds the value that a wrong result is about.
 //! - `text` describes the result. It states what happened, and claims no cause.
@@ -12,6 +13,8 @@ mod attempt;
 mod choice;
 mod conflict;
 mod delay;
+pub(crate) mod history;
+pub(crate) mod lacking;
 mod operations;
 mod raft;
 #[cfg(test)]
@@ -21,6 +24,8 @@ mod value;
 
 pub use self::attempt::{Attempt, Entry};
 pub use self::conflict::Conflict;
+#[doc(hidden, alias = "internal")]
+pub use self::history::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use self::operations::Operation;
 pub use self::value::disputed_value;
 use super::failure::Failure;

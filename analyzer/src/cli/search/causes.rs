@@ -6,6 +6,7 @@ use super::impact::Impact;
 use super::summary::{Found, Summary, Test};
 use crate::detect::registry;
 use crate::diagnose::finding::{DELIVER_IN_ORDER, TEST_FAILED};
+use crate::diagnose::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use crate::engine::bugs::Group;
 use crate::engine::{Verdict, identity, schedules};
 use crate::explore::schedule::Sources;
@@ -53,6 +54,10 @@ enum Key<'s> {
     OwnRule(&'s str, Option<&'s str>),
     /// The Raft delivers snapshots and entries out of order.
     Delivery,
+    /// A write is acknowledged before it is committed. Both a client's read and the last check of a scenario can show it.
+    EarlyAcknowledgement,
+    /// A read is answered without a majority.
+    StaleRead,
     /// The lines of a deadlock, a hang or a data race, which any of its tasks can complete.
     Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
@@ -86,6 +91,7 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
         let finding = finding.map(|(report, index)| &report.findings[index]);
         let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery);
+        let wrong_read = finding.and_then(|it| wrong_read(&it.fix, verdict));
         let own_rule = finding.filter(|it| registry::find(it.detector).is_none());
         let own_rule = own_rule.into_iter().flat_map(|it| {
             let lines = it.witnesses.iter().filter_map(|witness| witness.src.as_deref());
@@ -96,8 +102,11 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
         // A search of the whole test would also keep one failure for each assertion.
         let whole = test.id.parent().filter(|it| it.name.is_some()).map(|it| Key::Test(it, verdict.cause()));
-        let all =
-            [delivery, cycle, whole].into_iter().flatten().chain(own_rule).chain(keys(&test.id, verdict, &sources));
+        let all = [delivery, wrong_read, cycle, whole]
+            .into_iter()
+            .flatten()
+            .chain(own_rule)
+            .chain(keys(&test.id, verdict, &sources));
         all.map(|key| key.within(&test.id))
     });
     let mut bugs = BTreeMap::<_, Vec<_>>::new();
@@ -129,6 +138,16 @@ fn keys<'s>(test: &'s TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Vec
 /// Returns names for a failure during a search. Failures that share one belong to one bug.
 pub(super) fn names(test: &TestId, verdict: &Verdict, sources: Sources<'_>) -> Vec<String> {
     keys(test, verdict, sources).into_iter().map(|key| cache::key(key.within(test))).collect()
+}
+
+/// Returns the key of a wrong read whose history has decided this `fix`, unless an experiment has proved another cause.
+fn wrong_read(fix: &str, verdict: &Verdict) -> Option<Key<'static>> {
+    match fix {
+        _ if verdict.lost_write().is_some() => None,
+        ACKNOWLEDGE_AFTER_COMMIT => Some(Key::EarlyAcknowledgement),
+        READ_THROUGH_MAJORITY => Some(Key::StaleRead),
+        _ => None,
+    }
 }
 
 /// Only a wait that states its length is the same wherever it stands.

@@ -1,6 +1,7 @@
 //! Finds the earlier write that a result should reflect, and where the replica that answered executed it.
 
 use super::attempt::Attempt;
+use super::lacking;
 use super::operations::{Operation, name_of};
 use crate::facts::Facts;
 use crate::facts::service::{Applied, Request};
@@ -32,10 +33,8 @@ pub(super) fn find(facts: &Facts<'_>, failed: &Operation<'_>, followed: &Attempt
         let is_done = it.outcome == Some("ok") && it.returned.is_some_and(|end| end < own.call);
         is_done && it.value.is_some() && trace.event(it.call).test() == failed.call.test()
     };
-    let writes = Vec::from_iter(service.requests.iter().filter(is_write).filter(|it| it.key == own.key));
-    let visible = &writes[writes.iter().rposition(|it| it.op != "append").unwrap_or(0)..];
-    let is_missing = |it: &Request<'_>| own.result.zip(it.value).is_some_and(|(result, value)| !result.contains(value));
-    let write = *visible.iter().find(|it| is_missing(it)).or(visible.last())?;
+    let lacked = lacked(facts, own);
+    let write = lacked.or_else(|| service.requests.iter().filter(is_write).rfind(|it| it.key == own.key))?;
 
     let replica = followed.recv.map(|recv| trace.event(recv)).and_then(|it| Some((it.peer()?, it.incarnation())));
     let applies = |request: &Request<'_>| {
@@ -59,10 +58,25 @@ pub(super) fn find(facts: &Facts<'_>, failed: &Operation<'_>, followed: &Attempt
     Some(Conflict {
         name: name_of(kind, &[write.key?, write.value?]),
         call: write.call,
-        is_missing: is_missing(write),
+        is_missing: lacked.is_some(),
         handler: write.last_reply().and_then(|delivery| Some((delivery.recv, delivery.reply?))),
         apply: apply.map(|applied| applied.event),
         store: store.map(|store| store.event),
         control: if store.is_none() { other_replica.or_else(other_write) } else { None },
     })
+}
+
+/// The write that the result of `read` lacks.
+fn lacked<'f, 't>(facts: &'f Facts<'t>, read: &Request<'t>) -> Option<&'f Request<'t>> {
+    let test = |request: &Request<'_>| facts.trace().event(request.call).test();
+    let is_write = |it: &&Request<'_>| it.key == read.key && it.value.is_some() && test(it) == test(read);
+    let requests =
+        Vec::from_iter(facts.service().requests.iter().filter(is_write).filter(|it| it.outcome != Some("fail")));
+    let writes = Vec::from_iter(requests.iter().map(|it| lacking::Write {
+        value: it.value.unwrap_or_default().into(),
+        is_append: it.op == "append",
+        call: it.call,
+        acknowledged: it.returned.filter(|_| it.outcome == Some("ok")),
+    }));
+    Some(requests[lacking::find(&writes, read.result?, (read.call, read.returned?))?])
 }

@@ -221,3 +221,24 @@ fn the_disputed_value_is_the_write_that_a_read_lacks() {
     assert_eq!(value_after("b").as_deref(), Some("a"));
     assert_eq!(value_after("abb").as_deref(), Some("b"));
 }
+
+#[test]
+fn an_entry_is_delivered_only_if_the_service_has_taken_it() {
+    let health = |taken: u64| {
+        let mut run = Run::new();
+        run.call(1, "get", "");
+        run.event(1, "rpc.send", r#""rpc":1,"method":"Get","to":0"#);
+        run.event(4, "rpc.recv", r#""rpc":1,"method":"Get","peer":0,"term":1"#);
+        run.event(4, "log.append", r#""peer":0,"term":1,"first":2,"entries":[{"term":1,"digest":"a"}]"#);
+        run.ms += 40;
+        run.event(2, "apply", r#""peer":0,"term":1,"index":2,"digest":"a""#);
+        run.ms += 10;
+        run.event(5, "log", &format!(r#""peer":0,"service":"take","msg":"m","args":{{"index":{taken},"digest":"a"}}"#));
+        let trace = trace_from_jsonl(&run.lines.join("\n"));
+        let facts = Facts::new(&trace, &[]);
+        let attempt = Attempt::of(&facts.rpcs().all().next().unwrap(), EventId(u32::MAX)).unwrap();
+        text::health(&facts, &attempt.with_entry(&facts)).unwrap()
+    };
+    assert_eq!(health(2), "Raft committed this request as entry 2, and delivered it after 50 ms");
+    assert_eq!(health(1), "Raft committed this request as entry 2 within 40 ms, but no service has received it");
+}

@@ -88,8 +88,16 @@ pub(super) fn answer(facts: &Facts<'_>, answer: &Answer) -> String {
 
 pub(super) fn health(facts: &Facts<'_>, attempt: &Attempt) -> Option<String> {
     let (trace, entry) = (facts.trace(), attempt.entry.as_ref()?);
-    let time = duration::format(elapsed(trace.event(entry.append), trace.event(entry.delivery?)));
-    Some(format!("Raft committed this request as entry {}, and delivered it after {time}", entry.index))
+    let after = |event| duration::format(elapsed(trace.event(entry.append), trace.event(event)));
+    let (committed, sent) = (format!("Raft committed this request as entry {}", entry.index), entry.delivery?);
+    // Raft's own event is where it begins to send. Only a step of the service shows that the entry has arrived.
+    let is_taken = |event: &EventId| Step::of(trace.event(*event)).is_some();
+    let records_takes = facts.service().replicas.applied.first().is_some_and(|first| is_taken(&first.event));
+    Some(match entry.applies.iter().copied().find(is_taken) {
+        Some(take) => format!("{committed}, and delivered it after {}", after(take)),
+        None if records_takes => format!("{committed} within {}, but no service has received it", after(sent)),
+        None => format!("{committed} within {}", after(sent)),
+    })
 }
 
 pub(super) fn steps(

@@ -7,7 +7,7 @@
 use peerscope_format::vocabulary::{Body, Kind};
 
 use super::operations::search::{SearchResult, Violated, evaluate};
-use super::operations::{Object, Operations, RealTime, words};
+use super::operations::{Object, Operations, RealTime, words, wrong_read};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{self, Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
@@ -46,9 +46,9 @@ A partitioned leader serves reads from its local state:
   client 1: write 4 ... ok              served by the new leader
   client 2:              read -> 3      served by the old leader, which missed the write",
         how_to_fix: "\
-Check which server handled the offending operation and what it had applied. Put reads into the log, or confirm \
-leadership with a majority before responding. Give a retried request the same sequence number and apply it only once \
-(section 8).",
+Common causes: a server answers a read from its own state, without a log entry or a majority's confirmation that it \
+leads; it acknowledges a write before that is committed, or after another entry has taken its index; a crash loses \
+an entry that was not synced; a retried request is applied twice (section 8).",
         trace: include_str!("examples/not_linearizable.txt"),
     },
     needs: &[Need::Order],
@@ -60,6 +60,8 @@ leadership with a majority before responding. Give a retried request the same se
 
 /// The maximum number of conflicting operations shown. Those that returned last are chosen.
 const MAX_SHOWN: usize = 6;
+/// How many wrong reads get the history of their value. Each takes a pass over the logs.
+const MAX_HISTORIES: usize = 64;
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
@@ -86,7 +88,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             SearchResult::Violated(_) if *held_before.get_or_insert_with(|| may_hold_more(facts)) => {
                 before.push(words::object(object))
             }
-            SearchResult::Violated(violated) => outcome.findings.push(report(facts, object, &violated)),
+            SearchResult::Violated(violated) => {
+                let with_history = outcome.findings.len() < MAX_HISTORIES;
+                outcome.findings.push(report(facts, object, &violated, with_history));
+            }
             SearchResult::Unknown => unknown.push(words::object(object)),
         }
         steps += budget.steps;
@@ -140,7 +145,7 @@ fn given_up(unknown: &[String]) -> Option<Gap> {
     Some(Gap::everywhere(why).advise("use fewer concurrent clients per key"))
 }
 
-fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding {
+fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated, with_history: bool) -> Finding {
     let trace = facts.trace();
     let last = &object.operations[violated.operation];
     let name = words::object(object);
@@ -152,9 +157,7 @@ fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Findin
         }
     };
     let title = format!("{} {}{why}", words::client(trace, last), words::action(last, &name));
-    let fix = "check which server responded and what it had applied; put reads into the log or confirm \
-        leadership with a majority first, and apply a retried request only once (section 8)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, last.returned.unwrap_or(last.call), title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, last.returned.unwrap_or(last.call), title, "");
     for place in violated.core.iter().rev().take(MAX_SHOWN) {
         let operation = &object.operations[*place];
         let client = words::client(trace, operation);
@@ -172,6 +175,9 @@ fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Findin
         finding.suffers.push((finding::Object::Answer(returned), returned));
     }
     finding.order_witnesses();
+    if with_history {
+        wrong_read::show_history(facts, object, last, &mut finding);
+    }
     finding
 }
 
@@ -235,7 +241,8 @@ mod tests {
             "fail",
             "error not-linearizable: client 2 reads \"a\" from key `x`, which can only have held \"\" by then
              op.call client 2 starts a read (key `x`)
-             op.return client 2 reads \"a\"; the 1 earlier operation is linearizable",
+             op.return client 2 reads \"a\"; the 1 earlier operation is linearizable
+             no fix",
         );
     }
 

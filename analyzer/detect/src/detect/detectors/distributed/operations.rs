@@ -6,6 +6,7 @@
 mod real_time;
 pub(crate) mod search;
 pub(crate) mod words;
+pub(crate) mod wrong_read;
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::{Body, Kind, OpCall};
