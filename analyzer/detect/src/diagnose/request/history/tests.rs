@@ -81,7 +81,7 @@ fn a_follower_that_lags_has_not_lost_the_write() {
 }
 
 #[test]
-fn only_a_read_without_an_entry_is_told_to_use_the_log() {
+fn only_a_read_without_an_entry_is_called_stale() {
     let (stale, clause) = finding(&[START, PUT, APPEND, COMMIT, ACKNOWLEDGE, GET, ANSWER]);
     assert!(clause.starts_with("a stale read: peer 2 answers without a log entry"), "{clause}");
     assert_eq!(stale.fix, READ_THROUGH_MAJORITY);

@@ -12,7 +12,8 @@ use crate::nodes;
 pub const ACKNOWLEDGE_AFTER_COMMIT: &str =
     "acknowledge a write only once a majority has stored it, and the entry committed at its index is its own";
 /// The fix for every stale read. They are one bug.
-pub const READ_THROUGH_MAJORITY: &str = "put reads into the log, or ask a majority before answering one (section 8)";
+pub const READ_THROUGH_MAJORITY: &str =
+    "answer a read only after a majority has replied to a request that was sent for it";
 
 impl History {
     /// Adds the steps of the write of `value`, its fate, and the advice for that.
