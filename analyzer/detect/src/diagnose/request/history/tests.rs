@@ -59,6 +59,7 @@ fn a_write_that_is_never_committed_was_acknowledged_early() {
             r#"peer 0 acknowledges "v1" (leader, term 1, commit 1, cut off)"#,
             "peer 0 removes entry 2",
             "peer 2 commits another entry at index 2",
+            "client 2 starts a read (key `k1`)",
             r#"client 2 reads "" from peer 2 (term 2, commit 2)"#,
         ]
     );

@@ -4,7 +4,7 @@ use peerscope_format::value::ValueRef;
 
 use super::{Object, Operation, words};
 use crate::describe::Words;
-use crate::detect::finding::{Finding, Witness};
+use crate::detect::finding::Finding;
 use crate::diagnose::request::history::{Call, History, Read};
 use crate::diagnose::request::lacking::{self, Write};
 use crate::facts::Facts;
@@ -15,7 +15,8 @@ pub(crate) fn show_history(facts: &Facts<'_>, object: &Object<'_>, read: &Operat
     let Some((write, answered, history)) = follow(facts, object, read) else { return };
     let (client, server) = (words::client(facts.trace(), read), Words(facts.trace()).peer(answered.server));
     let text = format!("{client} {} from {server}{}", words::answer(read), history.reader_state(facts));
-    finding.witnesses = vec![Witness::new(answered.end, text)];
+    finding.witnesses.retain(|witness| witness.event == read.call);
+    finding.witness(answered.end, text);
     history.show(facts, &write.value, finding);
 }
 
