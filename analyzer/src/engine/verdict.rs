@@ -131,7 +131,9 @@ fn numbered(steps: &[String]) -> Vec<String> {
     for (step, number) in steps.iter().zip(1..) {
         let step = format!("{number:3}. {step}");
         match lines.last_mut() {
-            Some(line) if steps.len() > MOST_LINES && line.len() + step.len() < WIDTH => *line += &format!("; {}", step.trim()),
+            Some(line) if steps.len() > MOST_LINES && line.len() + step.len() < WIDTH => {
+                *line += &format!("; {}", step.trim())
+            }
             _ => lines.push(step),
         }
     }
