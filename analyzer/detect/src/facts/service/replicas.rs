@@ -69,6 +69,14 @@ pub(crate) struct Applied<'t> {
     pub(crate) calls: Vec<EventId>,
 }
 
+impl Applied<'_> {
+    /// Whether its writes are found by comparing a store that the run has confirmed, as in a Rust lab. Then every change is
+    /// in the trace, but no write that changes nothing.
+    pub(crate) fn is_compared(&self, trace: &Trace) -> bool {
+        Step::of(trace.event(self.event)).is_some_and(|take| take.get("compared") == Some(true))
+    }
+}
+
 /// The decoding of one snapshot.
 pub(crate) struct Restore<'t> {
     /// The last `decode` step, or the first that failed.

@@ -67,7 +67,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     let mut by_key: FxHashMap<_, Vec<&Write<'_>>> = FxHashMap::default();
-    for write in replicas.applied.iter().filter(|_| !executed.is_empty()).flat_map(|applied| &applied.writes) {
+    let is_compared = replicas.applied.first().is_some_and(|applied| applied.is_compared(trace));
+    for write in
+        replicas.applied.iter().filter(|_| !executed.is_empty() || is_compared).flat_map(|applied| &applied.writes)
+    {
         if let Some(ValueRef::Text(key)) = write.key {
             by_key.entry(key).or_default().push(write);
         }
@@ -77,6 +80,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let writes = request.key.and_then(|key| by_key.get(key)).map_or(&[][..], Vec::as_slice);
         let later = &writes[writes.partition_point(|write| write.event < request.call)..];
         later.iter().take_while(|write| Some(write.event) < request.returned).any(|write| request.is_stored_by(write))
+    };
+    // A comparison cannot show the write of an empty value, or of one that the key may already have.
+    let must_change = |request: &Request<'_>| {
+        let Some((key, value)) = request.key.zip(request.value) else { return false };
+        let mut earlier = by_key.get(key).into_iter().flatten().take_while(|write| write.event < request.call);
+        let is_repeated = request.op == "put" && earlier.any(|it| it.length_ending_with(value) == Some(value.len()));
+        !value.is_empty() && !is_repeated
     };
     let has_deliveries = service.requests.iter().any(|request| !request.deliveries.is_empty());
     // The sharded lab keeps its configuration in a server without Raft.
@@ -99,11 +109,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             return None;
         }
         let server = request.last_reply().and_then(|delivery| trace.event(delivery.recv).peer());
+        let is_recognized =
+            request.key.is_some_and(|key| by_key.contains_key(key) || key.len() <= 64 && !by_key.is_empty())
+                && executed.contains_key(&trace.event(returned).test());
         let is_lost = request.value.is_some()
             && server.is_none_or(|server| replicated.contains(&trace.peers().scope(server)))
-            && request.key.is_some_and(|key| by_key.contains_key(key) || key.len() <= 64 && !by_key.is_empty())
-            && executed.contains_key(&trace.event(returned).test())
             && request.executions(replicas).is_empty()
+            && if is_compared { must_change(request) } else { is_recognized }
             && !is_written(request);
         let case = match (other_entry(facts, request), request.applied.first()) {
             (Some(case), None) => case,
@@ -263,6 +275,26 @@ mod tests {
             client.go:21 a client calls Put("k", "")
             client.go:22 the clerk returns success"#;
         variant("reply-contradicts-execution", &[], &[replaced[0], replaced[1], (r#"{"ts":10000"#, unsent)], verdict);
+    }
+
+    #[test]
+    fn a_compared_store_needs_no_other_write_but_shows_only_changes() {
+        let (name, removed) = ("reply-contradicts-execution", [r#""service":"write""#]);
+        let compared = (r#""digest":"other""#, r#""digest":"dPut","compared":true"#);
+        let verdict = r#"error reply-contradicts-execution: Put("k", "x") is acknowledged, but its entry 7 is applied without its write
+            client.go:20 a client calls Put("k", "x")
+            server.go:40 peer 0 receives the request
+            server.go:45 peer 0 submits {Kind: "Put"} as entry 7
+            server.go:70 peer 0 applies entry 7 and does not store the value
+            server.go:40 peer 0 replies
+            client.go:20 the clerk returns success"#;
+        variant(name, &removed, &[compared], verdict);
+        let clean = "clean reply-contradicts-execution";
+        variant(name, &removed, &[compared, (r#""args":"x""#, r#""args":"""#)], clean);
+        let same_value = r#"{"ts":1,"peer":0,"task":2,"kind":"log","service":"take","args":{"index":6,"digest":"a","compared":true}}
+            {"ts":2,"peer":0,"task":2,"kind":"log","service":"write","args":{"field":"KVServer.data","key":"k","value":"x"}}
+            {"ts":1000,"#;
+        variant(name, &removed, &[compared, (r#"{"ts":1000,"#, same_value)], clean);
     }
 
     #[test]

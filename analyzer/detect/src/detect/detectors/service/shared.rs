@@ -54,7 +54,7 @@ pub(super) fn first_of_each_test<T>(
     }
     let mut outcome = Outcome::new(findings, gaps::missing_parts(facts));
     let applied = &facts.service().replicas.applied;
-    let has_writes = applied.iter().any(|applied| !applied.writes.is_empty());
+    let has_writes = applied.iter().any(|applied| !applied.writes.is_empty() || applied.is_compared(trace));
     let mut requests = facts.service().requests.iter();
     if service::has_steps(trace) && !has_writes && requests.any(|it| it.value.is_some() && it.outcome == Some("ok")) {
         let gap = Gap::everywhere("the service's writes are not recorded");
