@@ -37,6 +37,7 @@ const FILES: [&str; 8] =
 const WITH_TESTER_SERVER: [&str; 2] = ["raft1", "rsm"];
 
 const RETURNED_TERM: &str = "returned_term";
+const RETURNED_INDEX: &str = "returned_index";
 
 /// The parts of `path` or `path:line`, from the file's name upwards.
 fn parts(src: &str) -> impl Iterator<Item = &str> {
@@ -76,6 +77,16 @@ pub fn is_lab(trace: &Trace) -> bool {
 /// peer's state.
 pub(crate) fn wrong_state(event: Event<'_>) -> Option<(i64, bool)> {
     event.field(RETURNED_TERM).zip(event.field("returned_leader"))
+}
+
+/// The index that `start` has returned and that of the entry which it has appended, if `event` records that they differ.
+pub(crate) fn wrong_index(event: Event<'_>) -> Option<(i64, u64)> {
+    event.field(RETURNED_INDEX).zip(event.field("entry_index")).filter(|_| event.topic() == Some("state"))
+}
+
+/// All events with a [`wrong_index`].
+pub(crate) fn wrong_indexes(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
+    trace.events_with_field(&[Kind::Log], RETURNED_INDEX).filter(|event| wrong_index(*event).is_some())
 }
 
 /// All events with a [`wrong_state`].

@@ -126,6 +126,9 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
             failure.symptom == Symptom::WrongLeader || failure.symptom == Symptom::NoLeader && !claims_to_lead;
         return (is_checked && elapsed(suspect.event, failure.event) <= LONG_NS / 10).then_some(Fit::Decisive);
     }
+    if proof::awaits_wrong_index(failure, suspect) {
+        return Some(Fit::Decisive);
+    }
     match failure.symptom {
         Symptom::Crash => error(crash(failure, suspect)),
         Symptom::Race => error((suspect.family == "races").then_some(Fit::Decisive)),

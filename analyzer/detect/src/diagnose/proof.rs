@@ -7,11 +7,24 @@
 use peerscope_format::vocabulary::Kind;
 
 use super::failure::Failure;
+use super::hang::{LONG_NS, elapsed};
 use super::path::Suspect;
 use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
 use crate::diagnose::finding::Object;
 use crate::model::{Event, TaskId};
+
+/// Whether `suspect` is a wrong result of `start`, and the test has just waited in vain for a command at such an index.
+pub(super) fn awaits_wrong_index(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
+    // The tester waits 2 s for a command.
+    const MAX_WAIT_NS: u64 = 2 * LONG_NS + LONG_NS / 10;
+    let is_awaited = |it: Event<'_>| {
+        it.task() == failure.event.task() && it.id() < failure.event.id() && elapsed(it, failure.event) <= MAX_WAIT_NS
+    };
+    failure.symptom == Symptom::NoAgreement
+        && course::wrong_index(suspect.event).is_some()
+        && course::wrong_indexes(failure.facts.trace()).any(is_awaited)
+}
 
 /// Whether `failure` depends on `suspect`, which is on its path.
 pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
@@ -38,6 +51,9 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
     if course::wrong_state(event).is_some() {
         // The failed check itself got this result.
         return event.task() == failure.event.task();
+    }
+    if awaits_wrong_index(failure, suspect) {
+        return true;
     }
     let objects = || finding.affects().iter().copied().chain(finding.affected_by().iter().map(|(object, _)| *object));
     let is_named =

@@ -9,5 +9,6 @@ pub(crate) mod invalid_step;
 mod requests;
 mod roles;
 mod rules;
+mod start;
 mod votes;
 mod witnesses;

@@ -11,7 +11,7 @@ use peerscope_format::vocabulary::{Kind, LogAppend};
 
 use super::context::{Context, Verdict};
 use super::rules::{Deviation, Harm, RULES};
-use super::{crashes, get_state, witnesses};
+use super::{crashes, get_state, start, witnesses};
 use crate::course;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::{origins, protocol, stalls};
@@ -142,7 +142,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     }
     found.retain(|(peer, row, harm), _| worst[&(cx.scope(*peer), *row)] == *harm);
     let findings = found.into_values().flat_map(|series| series.findings).chain(crashes::check(&cx));
-    let findings = findings.chain(get_state::check(&cx, repeats));
+    let findings = findings.chain(get_state::check(&cx, repeats)).chain(start::check(&cx));
     let mut gaps = protocol::log_gaps(facts, &[]);
     for gap in stalls::append_gaps(facts).into_iter().chain(stalls::vote_gaps(facts)) {
         if !gaps.contains(&gap) {

@@ -488,3 +488,14 @@ fn a_peer_that_lost_events_is_not_checked() {
     run.call(1, 2, last("RequestVote", 1, (0, 0)), &[], granted(true));
     assert_eq!(run.findings("fail"), [""; 0]);
 }
+
+#[test]
+fn start_returns_the_index_of_its_entry() {
+    let run = check("error: `start` returned index 5 for log entry 4 of peer 0", |run, bug| {
+        run.act(0, &[append(4, &[2])]);
+        if bug {
+            run.emit(0, "log", json!({"topic": "state", "returned_index": 5, "entry_index": 4}));
+        }
+    });
+    assert_eq!(run.findings("pass"), [""; 0]);
+}
