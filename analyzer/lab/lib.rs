@@ -19,8 +19,11 @@ mod pace;
 mod protocol;
 mod reader;
 pub mod scenario;
+pub mod service;
 mod sites;
+pub mod start;
 mod state;
+mod tables;
 mod tasks;
 
 pub use self::clients::{Delivery, Operation, decides_on_snapshot, delivers, offers_snapshot};
@@ -28,5 +31,5 @@ pub use self::notes::{follow_clock, gap};
 pub use self::protocol::Key;
 pub use self::reader::{Probe, Reader, content, peek};
 pub use self::sites::{after, at};
-pub use self::state::{adopt, loads, look_at, makes_reply, next_step, persists, watch};
+pub use self::state::{adopt, loads, look_at, makes_reply, next_step, passes_on, persists, watch};
 pub use self::tasks::{Task, makes_request, task, thread};

@@ -15,6 +15,8 @@ pub const WRITES: u8 = 1;
 pub const RELAYS: u8 = 2;
 /// Its function always gets there, so a change of the role is the decision of the caller.
 pub const UNCONDITIONAL: u8 = 4;
+/// It may change the store of a key/value server.
+pub const STORES: u8 = 8;
 
 /// The values of [`Key::Role`].
 pub mod role {
@@ -105,6 +107,8 @@ numbered! {
         Return,
         /// The site that builds or decides a reply, and the type of that if it is known.
         MakeReply,
+        /// The task sends a value through a channel: the type of that.
+        PassOn,
         /// A [`Key`] and its new values; the site.
         Set,
         /// The first position of the log that has changed, and from there each entry's term, index and digest; the site.
@@ -119,6 +123,23 @@ numbered! {
         Apply,
         /// The index of a snapshot, and one of [`snapshot`]; the site.
         Snapshot,
+        /// The task calls `start`.
+        Submit,
+        /// An index that may become the result of `start`; its site.
+        MakeIndex,
+        /// `start` returns this index, for the command with this digest; its site, and the site and the fields with which a
+        /// service has called it.
+        Accept,
+        /// A server has a map from text to text: the name of that.
+        Table,
+        /// A server begins with a message: the index and the digest of a command, or the index of a snapshot; the site.
+        Take,
+        /// It enters a function: the site and the name of that.
+        Function,
+        /// 1 unless a key is removed, and 1 if that may have happened earlier; the site, the map, the key and the value.
+        Write,
+        /// It is done with the message.
+        Done,
         /// A client begins an operation: its site, name, key and argument.
         Operation,
         /// It ends, with its result if it has one.

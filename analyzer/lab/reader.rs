@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hasher};
 use std::sync::{Arc, LockResult, PoisonError, Weak};
 
 use crate::protocol::{KEYS, Key};
+use crate::tables::Tables;
 
 /// A larger key in a map of followers is not the position of a peer.
 const MAX_PEERS: usize = 64;
@@ -14,7 +15,7 @@ unsafe extern "C" {
     fn memcpy(to: *mut u8, from: *const u8, length: usize) -> *mut u8;
 }
 
-/// A type that holds Raft's state, or an `ApplyMsg`. The command generates the implementations.
+/// A type that holds Raft's state or a server's store, or an `ApplyMsg`. The command generates the implementations.
 pub trait Probe {
     fn read(&self, reader: &mut Reader);
 }
@@ -75,6 +76,14 @@ pub struct Reader {
     log_image: Option<Vec<u8>>,
     /// The numbers of each [`Kind::Log`](crate::protocol::Kind::Log) that is due.
     pub(crate) log_changes: Vec<Vec<i64>>,
+    pub(crate) tables: Tables,
+}
+
+/// Stands for the bytes of a command.
+pub(crate) fn digest(bytes: &[u8]) -> i64 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(bytes);
+    if bytes.is_empty() { 0 } else { (hasher.finish() >> 32) as i64 }
 }
 
 impl Reader {
@@ -95,12 +104,15 @@ impl Reader {
     }
 
     pub fn bytes(&mut self, key: Key, bytes: &[u8]) {
-        let mut hasher = DefaultHasher::new();
-        hasher.write(bytes);
-        self.put(key, 0, if bytes.is_empty() { 0 } else { (hasher.finish() >> 32) as i64 });
+        self.put(key, 0, digest(bytes));
         if !bytes.is_empty() {
             bytes.clone_into(&mut self.data);
         }
+    }
+
+    /// Reports a map of a key/value server.
+    pub fn table(&mut self, name: &'static str, pairs: &mut dyn Iterator<Item = (&String, &String)>) {
+        self.tables.compare(name, &Vec::from_iter(pairs));
     }
 
     pub(crate) fn get(&self, key: Key) -> Option<i64> {

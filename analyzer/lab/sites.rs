@@ -3,8 +3,8 @@
 
 use std::cell::RefCell;
 
-use crate::protocol::{ITEM_SEPARATOR, RELAYS, WRITES};
-use crate::{state, tasks};
+use crate::protocol::{ITEM_SEPARATOR, RELAYS, STORES, WRITES};
+use crate::{service, state, tasks};
 
 /// A line, and its flags.
 pub(crate) type Site = (&'static str, u8);
@@ -61,6 +61,9 @@ impl Drop for Evaluation {
         }
         if self.site.1 & WRITES != 0 {
             state::look();
+        }
+        if self.site.1 & STORES != 0 {
+            service::look();
         }
         // The futures of a `join!` need not end in the order in which they began.
         with(|stack| stack.iter().rposition(|site| *site == self.site).map(|position| stack.remove(position)));

@@ -175,3 +175,10 @@ pub fn makes_reply(line: &'static str, flags: u8, name: &str) -> sites::Evaluati
     note_in_step(Kind::MakeReply, &[], &[&sites::blamed(), name]);
     evaluation
 }
+
+/// Precedes the send of a value whose type may be that of a reply.
+pub fn passes_on(type_name: &str) {
+    if tasks::current().peer != 0 {
+        note(Kind::PassOn, &[], &[type_name]);
+    }
+}

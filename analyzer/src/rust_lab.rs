@@ -15,6 +15,7 @@ mod probes;
 pub(crate) mod protocol;
 mod solution;
 mod source;
+mod takes;
 #[cfg(test)]
 mod tests;
 mod types;
@@ -65,10 +66,14 @@ pub(crate) fn solution(sources: &Sources, course: Course, overrides: &[(String, 
     let types = Types::of(&files, sources, folder);
     let overrides = BTreeMap::from_iter(declared::overrides(&files).into_iter().chain(overrides.iter().cloned()));
     let mapping = Mapping::infer(&types, &overrides);
-    let probed = probes::generate(&types, &mapping);
-    solution::instrument(&files, &effects::Names::of(&files, &types, course), &probed, folder);
+    let names = effects::Names::of(&files, &types, course);
+    let probed = probes::generate(&types, &mapping, &names);
+    solution::instrument(&files, &names, &probed, folder);
     course::hook_solution(&files, course);
     let mut gaps = mapping.gaps.clone();
+    if course == Course::TalentPlan {
+        gaps.extend(course::hook_start(&files, folder));
+    }
     if !probed.has_apply_message {
         gaps.push(format!("applied entries, because {}", course::UNKNOWN_APPLY_MESSAGE));
     }

@@ -18,6 +18,11 @@ pub(super) fn raft_folder(path: &str) -> Option<&str> {
     folder.ends_with("src/raft").then_some(folder)
 }
 
+/// Whether a file is a part of the solution's key/value server.
+pub(super) fn is_of_server(path: &str) -> bool {
+    path.contains("src/kvraft/") && !path.ends_with("/client.rs")
+}
+
 pub(super) fn hook_network(files: &[File<'_>], glue: &Path) {
     let mut edition = "labrpc.rs";
     for file in files {
@@ -103,6 +108,32 @@ fn hook_operation(file: &File<'_>, function: &Function<'_>) {
     let (site, arguments) = (file.site(&function.signature.ident), function.parameters().join(", &"));
     let begin = format!("::peerscope_lab::Operation::begin({site}, {:?}, &[&{arguments}])", function.name);
     wrap_body(file, function, &begin, returned, &format!("peerscope_before.end({result})"));
+}
+
+/// Hooks the `start` that the tester and the service call. Returns a gap if it does not have the course's signature.
+pub(super) fn hook_start(files: &[File<'_>], raft_folder: &str) -> Option<String> {
+    let of_raft = files.iter().filter(|file| file.path.starts_with(raft_folder));
+    let mut all = of_raft.flat_map(|file| file.functions().into_iter().map(move |function| (file, function)));
+    let (file, function) = all.find(|(_, it)| it.owner == "Node" && it.name == "start")?;
+    let signature = file.text_of(function.signature);
+    let takes_message = signature.contains(": &M)") && words(signature).any(|word| word == "Message");
+    let (ReturnType::Type(_, returned), [command], true) =
+        (&function.signature.output, &function.parameters()[..], takes_message && function.returns_index(file))
+    else {
+        return Some(
+            "the index that `start` returns, because `Node::start` does not have the course's signature".into(),
+        );
+    };
+    let site = file.site(&function.signature.ident);
+    let after = format!(
+        "if let Ok((peerscope_index, _)) = &result {{
+            let mut peerscope_data = Vec::new();
+            let _ = ::labcodec::encode({command}, &mut peerscope_data);
+            ::peerscope_lab::start::accepts({site}, *peerscope_index, {command}, &peerscope_data);
+        }}"
+    );
+    wrap_body(file, &function, "::peerscope_lab::start::begins()", file.text_of(returned), &after);
+    None
 }
 
 /// Hooks the `cond_install_snapshot` that does the work. The others only pass the call on.

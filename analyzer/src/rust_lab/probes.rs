@@ -3,6 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use super::Course;
+use super::course::is_of_server;
+use super::effects::Names;
 use super::mapping::{Mapping, is_follower, rank};
 use super::protocol::{Key, role};
 use super::types::{Leaf, Path, Step, Types, Variant};
@@ -14,12 +17,17 @@ const READER: &str = "r: &mut ::peerscope_lab::Reader";
 pub(super) struct Probed {
     /// The type of the state, and those that hold it.
     pub(super) holders: BTreeSet<String>,
+    /// The types that hold the maps of a key/value server.
+    pub(super) servers: BTreeSet<String>,
     pub(super) has_apply_message: bool,
 }
 
-pub(super) fn generate(types: &Types<'_>, mapping: &Mapping) -> Probed {
+pub(super) fn generate(types: &Types<'_>, mapping: &Mapping, names: &Names) -> Probed {
     let mut generator = Generator { types, methods: 0 };
-    let mut probed = Probed { has_apply_message: generator.apply_message().is_some(), ..Probed::default() };
+    let mut probed = Probed { has_apply_message: generator.apply_message(names).is_some(), ..Probed::default() };
+    if probed.has_apply_message && names.course == Course::TalentPlan {
+        probed.servers = (0..types.all.len()).filter_map(|index| generator.server(index)).collect();
+    }
     let Some((root, _)) = mapping.root else { return probed };
     let entry = String::from_iter(mapping.paths.range(Key::EntryTerm..).map(|(key, path)| generator.value(*key, path)));
     let mut state = String::from_iter(mapping.paths.range(..Key::Log).map(|(key, path)| generator.value(*key, path)));
@@ -79,6 +87,7 @@ impl Generator<'_> {
         let put = |value: &str| format!("r.put({name}, {position}, {value});");
         let found = match path.leaf {
             Leaf::Bytes => format!("r.bytes({name}, &x[..]);"),
+            Leaf::Table => String::new(),
             Leaf::Flag if key == Key::Role => {
                 put(&format!("if *x {{ {} }} else {{ {} }}", role::LEADER, role::NOT_LEADER))
             }
@@ -134,8 +143,33 @@ impl Generator<'_> {
         }
     }
 
-    /// Implements `Probe` for `ApplyMsg`, and adds the function that recognizes one among the values that are sent.
-    fn apply_message(&mut self) -> Option<()> {
+    /// Implements `Probe` for a type that holds maps of the key/value server, and returns its name.
+    fn server(&mut self, index: usize) -> Option<String> {
+        let types = self.types;
+        let is_own = |index: usize| types.all[index].home.is_some_and(|(file, _)| is_of_server(file.path));
+        let is_named = |step: &Step, name: &str| matches!(step, Step::Type(it) if types.all[*it].name == name);
+        // A `Node` inside the server is that of Raft, whichever definition the name suggests.
+        let is_foreign = |step: &Step| matches!(step, Step::Type(it) if !is_own(*it)) || is_named(step, "Node");
+        let mut code = String::new();
+        for path in if is_own(index) { types.paths(index) } else { Vec::new() } {
+            if path.leaf != Leaf::Table || path.collections() > 0 || path.steps[1..].iter().any(is_foreign) {
+                continue;
+            }
+            // A value of any other type may be a copy, such as a snapshot.
+            let owner = |name| Some((name, path.steps.iter().position(|step| is_named(step, name))?));
+            let Some((owner, position)) = owner("KvServer").or(owner("Node")) else { continue };
+            let name = format!("{owner}.{}", Path { steps: path.steps[position..].into(), leaf: path.leaf }.name());
+            code += &self.walk(&path.steps, &Ends::with(format!("r.table({name:?}, &mut x.iter());")));
+        }
+        (!code.is_empty()).then(|| {
+            self.implement(index, &code);
+            types.all[index].name.clone()
+        })
+    }
+
+    /// Implements `Probe` for `ApplyMsg`, and adds the functions that recognize one among the values that Raft sends, and
+    /// that a server inspects.
+    fn apply_message(&mut self, names: &Names) -> Option<()> {
         let index = self.types.find("ApplyMsg", None)?;
         let paths = self.types.paths(index);
         let find = |leaf, of_snapshot: bool, word: &str| {
@@ -155,15 +189,31 @@ impl Generator<'_> {
         ];
         let code = String::from_iter(parts.into_iter().filter_map(|(key, path)| Some(self.value(key, path?))));
         self.implement(index, &code);
-        self.add_item(
-            index,
-            "impl crate::PeerscopeLab { pub(crate) fn sends<T>(value: T) -> T {
-                if ::std::any::type_name::<T>() == ::std::any::type_name::<ApplyMsg>() {
-                    ::peerscope_lab::delivers(unsafe { &*(&value as *const T as *const ApplyMsg) });
-                }
-                value
-            } }",
+        let replies = Vec::from_iter(&names.replies);
+        let functions = format!(
+            "impl crate::PeerscopeLab {{
+                fn cast<T, U>(value: &T) -> ::std::option::Option<&U> {{
+                    let is_same = ::std::any::type_name::<T>() == ::std::any::type_name::<U>();
+                    if is_same {{ Some(unsafe {{ &*(value as *const T as *const U) }}) }} else {{ None }}
+                }}
+                pub(crate) fn sends<T>(value: T) -> T {{
+                    let (name, replies): (_, &[&str]) = (::std::any::type_name::<T>(), &{replies:?});
+                    if let Some(message) = Self::cast::<T, ApplyMsg>(&value) {{
+                        ::peerscope_lab::delivers(message);
+                    }} else if replies.iter().any(|reply| name.contains(reply)) {{
+                        ::peerscope_lab::passes_on(name);
+                    }}
+                    value
+                }}
+                pub(crate) fn takes<T>(line: &'static str, value: &T) -> ::std::option::Option<::peerscope_lab::service::Taken> {{
+                    let borrowed = Self::cast::<T, &ApplyMsg>(value).map(|it| *it);
+                    let optional = Self::cast::<T, ::std::option::Option<ApplyMsg>>(value).and_then(|it| it.as_ref());
+                    let message = Self::cast::<T, ApplyMsg>(value).or(borrowed).or(optional)?;
+                    Some(::peerscope_lab::service::takes(line, message))
+                }}
+            }}"
         );
+        self.add_item(index, &functions);
         Some(())
     }
 }

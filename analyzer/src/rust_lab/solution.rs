@@ -6,11 +6,12 @@ use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{Block, Expr, Member, Stmt};
 
+use super::course::is_of_server;
 use super::effects::{self, Names};
 use super::probes::Probed;
-use super::protocol::{RELAYS, UNCONDITIONAL, WRITES};
+use super::protocol::{RELAYS, STORES, UNCONDITIONAL, WRITES};
 use super::source::{File, Function, branches, last_name, range, words};
-use super::{Course, watches};
+use super::{Course, takes, watches};
 use crate::course::is_tester_file;
 
 const ADOPT: &str = "::peerscope_lab::adopt";
@@ -25,13 +26,26 @@ const MAX_DECISION_LINES: usize = 10;
 pub(super) fn instrument(files: &[File<'_>], names: &Names, probed: &Probed, raft_folder: &str) {
     for file in files.iter().filter(|file| !is_tester_file(file.path)) {
         let is_of_raft = file.path.starts_with(raft_folder);
+        let has_store = is_of_server(file.path) && !probed.servers.is_empty();
         for function in &file.functions() {
-            if is_of_raft {
+            if has_store {
+                takes::insert(file, function);
+            }
+            if is_of_raft || has_store {
                 watches::insert(file, function, probed, names);
             }
             let has_decided = function.body.stmts.len() > MAX_SETTER_STATEMENTS;
-            let mut visitor =
-                Visitor { file, function, names, probed, is_of_raft, has_decided, condition: None, new_state: None };
+            let mut visitor = Visitor {
+                file,
+                function,
+                names,
+                probed,
+                is_of_raft,
+                has_store,
+                has_decided,
+                condition: None,
+                new_state: None,
+            };
             if function.name.starts_with("poll") && file.text_of(&function.signature.output).contains("Poll") {
                 visitor.begin_step(function.body);
             }
@@ -46,6 +60,8 @@ struct Visitor<'a> {
     names: &'a Names,
     probed: &'a Probed,
     is_of_raft: bool,
+    /// Whether the file is of a key/value server whose maps are read.
+    has_store: bool,
     /// Whether the function has had a condition, a loop or a closure so far. What follows is then its own decision.
     has_decided: bool,
     /// The `if` whose block this is.
@@ -93,7 +109,12 @@ impl Visitor<'_> {
         let saves = !writes && ["persist", "save"].iter().any(|word| name.contains(word));
         let is_short = self.function.body.stmts.len() <= MAX_GUARDED_STATEMENTS;
         let relays = saves || passes_on && (!self.has_decided || is_part && is_short);
-        let flags = [(writes && self.is_of_raft, WRITES), (relays, RELAYS), (!self.has_decided, UNCONDITIONAL)];
+        let flags = [
+            (writes && self.is_of_raft, WRITES),
+            (writes && self.has_store, STORES),
+            (relays, RELAYS),
+            (!self.has_decided, UNCONDITIONAL),
+        ];
         flags.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag).sum()
     }
 
@@ -128,24 +149,28 @@ impl Visitor<'_> {
             let site = self.file.site(expression);
             return Some(format!("::peerscope_lab::after(::peerscope_lab::makes_request({site}, {name:?}), "));
         }
+        if is_literal && self.has_store && self.probed.servers.contains(name) && path.segments.len() == 1 {
+            return Some(format!("::peerscope_lab::service::adopt({}, ", self.file.site(expression)));
+        }
         let is_state = is_literal && self.is_of_raft && self.probed.holders.contains(name);
         is_state.then(|| format!("{ADOPT}({}, ", self.file.site(expression)))
     }
 
     /// What precedes an assignment or a chain of calls.
     fn opening(&self, expression: &Expr) -> Option<String> {
+        let has_state = self.is_of_raft || self.has_store;
         if let Some((place, value)) = effects::assignment(expression) {
             return match place {
                 Expr::Path(_) | Expr::Infer(_) => None,
                 Expr::Field(it) if matches!(&it.member, Member::Named(name) if self.names.verdicts.contains(&name.to_string())) => {
                     Some(self.reply_at(expression, ""))
                 }
-                _ => self.is_of_raft.then(|| self.at(expression, self.flags(true, &[value]))),
+                _ => has_state.then(|| self.at(expression, self.flags(true, &[value]))),
             };
         }
         let chain = successors(Some(expression), |link| effects::receiver(link));
         let calls = Vec::from_iter(chain.filter_map(|link| Some((link, effects::call(link)?))));
-        let write = calls.iter().find(|(_, (name, _))| self.is_of_raft && effects::writes(name));
+        let write = calls.iter().find(|(_, (name, _))| has_state && effects::writes(name));
         let (link, (_, arguments)) =
             write.or_else(|| calls.iter().find(|(_, (name, _))| self.names.has_events(name)))?;
         let flags = self.flags(write.is_some(), arguments);
@@ -190,7 +215,12 @@ impl Visitor<'_> {
         {
             self.begin_step(&body.block);
         }
+        let may_make_index = name == "Ok" && self.is_of_raft && self.function.returns_index(self.file);
         match arguments[..] {
+            [pair @ Expr::Tuple(_)] if may_make_index => {
+                let opening = format!("::peerscope_lab::start::result({}, ", self.file.site(pair));
+                self.wrap(pair, &opening, |visitor| visitor.visit_expr(pair));
+            }
             [only] if let Some(opening) = self.argument_opening(expression, &name, only) => {
                 self.wrap(only, opening, |visitor| visitor.visit_expr(only));
             }

@@ -116,6 +116,11 @@ impl<'s> File<'s> {
 }
 
 impl Function<'_> {
+    /// Whether its result has the type of that of `start`.
+    pub(super) fn returns_index(&self, file: &File<'_>) -> bool {
+        file.text_of(&self.signature.output).replace(' ', "").contains("Result<(u64,u64)")
+    }
+
     /// The names of its parameters after `self`.
     pub(super) fn parameters(&self) -> Vec<String> {
         let name = |input: &FnArg| match input {

@@ -142,6 +142,55 @@ fn a_declared_field_is_marked_unless_it_is_of_a_message() {
     assert!(text.ends_with("wrote(\"term\", s.now = 1); reply.now = 2; s.other = 3; }"), "{text}");
 }
 
+#[test]
+fn start_is_hooked_or_is_a_gap() {
+    let rewritten = |parameters: &str| {
+        let start = format!("fn start<M: Message>({parameters}) -> Result<(u64, u64)> {{ Ok((1, 2)) }}");
+        rewrite(&format!("{STATE} impl Node {{ {start} }}"), PROTO, &[])
+    };
+    let text = &rewritten("&self, command: &M").sources[PATH];
+    syn::parse_file(text).unwrap();
+    assert!(text.contains("start::result(") && text.contains("start::accepts("), "{text}");
+    assert!(rewritten("&self, command: M").gaps[0].contains("`Node::start` does not have"));
+}
+
+/// The edited form of a key/value server.
+fn server(code: &str) -> String {
+    const SERVER: &str = "src/kvraft/server.rs";
+    let files = [(PATH, STATE), ("src/raft/config.rs", ""), (SERVER, code)];
+    let sources = Sources::from(files.map(|(path, text)| (path.into(), text.into())));
+    let text = solution(&sources, Course::TalentPlan, &[], Path::new("glue")).sources.remove(SERVER).unwrap();
+    syn::parse_file(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
+    text
+}
+
+#[test]
+fn only_the_servers_own_maps_of_texts_are_read() {
+    let text = server(
+        "type Key = String;
+        struct State { data: HashMap<Key, String>, seen: HashMap<String, u64> }
+        struct Saved { copy: HashMap<String, String> }
+        struct KvServer { rf: raft::Node, last: raft::State, state: State }
+        struct Node(Arc<Mutex<KvServer>>);",
+    );
+    let tables = Vec::from_iter(text.split("r.table(").skip(1).filter_map(|rest| rest.split(',').next()));
+    assert_eq!(tables, ["\"KvServer.state.data\""; 2]);
+}
+
+#[test]
+fn a_message_is_taken_once_before_it_is_inspected() {
+    for (body, next) in [
+        ("match m { ApplyMsg::Command { .. } => {} }", "match m"),
+        ("match next() { Some(m) => match m { ApplyMsg::Command { .. } => a() }, None => {} }", "match m"),
+        ("let ApplyMsg::Command { data, .. } = m else { return };", "let ApplyMsg"),
+        ("if m.command_valid { eat(m.command); } wake(m.command_index);", "if m.command_valid"),
+    ] {
+        let text = server(&format!("struct KvServer {{ data: HashMap<String, String> }} fn run() {{ {body} }}"));
+        let after = Vec::from_iter(text.split(", &m); ").skip(1));
+        assert!(matches!(after[..], [rest] if rest.starts_with(next)), "{text}");
+    }
+}
+
 proptest! {
     #![proptest_config(crate::test_support::seeded())]
 

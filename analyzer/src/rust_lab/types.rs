@@ -85,6 +85,8 @@ pub(super) enum Leaf {
     /// That of a peer in MadRaft.
     Address,
     Bytes,
+    /// A map from `String` to `String`.
+    Table,
     Type(usize),
 }
 
@@ -225,16 +227,26 @@ impl<'f> Types<'f> {
         }
     }
 
+    fn resolve<'t>(&'t self, named: &'t Type) -> &'t Type {
+        let meanings = std::iter::successors(Some(named), |named| {
+            let name = super::source::type_name(named);
+            self.aliases.iter().find(|(alias, _)| *alias == name).map(|(_, meaning)| *meaning)
+        });
+        meanings.take(MAX_STEPS).last().unwrap_or(named)
+    }
+
+    fn has_only_texts(&self, map: &Type) -> bool {
+        let is_text = |argument: &GenericArgument| matches!(argument, GenericArgument::Type(it) if super::source::type_name(self.resolve(it)) == "String");
+        let Type::Path(named) = map else { return false };
+        let arguments = named.path.segments.last().map(|last| &last.arguments);
+        matches!(arguments, Some(PathArguments::AngleBracketed(all)) if all.args.iter().all(is_text))
+    }
+
     fn follow(&self, inner: &Type, user: usize, steps: &[Step], paths: &mut Vec<Path>) {
         if steps.len() > MAX_STEPS || paths.len() > MAX_PATHS {
             return;
         }
-        let resolved = std::iter::successors(Some(inner), |named| {
-            let name = super::source::type_name(named);
-            self.aliases.iter().find(|(alias, _)| *alias == name).map(|(_, meaning)| *meaning)
-        });
-        let resolved = resolved.take(MAX_STEPS).last();
-        let inner = resolved.unwrap_or(inner);
+        let inner = self.resolve(inner);
         let with = |step: Step| [steps, &[step]].concat();
         let (name, argument) = match inner {
             Type::Tuple(tuple) => {
@@ -267,12 +279,19 @@ impl<'f> Types<'f> {
             "Vec" if argument.is_some_and(|it| super::source::type_name(it) == "u8") => return end(steps, Leaf::Bytes),
             "Vec" => Step::Slice,
             "VecDeque" => Step::Deque,
+            "HashMap" | "BTreeMap" if self.has_only_texts(inner) => return end(steps, Leaf::Table),
             "HashMap" | "BTreeMap" => Step::Map,
             "Box" | "Rc" => Step::Pointer,
             "Arc" => Step::Arc,
             "Mutex" | "RwLock" | "RefCell" | "Cell" => Step::Cell,
             "Option" => Step::Option,
-            _ => return self.find(&name, Some(user)).into_iter().for_each(|index| self.enter(index, steps, paths)),
+            _ => {
+                // A server may have a `State` of its own, beside `raft::State`.
+                let names_raft =
+                    matches!(inner, Type::Path(it) if it.path.segments.iter().any(|it| it.ident == "raft"));
+                let found = self.find(&name, Some(user).filter(|_| !names_raft));
+                return found.into_iter().for_each(|index| self.enter(index, steps, paths));
+            }
         };
         argument.into_iter().for_each(|argument| self.follow(argument, user, &with(step.clone()), paths));
     }

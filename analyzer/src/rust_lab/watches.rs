@@ -1,18 +1,25 @@
-//! Makes each function that has the state as a parameter keep it within reach of the runtime.
+//! Makes each function that has Raft's state, or the key/value server, as a parameter keep it within reach of the runtime.
 //!
 //! The runtime keeps an address, so a parameter that is owned is watched only in a block that cannot move it.
 
 use syn::visit::{self, Visit};
 use syn::{Block, Expr, FnArg, Pat, ReceiverKind, Type};
 
+use super::course::is_of_server;
 use super::effects::Names;
 use super::probes::Probed;
 use super::source::{File, Function, branches, type_name, words};
 
 pub(super) fn insert(file: &File<'_>, function: &Function<'_>, probed: &Probed, names: &Names) {
+    let is_server = is_of_server(file.path);
+    let holders = if is_server { &probed.servers } else { &probed.holders };
     let watch = |block: &Block, reference: &str, is_mutable: bool| {
         let site = file.site(&function.signature.ident);
-        let call = format!("::peerscope_lab::watch({reference}, {site}, {is_mutable})");
+        let call = if is_server {
+            format!("::peerscope_lab::service::watch({reference}, {site}, {:?})", function.name)
+        } else {
+            format!("::peerscope_lab::watch({reference}, {site}, {is_mutable})")
+        };
         file.begin_block(block, &format!(" let _peerscope_watch = unsafe {{ {call} }};"));
     };
     for input in &function.signature.inputs {
@@ -34,7 +41,9 @@ pub(super) fn insert(file: &File<'_>, function: &Function<'_>, probed: &Probed, 
             },
             FnArg::Typed(_) => continue,
         };
-        if !probed.holders.contains(&holder) || function.name == "drop" {
+        // In a server, a parameter of the type `Node` may be Raft's.
+        let is_ambiguous = is_server && holder == "Node" && name != "self";
+        if !holders.contains(&holder) || is_ambiguous || function.name == "drop" {
             continue;
         }
         if !is_owned {

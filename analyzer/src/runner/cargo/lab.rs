@@ -6,7 +6,9 @@ mod calls;
 mod fields;
 mod layout;
 mod links;
+mod service;
 mod shadow;
+mod starts;
 mod steps;
 #[cfg(test)]
 mod tests;
@@ -20,6 +22,8 @@ use rustc_hash::FxHashMap;
 use self::calls::Calls;
 use self::layout::Layout;
 use self::links::Links;
+use self::service::Service;
+use self::starts::Starts;
 use self::steps::{Item, Steps};
 use super::event::{Event, Field, warning};
 use crate::rust_lab::protocol::{ITEM_SEPARATOR, Kind, Note, snapshot};
@@ -83,6 +87,8 @@ pub(super) struct Lab {
     pub(super) panics: FxHashMap<u64, String>,
     calls: Calls,
     links: Links,
+    starts: Starts,
+    service: Service,
     /// The indexes at which services have taken snapshots.
     snapshots: BTreeSet<i64>,
     pub(super) abort: Option<Abort>,
@@ -91,8 +97,23 @@ pub(super) struct Lab {
 impl Lab {
     pub(super) fn new(last_thread: u64) -> Lab {
         let (events, clusters, running, tasks, panics, calls, links, snapshots, abort) = Default::default();
+        let (starts, service) = Default::default();
         let peers = vec![Peer { is_stopped: true, ..Peer::default() }];
-        Lab { events, peers, clusters, running, last_thread, tasks, panics, calls, links, snapshots, abort }
+        Lab {
+            events,
+            peers,
+            clusters,
+            running,
+            last_thread,
+            tasks,
+            panics,
+            calls,
+            links,
+            starts,
+            service,
+            snapshots,
+            abort,
+        }
     }
 
     pub(super) fn has_peers(&self) -> bool {
@@ -110,10 +131,12 @@ impl Lab {
 
     pub(super) fn waits(&mut self, actor: Actor) {
         self.peers[actor.peer].steps.end(actor.task);
+        self.calls.end_turn(actor.task);
     }
 
     pub(super) fn releases(&mut self, actor: Actor, lock: u64) {
         self.peers[actor.peer].steps.release(actor.task, lock);
+        self.calls.take_back(actor.task);
     }
 
     /// Marks the rest of each peer's life as unknown.
@@ -172,20 +195,42 @@ impl Lab {
                     self.peers[actor.peer].steps.serve(actor, handler);
                 }
             }
+            Kind::PassOn => {
+                if self.calls.pass_on(actor, note.text(0)) {
+                    self.peers[actor.peer].steps.expose(actor);
+                }
+            }
+            Kind::Submit | Kind::MakeIndex => self.starts.add(actor, note),
+            // Nobody hears from a peer that has crashed, although its threads go on.
+            Kind::Accept | Kind::Table | Kind::Take | Kind::Function | Kind::Write | Kind::Done
+                if actor.peer != 0 && self.peers[actor.peer].is_stopped => {}
+            Kind::Accept => {
+                self.starts.add(actor, note);
+                let is_of_service = actor.peer != 0 && !note.text(1).is_empty();
+                if is_of_service {
+                    self.service.submit(actor, self.calls.submitter(actor, note.text(2)), note);
+                }
+            }
+            Kind::Table | Kind::Take | Kind::Function | Kind::Write | Kind::Done => self.service.add(actor, note),
             Kind::NextStep => self.waits(actor),
             Kind::Snapshot if note.number(1) == snapshot::TAKEN => _ = self.snapshots.insert(first),
             Kind::Set | Kind::Log | Kind::Load | Kind::Persist | Kind::Apply | Kind::Snapshot => {
                 let peer = &mut self.peers[actor.peer];
                 if !peer.is_stopped {
                     peer.steps.add(actor, Item { kind: note.kind, numbers: note.numbers.clone(), site: site.into() });
+                    if self.calls.delay_reply(actor, note.kind) {
+                        peer.steps.expose(actor);
+                    }
                 }
             }
             Kind::Operation => {
+                self.service.add_operation(note);
                 let fields = ["op", "key", "args"].into_iter().zip(note.texts().skip(1).map(Value::from));
                 let client = [("client", actor.task.into()), ("model", "kv".into())];
                 emit("op.call", site, client.into_iter().chain(fields).collect());
             }
             Kind::Result => {
+                self.service.add_operation(note);
                 let result = (first == 1).then(|| ("result", note.text(0).into()));
                 let client = [("client", actor.task.into()), ("outcome", "ok".into())];
                 emit("op.return", "", client.into_iter().chain(result).collect());
@@ -238,7 +283,7 @@ impl Lab {
 
     /// Adds its events to those of the scheduler, and returns the context of each [`Event::peer`].
     pub(super) fn finish(self, events: &mut Vec<Event>) -> Vec<Context> {
-        let Lab { events: own, mut peers, calls, links, snapshots, clusters, .. } = self;
+        let Lab { events: own, mut peers, calls, links, starts, service, snapshots, clusters, .. } = self;
         if peers.len() == 1 {
             return Vec::new();
         }
@@ -265,7 +310,13 @@ impl Lab {
         events.extend(layout.gaps.iter().map(|gap| warning(0, gap)));
         calls.write(&peers, &|field| layout.message_field(field), events);
         shadow::write(&peers, &calls, &layout, events);
+        service.write(events);
         events.sort_by_key(|event| event.ts);
+        let of_starts = starts.check(events);
+        if !of_starts.is_empty() {
+            events.extend(of_starts);
+            events.sort_by_key(|event| event.ts);
+        }
         let mut terms = vec![None; contexts.len()];
         for event in events {
             event.term = event.term.or(terms[event.peer]);

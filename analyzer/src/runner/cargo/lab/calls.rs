@@ -23,6 +23,10 @@ pub(super) struct Call {
     pub(super) received: Option<Actor>,
     /// The task that has made the reply, and the site.
     maker: Option<(u64, String)>,
+    /// When that task has passed the reply to the handler through a channel. From then on, the reply can leave.
+    passed: Option<u64>,
+    /// Whether a command for Raft has been made from its request.
+    is_submitted: bool,
     pub(super) replied: Option<Actor>,
     /// `None` for an error.
     reply: Option<Vec<Field>>,
@@ -53,6 +57,8 @@ pub(super) struct Calls {
     open: FxHashMap<usize, Vec<usize>>,
     /// By peer, who has got a reply of Raft, and the position of its call.
     replies: FxHashMap<usize, Vec<(Actor, usize)>>,
+    /// By task, the position of the call whose reply it has passed on in its current turn, with no save since.
+    passing: FxHashMap<u64, usize>,
 }
 
 impl Calls {
@@ -112,6 +118,8 @@ impl Calls {
             to,
             received: None,
             maker: None,
+            passed: None,
+            is_submitted: false,
             replied: None,
             reply: None,
             returned: None,
@@ -124,8 +132,10 @@ impl Calls {
 
     /// Gives a reply its site. Returns the task of the handler, if that has left one of Raft's calls to the `actor`.
     pub(super) fn make_reply(&mut self, actor: Actor, site: &str, reply_type: &str) -> Option<u64> {
+        self.end_turn(actor.task);
         let open = self.open.get(&actor.peer)?;
         let fits = |position: &&usize| match &self.all[**position].maker {
+            Some((maker, _)) if *maker == actor.task && self.all[**position].passed.is_some() => false,
             Some((maker, _)) if reply_type.is_empty() => *maker == actor.task,
             _ => self.all[**position].reply_type == reply_type,
         };
@@ -136,8 +146,79 @@ impl Calls {
             _ => None,
         });
         let call = &mut self.all[*position?];
-        call.maker = Some((actor.task, site.into()));
+        (call.maker, call.passed) = (Some((actor.task, site.into())), None);
         call.received.map(|it| it.task).filter(|task| *task != actor.task && call.purpose != Purpose::Service)
+    }
+
+    /// Notes that `actor` sends a value of this type. Returns whether that is a reply that it has made for a handler.
+    pub(super) fn pass_on(&mut self, actor: Actor, type_name: &str) -> bool {
+        // An event that carries a received reply is of another type.
+        let inner = type_name.strip_prefix("core::result::Result<").unwrap_or(type_name);
+        let name = inner.split(',').next().and_then(|path| path.rsplit("::").next());
+        let fits = |position: &usize| {
+            let call = &self.all[*position];
+            let is_maker = call.maker.as_ref().is_some_and(|(maker, _)| *maker == actor.task);
+            let is_handler = call.received.is_some_and(|it| it.task == actor.task);
+            is_maker && !is_handler && call.passed.is_none() && name == Some(&call.reply_type)
+        };
+        let open = self.open.get(&actor.peer).into_iter().flatten().copied();
+        let [position] = Vec::from_iter(open.filter(fits))[..] else { return false };
+        self.all[position].passed = Some(actor.ts);
+        self.passing.insert(actor.task, position);
+        true
+    }
+
+    pub(super) fn end_turn(&mut self, task: u64) {
+        self.passing.remove(&task);
+    }
+
+    /// Notes an item of a step. Returns whether a reply that `actor` has passed on now follows it.
+    ///
+    /// Nobody sees the state in the middle of a turn, so only a save can come too late.
+    pub(super) fn delay_reply(&mut self, actor: Actor, item: Kind) -> bool {
+        self.take_back(actor.task);
+        match (item, self.passing.get(&actor.task)) {
+            (Kind::Persist, _) => self.end_turn(actor.task),
+            (Kind::Set | Kind::Log, Some(position)) if let Some(passed) = &mut self.all[*position].passed => {
+                *passed = actor.ts + 1;
+                return true;
+            }
+            _ => {}
+        }
+        false
+    }
+
+    /// A handler that goes on to use the state or a lock may save, or wait for a save, before it replies.
+    pub(super) fn take_back(&mut self, task: u64) {
+        if let Some(call) = self.handled.get(&task).map(|position| &mut self.all[*position])
+            && call.received.is_some_and(|it| it.task == task)
+        {
+            call.passed = None;
+        }
+    }
+
+    /// The task that stands for the request from which `actor` has made a command with these fields.
+    pub(super) fn submitter(&mut self, actor: Actor, content: &str) -> Option<u64> {
+        let open = self.open.get(&actor.peer)?;
+        if self.handled.get(&actor.task).is_some_and(|position| open.contains(position)) {
+            return Some(actor.task);
+        }
+        // An event loop submits for a handler. The command may name the values differently.
+        let command = self.names.read(content, Purpose::Service, false);
+        let is_in_command = |(_, value): &Field| command.iter().any(|(_, other)| other == value);
+        let fits = |position: &usize| {
+            let call = &self.all[*position];
+            let is_waiting = call.purpose == Purpose::Service && !call.is_submitted;
+            is_waiting && !call.request.is_empty() && call.request.iter().all(is_in_command)
+        };
+        let fitting = Vec::from_iter(open.iter().copied().filter(fits));
+        let oldest = *fitting.first()?;
+        // Several can fit if they are attempts of one operation.
+        if fitting.iter().any(|other| self.all[*other].request != self.all[oldest].request) {
+            return None;
+        }
+        self.all[oldest].is_submitted = true;
+        self.all[oldest].received.map(|it| it.task)
     }
 
     pub(super) fn handled_by(&self, task: u64) -> Option<&Call> {
@@ -175,7 +256,9 @@ impl Calls {
                 call.received.map(|it| it.event("rpc.recv", site, fields(("from", from), &call.request, None))),
             );
             let error = call.reply.is_none().then_some("error");
-            events.extend(call.replied.map(|it| it.event("rpc.reply", site, fields(("to", from), reply, error))));
+            let passed = call.passed.filter(|_| call.reply.is_some()).unwrap_or(u64::MAX);
+            let replied = call.replied.map(|it| Actor { ts: it.ts.min(passed), ..it });
+            events.extend(replied.map(|it| it.event("rpc.reply", site, fields(("to", from), reply, error))));
             if let Some((actor, outcome)) = &call.returned {
                 let reply = if outcome == "ok" { reply } else { &[] };
                 events.push(actor.event("rpc.return", &call.site, fields(("from", call.to), reply, Some(outcome))));

@@ -215,3 +215,79 @@ fn changes_of_single_links_become_one_fault() {
     }
     assert_eq!(run.events(&["fault"]), ["1 fault what=disconnect peers=List[2]", "1 fault what=connect peers=List[2]"]);
 }
+
+#[test]
+fn a_reply_leaves_when_the_loop_sends_it_unless_the_handler_saves() {
+    for (saver, expected) in [(1, ["vote", "rpc.reply", "persist"]), (11, ["vote", "persist", "rpc.reply"])] {
+        let mut run = Run::new(false, 0);
+        run.actor.peer = 2;
+        run.note(Kind::Send, &[1], &["", "0", "raft.request_vote", "a::Reply", "Args"]);
+        (run.actor.peer, run.actor.task) = (1, 11);
+        run.note(Kind::Receive, &[1], &[]);
+        run.actor.task = 1;
+        run.note(Kind::MakeReply, &[], &["reply", "Reply"]);
+        run.note(Kind::PassOn, &[], &["a::Reply"]);
+        run.set(Key::Vote, 1, "grant");
+        run.actor.task = saver;
+        run.note(Kind::Persist, &[], &["save"]);
+        run.next_step();
+        run.actor.task = 11;
+        run.note(Kind::Reply, &[1, 1], &["Reply"]);
+        let events = run.events(&expected);
+        assert_eq!(Vec::from_iter(events.iter().filter_map(|it| it.split(' ').nth(1))), expected);
+    }
+}
+
+#[test]
+fn a_wrong_index_from_start_counts_once_its_entry_is_applied() {
+    for (returned, is_applied, is_reported) in [(2, true, true), (1, true, false), (2, false, false)] {
+        let mut run = Run::new(false, 0);
+        run.note(Kind::Submit, &[], &[]);
+        run.log(0, &[11]);
+        run.note(Kind::MakeIndex, &[returned], &["result"]);
+        run.note(Kind::Accept, &[returned, 11], &["start"]);
+        run.next_step();
+        if is_applied {
+            run.set(Key::Commit, 1, "commit");
+            run.note(Kind::Apply, &[1, 11], &["apply"]);
+        }
+        let events = run.events(&["log"]).join("\n");
+        assert_eq!(events.ends_with("returned_index=2 entry_index=1 src=result"), is_reported, "{events}");
+        assert_eq!(events.is_empty(), !is_reported, "{events}");
+    }
+}
+
+/// A server whose event loop submits a put for the handler 11. `apply` follows the take of its entry.
+fn served(apply: fn(&mut Run)) -> String {
+    let (mut run, request) = (Run::new(false, 0), "Put\tkey: \"k\"\tvalue: \"x\"");
+    run.note(Kind::Table, &[], &["data"]);
+    run.actor.peer = 0;
+    run.note(Kind::Operation, &[], &["", "put", "k", "x"]);
+    run.note(Kind::Send, &[1], &["", "0", "kv.put", "", request]);
+    (run.actor.peer, run.actor.task) = (1, 11);
+    run.note(Kind::Receive, &[1], &[]);
+    run.actor.task = 1;
+    run.note(Kind::Accept, &[1, 7], &["start", "submit", request]);
+    run.note(Kind::Take, &[1, 7], &["take"]);
+    apply(&mut run);
+    run.note(Kind::Result, &[0], &[]);
+    run.events(&["log"]).join("\n")
+}
+
+#[test]
+fn a_store_is_recorded_only_if_the_run_confirms_it() {
+    fn put(run: &mut Run) {
+        run.note(Kind::Write, &[1, 0], &["insert", "data", "k", "x"]);
+    }
+    let stored = served(put);
+    assert!(stored.starts_with("11 log service=start") && stored.ends_with("src=insert"), "{stored}");
+    assert!(served(|run| run.note(Kind::Result, &[1], &[""])).ends_with("src=take"));
+    let elsewhere = served(|run| run.note(Kind::Result, &[1], &["x"]));
+    assert!(elsewhere.contains("no map is seen") && !elsewhere.contains("service="), "{elsewhere}");
+    let stray = served(|run| {
+        put(run);
+        run.note(Kind::Done, &[], &[]);
+        put(run);
+    });
+    assert!(stray.contains("also changes outside") && !stray.contains("service="), "{stray}");
+}
