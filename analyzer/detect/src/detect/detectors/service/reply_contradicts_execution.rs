@@ -99,7 +99,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
         // The controller's clerk returns no status.
         let is_change = matches!(request.op, "join" | "leave" | "move");
-        if request.outcome != Some("ok") && !is_change || !service.fails(trace, returned) || facts.coverage().damaged {
+        // A scenario checks no values, so it passes although a write is lost.
+        let has_harm = service.fails(trace, returned)
+            || is_compared && request.executions(replicas).is_empty() && is_missed_by_read(facts, request);
+        if request.outcome != Some("ok") && !is_change || !has_harm || facts.coverage().damaged {
             return None;
         }
         if let Some(last) = failed_attempts(trace, request, returned).filter(|_| has_deliveries) {
@@ -129,6 +132,21 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         Some((returned, (request, case)))
     });
     shared::first_of_each_test(facts, cases, |(request, case)| report(facts, request, &case))
+}
+
+/// Whether the next get of its key lacks the value of `write`, although no put can have replaced that.
+fn is_missed_by_read(facts: &Facts<'_>, write: &Request<'_>) -> bool {
+    let Some((value, returned)) = write.value.zip(write.returned) else { return false };
+    let test = |request: &Request<'_>| facts.trace().event(request.call).test();
+    let others = || {
+        let all = facts.service().requests.iter();
+        all.filter(|it| it.key == write.key && it.call != write.call && test(it) == test(write))
+    };
+    let Some(read) = others().find(|it| it.call > returned && it.result.is_some()) else { return false };
+    let may_replace = |put: &Request<'_>| {
+        put.op == "put" && Some(put.call) < read.returned && put.returned.is_none_or(|end| end > write.call)
+    };
+    read.result.is_some_and(|result| !result.contains(value)) && !others().any(may_replace)
 }
 
 /// The clerk's last RPC, if any, provided that none succeeded and that it did not pass the work to another task.
@@ -262,7 +280,7 @@ fn witness_previous(facts: &Facts<'_>, finding: &mut Finding, request: &Request<
 
 #[cfg(test)]
 mod tests {
-    use crate::detect::detectors::service::tests::variant;
+    use crate::detect::detectors::service::tests::{PASSES, variant};
 
     #[test]
     fn a_write_that_is_never_sent() {
@@ -291,6 +309,11 @@ mod tests {
         variant(name, &removed, &[compared], verdict);
         let clean = "clean reply-contradicts-execution";
         variant(name, &removed, &[compared, (r#""args":"x""#, r#""args":"""#)], clean);
+        variant(name, &removed, &[compared, PASSES], clean);
+        let read = r#"{"ts":9100,"task":1,"kind":"op.call","client":1,"model":"kv","op":"get","key":"k"}
+            {"ts":9200,"task":1,"kind":"op.return","client":1,"outcome":"ok","result":""}
+            {"ts":10000"#;
+        variant(name, &removed, &[compared, PASSES, (r#"{"ts":10000"#, read)], verdict);
         let same_value = r#"{"ts":1,"peer":0,"task":2,"kind":"log","service":"take","args":{"index":6,"digest":"a","compared":true}}
             {"ts":2,"peer":0,"task":2,"kind":"log","service":"write","args":{"field":"KVServer.data","key":"k","value":"x"}}
             {"ts":1000,"#;
