@@ -134,7 +134,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     shared::first_of_each_test(facts, cases, |(request, case)| report(facts, request, &case))
 }
 
-/// Whether the next get of its key lacks the value of `write`, although no put can have replaced that.
+/// Whether a later get of its key lacks the value of `write`, although no put can have replaced that.
 fn is_missed_by_read(facts: &Facts<'_>, write: &Request<'_>) -> bool {
     let Some((value, returned)) = write.value.zip(write.returned) else { return false };
     let test = |request: &Request<'_>| facts.trace().event(request.call).test();
@@ -142,11 +142,11 @@ fn is_missed_by_read(facts: &Facts<'_>, write: &Request<'_>) -> bool {
         let all = facts.service().requests.iter();
         all.filter(|it| it.key == write.key && it.call != write.call && test(it) == test(write))
     };
-    let Some(read) = others().find(|it| it.call > returned && it.result.is_some()) else { return false };
-    let may_replace = |put: &Request<'_>| {
-        put.op == "put" && Some(put.call) < read.returned && put.returned.is_none_or(|end| end > write.call)
-    };
-    read.result.is_some_and(|result| !result.contains(value)) && !others().any(may_replace)
+    let rivals = others().filter(|it| it.op == "put" && it.returned.is_none_or(|end| end > write.call));
+    let first_put = rivals.map(|put| put.call).min();
+    let is_before_put = |read: &Request<'_>| first_put.is_none_or(|put| read.returned.is_some_and(|end| end < put));
+    let mut reads = others().filter(|it| it.call > returned && is_before_put(it));
+    reads.any(|read| read.result.is_some_and(|result| !result.contains(value)))
 }
 
 /// The clerk's last RPC, if any, provided that none succeeded and that it did not pass the work to another task.
