@@ -5,6 +5,8 @@ mod build;
 mod compare;
 mod open;
 mod reasons;
+mod thorough;
+mod wrapped;
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
@@ -19,11 +21,12 @@ use crate::engine::comparison::Comparison;
 use crate::engine::saved::Saved;
 use crate::explore::schedule::Date;
 use crate::explore::tuning::confirm as tuning;
-use crate::runner::{cache, wrapper};
+use crate::runner::{cache, go, wrapper};
 
 const HELP: &str = "\
-Both versions are simulated. The open bugs of the project are first replayed in the new version. For each one that does not \
-recur, both versions run until the difference is clear. Without an open bug, a search of the old version comes first. Your files, index and stash are not changed.
+It takes three steps. It replays the open bugs in the new version. It measures how often each of the others happens in the \
+old version. It then gives the new version the same runs, and a short search. Without an open bug, it first searches the old \
+version for a quarter of the time. Your files, index and stash are not changed.
 
 The first line of the report is the answer: `fixed`, `fixed in the test`, `still fails`, `fails differently` or \
 `not shown`. Each bug then has a line: gone, still there, or not known.
@@ -35,8 +38,8 @@ Examples:
 
 Exit status:
   0    fixed, or fixed in the test
-  1    still fails; fails differently; or fixed, but other failures remain
-  2    not shown; invalid arguments; or a version cannot be built or simulated
+  1    still fails, or fails differently
+  2    not shown; invalid arguments; or a version cannot be built
   130  interrupted before the new version failed";
 
 /// Check whether a change fixes a rare failure of a Go or Rust test
@@ -53,9 +56,12 @@ pub(super) struct Args {
     /// Compare the working tree, as the old version, with a copy that has this patch; `-` is standard input
     #[arg(long, value_name = "FILE", conflicts_with = "against")]
     patch: Option<PathBuf>,
-    /// Stop after this long, not counting the builds [default: when there is an answer, or after 10min]
+    /// Stop after this long, not counting the builds [default: when there is an answer, or after 60s]
     #[arg(long = "for", value_name = "TIME", value_parser = args::duration)]
     budget: Option<Duration>,
+    /// Also build with Go's race detector, and run the old tests with the new program
+    #[arg(long)]
+    thorough: bool,
     /// Also end each step of the comparison after N runs
     #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
@@ -123,7 +129,6 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let directory = cache::run_directory(args.output.as_deref())?;
     let comparison = Comparison {
         time: args.budget.unwrap_or(tuning::TIME),
-        overtime: if args.budget.is_none() { tuning::OVERTIME } else { Duration::ZERO },
         used: Duration::ZERO,
         workers: args.jobs.unwrap_or_else(args::cores),
         most_runs: args.runs.unwrap_or(usize::MAX),
@@ -145,10 +150,14 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         is_patch: args.patch.is_some(),
         values: args.values,
         save: args.save,
+        is_thorough: args.thorough,
     };
-    let answer = match wrapper::is_wrapper(&setup.command) {
-        true => compare::inside_wrapper(&setup, &comparison, versions, given)?,
-        false => compare::compare(&setup, &comparison, &versions, given)?,
+    // The MapReduce lab's script is itself the test.
+    let is_wrapper = wrapper::is_wrapper(&setup.command) && !go::map_reduce::is_command(&setup.command);
+    let answer = if is_wrapper {
+        wrapped::compare(&setup, &comparison, versions, given)?
+    } else {
+        compare::compare(&setup, &comparison, &versions, given)?
     };
     output::print(answer.exit(), |out| match args.format {
         ReportFormat::Text => answer.write_text(out, io::stdout().is_terminal()),

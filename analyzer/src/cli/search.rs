@@ -172,8 +172,9 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let report = |mut summary: Summary| {
         summary.is_strict = args.strict;
         // With a seed, a stored report does not depend on earlier searches.
-        let listed =
-            open::update(&mut summary, revision.as_ref(), &args.key_of_faults(), args.seed.is_none() || is_short);
+        let uses_numbers = args.seed.is_none() || is_short;
+        let circumstances = crate::engine::bugs::circumstances(&args::launch::without_reports(&args.command));
+        let listed = open::update(&mut summary, revision.as_ref(), &args.key_of_faults(), &circumstances, uses_numbers);
         if let Err(error) = &listed {
             progress::say(&[format!("the list of bugs was not updated: {error}")]);
         }

@@ -3,9 +3,10 @@
 mod runs;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::{fs, mem};
+use std::{env, fs, mem};
 
 use serde::{Deserialize, Serialize};
 
@@ -87,6 +88,8 @@ pub(crate) struct Occurrence {
     pub(crate) schedule: String,
     pub(crate) origin: String,
     pub(crate) examination: Option<Examination>,
+    /// A key of the command and the environment in which it was examined.
+    pub(crate) circumstances: Option<String>,
     pub(crate) revision: Option<String>,
 }
 
@@ -191,6 +194,14 @@ impl Located {
             has_root_cause && line.is_some()
         }
     }
+}
+
+/// Returns a key of a test `command` and of this process's environment. Counts of runs hold only for one such key.
+pub(crate) fn circumstances(command: &[OsString]) -> String {
+    // A shell sets these anew for each command.
+    let is_stable = |name: &OsString| !["_", "OLDPWD", "SHLVL"].iter().any(|it| name == it);
+    let environment = BTreeMap::from_iter(env::vars_os().filter(|(name, _)| is_stable(name)));
+    cache::key((command, environment))
 }
 
 /// Returns the Go module or Cargo workspace around `directory`, or else its repository.

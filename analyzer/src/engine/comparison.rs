@@ -1,19 +1,19 @@
 //! Compares how two versions of the same tests fail, which is the procedure of `confirm`.
 //!
-//! 1. Replay the known failures in the new version. If all recur, that is the answer.
-//! 2. Make the old version fail, and measure how often directed runs repeat each of its other failures.
-//! 3. Direct the same runs at the new version, hold up its tasks for a long time, and then search all its tests.
-//! 4. If the new version has another failure, see whether the old one has that too.
+//! 1. `recurrence` replays the known failures in the new version. If all recur, that is the answer.
+//! 2. `old` measures how often directed runs repeat each of the other failures in the old version.
+//! 3. `new` gives the new version the same directed runs, and general ones.
 //!
-//! Each step gets a share of the time that is left, so what an easy step does not use goes to the later ones.
+//! If the new version then has another failure, `ease` looks for that in the old one. All steps share one limit of time.
 
 mod ease;
-mod holds;
 mod known;
 mod new;
 mod observations;
 mod old;
+mod pauses;
 mod plain_memory;
+mod progress;
 mod recurrence;
 mod whole;
 
@@ -26,9 +26,9 @@ use super::judge::test::TestResult;
 use super::provoker::Provoker;
 use super::saved::{Examination, Saved};
 use super::schedules;
-use super::series::{Others, Series};
+use super::series::{Others, Series, SetAside};
 use super::suite::{self, Suite};
-use crate::explore::aim::Aim;
+use crate::explore::aim::{AddedWait, Aim};
 use crate::explore::change::Change;
 use crate::explore::network::Fault;
 use crate::explore::schedule::Schedule;
@@ -43,15 +43,14 @@ use crate::runner::target::{Run, Target, TestId};
 
 pub(crate) use self::known::Known;
 pub(crate) use self::observations::{Observations, Races};
+pub(crate) use self::progress::Progress;
 pub(crate) use self::recurrence::Recurred;
 
 /// What is the same for both versions.
 #[derive(Clone)]
 pub(crate) struct Comparison {
+    /// The limit for all runs, and how much of it they have used.
     pub(crate) time: Duration,
-    /// How much longer it may go on while it has no answer.
-    pub(crate) overtime: Duration,
-    /// How much of both it has used.
     pub(crate) used: Duration,
     pub(crate) workers: usize,
     /// The limit of each step.
@@ -88,8 +87,19 @@ pub(crate) struct Evidence {
     pub(crate) suite_runs: u64,
     pub(crate) notes: Vec<String>,
     pub(crate) others: Others,
+    /// The runs of the old and of the new version that could not finish.
+    pub(crate) set_aside: [SetAside; 2],
     /// The sleeps and timers of the old version, as delays at their lines.
-    waits: Option<Schedule>,
+    old_waits: Option<Schedule>,
+    /// Those that the change has added to the program, and the runs that have outlasted them.
+    pub(crate) added_waits: Vec<AddedWait>,
+    pub(crate) paused: Paused,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Paused {
+    pub(crate) runs: u64,
+    pub(crate) longest_ns: u64,
 }
 
 impl Evidence {
@@ -139,20 +149,13 @@ impl Comparison {
         result
     }
 
-    /// The time that is left, with the overtime.
     pub(crate) fn left(&self) -> Duration {
-        (self.time + self.overtime).saturating_sub(self.used)
+        self.time.saturating_sub(self.used)
     }
 
-    /// A comparison with this share of the time, no overtime, and a directory below this one.
-    pub(crate) fn part(&self, name: &str, share: f64) -> Comparison {
-        let (time, used) = (self.time.min(self.left()).mul_f64(share), Duration::ZERO);
-        Comparison { time, used, overtime: Duration::ZERO, directory: self.directory.join(name), ..self.clone() }
-    }
-
-    /// A comparison for one call of [`Comparison::has_failure`], with its share of the overtime that is left.
-    pub(crate) fn recheck(&self) -> Comparison {
-        Comparison { overtime: self.left().min(self.overtime) / tuning::MAX_RECHECKS as u32, ..self.clone() }
+    /// The same comparison, with its runs in a directory below this one.
+    pub(crate) fn within(&self, name: &str) -> Comparison {
+        Comparison { directory: self.directory.join(name), ..self.clone() }
     }
 
     fn provoker(&self, target: &dyn Target, aims: &[Aim]) -> Provoker {
@@ -168,8 +171,9 @@ impl Comparison {
     }
 
     fn series<'t>(&self, target: &'t dyn Target, name: &str, provoker: Provoker) -> Series<'t> {
-        let first = Run { seed: Some(self.seed), ..Run::default() };
-        Series::new(target, provoker, self.directory.join(name), first).with(self.workers, self.most_runs)
+        let seed = target.session().options.simulate.then_some(self.seed);
+        let series = Series::new(target, provoker, self.directory.join(name), Run { seed, ..Run::default() });
+        series.with(self.workers, self.most_runs).setting_aside()
     }
 
     fn aim(&self, known: &Known, session: &Session, change: &Change) -> Aim {
@@ -212,6 +216,17 @@ impl Comparison {
         let tests = &suite.state().tests;
         let unfinished = tests.iter().filter(|test| test.result() == TestResult::Unfinished && test.is_listed(tests));
         Ok(Searched { failures, runs, unfinished: unfinished.map(|test| test.id.clone()).collect() })
+    }
+
+    /// Estimates how much more time would show that these failures are gone.
+    pub(crate) fn time_still_needed(&self, known: &[Known]) -> Option<Duration> {
+        let time_for = |known: &Known| {
+            let runs = known.old.same.runs_still_needed(known.new.same)?;
+            let time_per_run = known.new.time_per_run.max(known.old.time_per_run);
+            let workers = if known.saved.is_simulated { self.workers } else { 1 };
+            Some(time_per_run.mul_f64(runs as f64 / workers as f64))
+        };
+        known.iter().filter_map(time_for).min().filter(|time| !time.is_zero())
     }
 
     /// How to get more evidence.

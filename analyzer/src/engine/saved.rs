@@ -13,6 +13,7 @@ use super::identity::Owner;
 use super::schedules;
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
+use crate::explore::evidence::Count;
 use crate::explore::schedule::{self, Schedule};
 use crate::report::twin;
 use crate::runner::cache;
@@ -38,6 +39,21 @@ pub(crate) struct Saved {
     /// Its number in the project's list of bugs.
     pub(crate) bug: Option<u32>,
     pub(crate) examination: Option<Examination>,
+    /// The directed runs of an earlier comparison of the same two versions.
+    pub(crate) counted: Option<Counted>,
+}
+
+#[derive(Clone, Copy, Default, Deserialize, Serialize)]
+pub(crate) struct Counted {
+    pub(crate) old: Counts,
+    pub(crate) new: Counts,
+}
+
+/// How many runs have failed in any way, and how many with one known failure.
+#[derive(Clone, Copy, Default, Deserialize, Serialize)]
+pub(crate) struct Counts {
+    pub(crate) any: Count,
+    pub(crate) same: Count,
 }
 
 /// What a search has learned about a failure. It holds only for the version that was searched.
@@ -56,6 +72,11 @@ impl Examination {
         Examination { deciding, is_race_in_program, certain_runs }
     }
 
+    /// Forgets how often it has failed, because that depends on the command and its environment.
+    pub(crate) fn without_runs(self) -> Examination {
+        Examination { certain_runs: 0, ..self }
+    }
+
     pub(super) fn deciding(&self) -> Option<twin::Cause> {
         let mut cause = self.deciding.clone()?;
         cause.is_race_in_program = self.is_race_in_program;
@@ -65,7 +86,7 @@ impl Examination {
 
 impl Saved {
     pub(crate) fn new(name: String, schedule: Schedule, origin: Option<Schedule>) -> Saved {
-        Saved { name, schedule, origin, bug: None, examination: None }
+        Saved { name, schedule, origin, bug: None, examination: None, counted: None }
     }
 
     pub(crate) fn is_same_bug(&self, other: &Saved) -> bool {

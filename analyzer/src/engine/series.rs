@@ -13,6 +13,7 @@ use std::{fs, mem};
 use super::campaign::{Campaign, Done, Job, Next, Plan, Sought, Strategy};
 use super::causes::Cause;
 use super::provoker::Provoker;
+use super::saved::Counts;
 use super::verdict::Verdict;
 use super::{causes, identity};
 use crate::detect::finding::Severity;
@@ -26,6 +27,9 @@ use crate::report::{FindingNote, verdicts};
 use crate::runner::Error;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Allowance, Run, Target};
+
+/// By how many the runs that cannot finish may outnumber the others.
+const MOST_SET_ASIDE: u64 = 5;
 
 /// What a run tries.
 #[derive(Clone, Copy)]
@@ -63,6 +67,12 @@ pub(crate) struct Tally {
     pub(crate) warnings: BTreeMap<(&'static str, Option<String>), FindingNote>,
     /// By detector, the runs in which it has reported an error or a warning.
     pub(crate) detectors: BTreeMap<&'static str, u64>,
+    /// The runs that could not finish. No count includes them.
+    set_aside: u64,
+    /// How long a run has taken, on average. It is zero before the first.
+    pub(crate) time_per_run: Duration,
+    /// The runs behind that average. Those of an earlier command are not among them.
+    timed_runs: u32,
 }
 
 impl Tally {
@@ -70,6 +80,30 @@ impl Tally {
     pub(super) fn of_certain(runs: u64, done: &Done, aim: &Aim) -> Tally {
         let count = Count { failed: runs, runs };
         Tally { any: count, same: count, proved_by_ns: proof(done, aim).map(|it| it.ts), ..Tally::default() }
+    }
+
+    /// Continues from the counts of an earlier command.
+    pub(super) fn continuing(Counts { any, same }: Counts) -> Tally {
+        Tally { any, same, ..Tally::default() }
+    }
+
+    pub(super) fn counts(&self) -> Counts {
+        Counts { any: self.any, same: self.same }
+    }
+
+    /// Returns a tally with these `counts`, for runs that repeat the recipes which have failed here.
+    pub(super) fn for_other_version(&self, counts: Counts) -> Tally {
+        Tally { recipes: self.recipes.clone(), proved_by_ns: self.proved_by_ns, ..Tally::continuing(counts) }
+    }
+
+    /// Whether so many runs could not finish that more would be no use.
+    fn is_hopeless(&self) -> bool {
+        self.set_aside > self.any.runs + MOST_SET_ASIDE
+    }
+
+    fn add_time(&mut self, took: Duration) {
+        self.time_per_run = (self.time_per_run * self.timed_runs + took) / (self.timed_runs + 1);
+        self.timed_runs += 1;
     }
 
     /// Whether the `new` version needs no more runs.
@@ -104,6 +138,22 @@ pub(crate) struct Others {
     pub(crate) delays: usize,
     /// The first run of each failure that our delays may have caused.
     pub(crate) excused: Vec<(Verdict, PathBuf)>,
+    pub(crate) set_aside: SetAside,
+}
+
+/// The runs that could not be simulated to their end.
+#[derive(Default)]
+pub(crate) struct SetAside {
+    pub(crate) runs: u64,
+    /// The reason of the first.
+    pub(crate) first: Option<String>,
+}
+
+impl SetAside {
+    pub(super) fn merge(&mut self, other: SetAside) {
+        self.runs += other.runs;
+        self.first = self.first.take().or(other.first);
+    }
 }
 
 impl Others {
@@ -125,6 +175,8 @@ pub(crate) struct Series<'t> {
     workers: usize,
     /// The limit of each search or measurement.
     most_runs: usize,
+    /// Whether a directed run that cannot be simulated is counted and set aside. Otherwise it is an error.
+    sets_aside: bool,
     begun: AtomicU64,
     /// How many of the runs belong to the general search.
     searched: AtomicU64,
@@ -148,6 +200,7 @@ impl<'t> Series<'t> {
             first,
             workers: 1,
             most_runs: usize::MAX,
+            sets_aside: false,
             begun,
             searched,
             failures,
@@ -158,6 +211,10 @@ impl<'t> Series<'t> {
     /// Executes this many runs at once, and at most `most_runs` in each step.
     pub(crate) fn with(self, workers: usize, most_runs: usize) -> Series<'t> {
         Series { workers, most_runs, ..self }
+    }
+
+    pub(super) fn setting_aside(self) -> Series<'t> {
+        Series { sets_aside: true, ..self }
     }
 
     /// Limits the time of each run.
@@ -256,6 +313,21 @@ impl<'t> Series<'t> {
         Ok(if let Try::Exact(aim) = next { Done { origin: aim.origin.clone(), ..done } } else { done })
     }
 
+    /// As [`Series::run`]. Returns `None` if the run was set aside.
+    pub(super) fn run_or_set_aside(&self, next: Try<'_>) -> Result<Option<Done>, Error> {
+        self.unless_set_aside(self.run(next))
+    }
+
+    fn unless_set_aside(&self, result: Result<Done, Error>) -> Result<Option<Done>, Error> {
+        match result {
+            Err(Error::Refused(why)) if self.sets_aside => {
+                self.others().set_aside.merge(SetAside { runs: 1, first: Some(why) });
+                Ok(None)
+            }
+            other => other.map(Some),
+        }
+    }
+
     /// Repeats `done` for another root cause that it has had. Returns `None` if the new run does not have that.
     pub(crate) fn repeat_for(&self, done: &Done, cause: &Cause) -> Result<Option<Done>, Error> {
         let index = self.begun.fetch_add(1, Relaxed);
@@ -313,18 +385,14 @@ impl<'t> Series<'t> {
 
     /// Directs runs at `aims` in turn, until `is_enough` holds for each one's index and tally.
     ///
-    /// Every other run repeats a recipe that has led to a failure, either in these runs or in the `known` ones.
+    /// Every other run repeats a recipe that has led to a failure. The tallies continue from those `so_far`, if there are any.
     pub(crate) fn direct(
         &self,
         until: Duration,
-        (aims, known): (&[Aim], &[Tally]),
+        (aims, so_far): (&[Aim], &[Tally]),
         is_enough: &(dyn Fn(usize, &Tally) -> bool + Sync),
     ) -> Result<Vec<Tally>, Error> {
-        let start = |index: usize| Tally {
-            recipes: known.get(index).map_or(Vec::new(), |it: &Tally| it.recipes.clone()),
-            proved_by_ns: known.get(index).and_then(|it| it.proved_by_ns),
-            ..Tally::default()
-        };
+        let start = |index: usize| so_far.get(index).cloned().unwrap_or_default();
         let directing =
             Directing { series: self, aims, tallies: Mutex::new((0..aims.len()).map(start).collect()), is_enough };
         // Runs in real time could meet on a port or a file.
@@ -366,7 +434,10 @@ impl Strategy for Directing<'_> {
 
     fn next(&self, turn: usize) -> Result<Next<Self::Key>, Error> {
         let (tallies, count) = (lock(&self.tallies), self.aims.len().max(1));
-        let open = tallies.iter().enumerate().filter(|(index, tally)| !(self.is_enough)(*index, tally));
+        let open = tallies
+            .iter()
+            .enumerate()
+            .filter(|(index, tally)| !tally.is_hopeless() && !(self.is_enough)(*index, tally));
         let Some((index, tally)) = open.cycle().nth(turn / 2 % count).filter(|_| turn < self.series.most_runs) else {
             return Ok(Next::End);
         };
@@ -376,7 +447,10 @@ impl Strategy for Directing<'_> {
     }
 
     fn finished(&self, (index, recipe): Self::Key, done: Result<Done, Error>) -> Result<(), Error> {
-        let done = done?;
+        let Some(done) = self.series.unless_set_aside(done)? else {
+            lock(&self.tallies)[index].set_aside += 1;
+            return Ok(());
+        };
         if done.outcome.end != End::Interrupted && !done.outcome.reports.is_empty() {
             let (has_failed, aim) = (done.verdict.has_failed(), &self.aims[index]);
             let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
@@ -384,6 +458,7 @@ impl Strategy for Directing<'_> {
             let is_same = done.verdict.is(aim) || proof.is_some();
             let tally = &mut lock(&self.tallies)[index];
             tally.any.add(has_failed);
+            tally.add_time(done.took);
             tally.proved_by_ns = tally.proved_by_ns.max(proof.map(|it| it.ts));
             let is_complete = !has_failed || done.outcome.end == End::Status(0);
             if is_same || is_complete || tally.proved_by_ns.is_some_and(|ns| done.outcome.simulated_ns > ns) {

@@ -15,7 +15,7 @@ use super::judge::doubt::{self, FixDoubt};
 use super::judge::fix;
 use super::judge::test::{Blame, TestResult};
 use super::rerun;
-use super::saved::Saved;
+use super::saved::{Counted, Examination, Saved};
 use super::suite::test::Searched;
 use super::suite::{Options, Suite};
 use crate::explore::change::Change;
@@ -258,15 +258,38 @@ fn a_test_that_usually_fails_is_explained_by_the_order_that_passes() {
 }
 
 #[test]
-fn a_comparison_goes_on_until_it_can_answer() {
-    let slow = |failure| Fake::new(&[FakeTest { cost: TIME / 20, ..FakeTest::new("A", failure) }]);
-    for (overtime, is_gone) in [(Duration::ZERO, false), (9 * TIME, true)] {
+fn a_comparison_with_too_few_runs_says_how_long_it_needs_and_continues() {
+    let slow = |failure| Fake::new(&[FakeTest { cost: TIME / 5, ..FakeTest::new("A", failure) }]);
+    let always = |_: &Circumstances| Some(10);
+    let found = compare(&[FakeTest::new("A", always)], &[FakeTest::new("A", passes)], &[]).0.known[0].saved.clone();
+    let mut saved = Saved::new(String::new(), found, None);
+    saved.examination = Some(Examination::new(None, 0));
+    let mut calls = 0;
+    loop {
+        calls += 1;
         let directory = tempfile::tempdir().unwrap();
-        let comparison = Comparison { time: TIME, overtime, ..comparison(directory.path()) };
-        let mut evidence = comparison.examine_old(&slow(race), &[], true, &Change::default()).unwrap();
-        comparison.examine_new(&slow(passes), &Change::default(), &mut evidence).unwrap();
-        assert_eq!(evidence.known.iter().any(|known| known.is_gone()), is_gone);
+        let comparison = Comparison { time: TIME, ..comparison(directory.path()) };
+        let (old, new) = (slow(always), slow(passes));
+        let mut evidence = comparison.examine_old(&old, &[saved.clone()], TIME / 4, &Change::default()).unwrap();
+        comparison.examine_new(&new, &Change::default(), &mut evidence).unwrap();
+        let known = &evidence.known[0];
+        if known.is_gone() {
+            break;
+        }
+        assert!(calls < 5 && comparison.time_still_needed(&evidence.known).is_some());
+        saved.counted = Some(Counted { old: known.old.counts(), new: known.new.counts() });
     }
+    assert!(calls > 1);
+}
+
+#[test]
+fn without_a_known_failure_the_old_version_is_searched_for_the_given_time() {
+    let (directory, test) = (tempfile::tempdir().unwrap(), FakeTest { cost: TIME / 100, ..FakeTest::new("A", passes) });
+    let comparison = Comparison { time: TIME, most_runs: usize::MAX, ..comparison(directory.path()) };
+    let old = Fake::new(&[test]);
+    let evidence = comparison.examine_old(&old, &[], TIME / 4, &Change::default()).unwrap();
+    assert!(matches!(doubt::of(&evidence), Some(FixDoubt::OldVersionPasses { runs: 10.. })));
+    assert!(old.now() <= TIME * 3 / 10, "{:?}", old.now());
 }
 
 #[test]
@@ -366,7 +389,6 @@ type Compared = (Evidence, Option<(String, bool)>);
 fn comparison(directory: &std::path::Path) -> Comparison {
     Comparison {
         time: 100 * TIME,
-        overtime: Duration::ZERO,
         used: Duration::ZERO,
         workers: 1,
         most_runs: 100,
@@ -380,7 +402,7 @@ fn comparison(directory: &std::path::Path) -> Comparison {
 fn compare_as(change: &Change, old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> Compared {
     let directory = tempfile::tempdir().unwrap();
     let comparison = comparison(directory.path());
-    let mut evidence = comparison.examine_old(&Fake::new(old), saved, true, change).unwrap();
+    let mut evidence = comparison.examine_old(&Fake::new(old), saved, 25 * TIME, change).unwrap();
     let failure = comparison.examine_new(&Fake::new(new), change, &mut evidence).unwrap();
     (evidence, failure.first().map(|(done, is_known)| (done.verdict.cause(), *is_known)))
 }
@@ -414,18 +436,6 @@ fn a_failure_is_found_in_another_version_however_it_happens_there() {
 }
 
 #[test]
-fn a_slow_test_gets_overtime_before_its_failure_is_called_new() {
-    let (evidence, _) = compare(&[FakeTest::new("A", race)], &[FakeTest::new("A", passes)], &[]);
-    let rare = FakeTest { cost: TIME / 50, ..FakeTest::new("A", |now| (now.seed == Some(40)).then_some(10)) };
-    for (overtime, is_found) in [(Duration::ZERO, false), (9 * TIME, true)] {
-        let directory = tempfile::tempdir().unwrap();
-        let recheck = Comparison { time: TIME, overtime, ..comparison(directory.path()) }.recheck();
-        let other = Fake::new(std::slice::from_ref(&rare));
-        assert_eq!(recheck.has_failure(&other, &evidence.known[0].saved, &Change::default()).unwrap(), is_found);
-    }
-}
-
-#[test]
 fn a_test_that_cannot_be_simulated_is_compared_in_real_time() {
     let forks = |failure| [FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", failure) }];
     let (evidence, failure) = compare(&forks(|_| Some(10)), &forks(passes), &[]);
@@ -445,20 +455,13 @@ fn a_longer_wait_is_a_fix_only_beyond_the_pause() {
 }
 
 #[test]
-fn a_test_that_no_longer_needs_the_late_task_is_no_fix() {
-    let old = [FakeTest::new("A", |now| (now.paused.as_millis() >= 3).then_some(10))];
-    let evidence = |new| compare_as(&Change::default(), &old, &[FakeTest::new("A", new)], &[]).0;
-    assert_eq!(doubt::of(&evidence(passes)), Some(FixDoubt::IgnoredTask("a.go:4")));
-    assert_eq!(doubt::of(&evidence(|now| (now.paused.as_secs() >= 5).then_some(10))), None);
-}
-
-#[test]
 fn a_failure_that_remains_takes_one_replay() {
     let tests = [FakeTest::new("A", race)];
     let saved = [Saved::new(String::new(), compare(&tests, &tests, &[]).0.known[0].saved.clone(), None)];
     let (directory, new) = (tempfile::tempdir().unwrap(), Fake::new(&tests));
-    let (recurred, _) = comparison(directory.path()).replay(&new, &saved, &Change::default()).unwrap();
-    assert_eq!((recurred.len(), new.now()), (1, tests[0].cost));
+    let mut evidence = Evidence::default();
+    comparison(directory.path()).replay(&new, &saved, &Change::default(), &mut evidence).unwrap();
+    assert_eq!((evidence.recurred.len(), new.now()), (1, tests[0].cost));
 }
 
 #[test]
@@ -471,7 +474,7 @@ fn the_runs_of_a_search_in_which_a_test_always_failed_are_not_repeated() {
     });
     let (directory, old, mut change) = (tempfile::tempdir().unwrap(), Fake::new(&tests), Change::default());
     change.has_other_program_files = true;
-    let evidence = comparison(directory.path()).examine_old(&old, &saved, true, &change).unwrap();
+    let evidence = comparison(directory.path()).examine_old(&old, &saved, TIME, &change).unwrap();
     assert!(evidence.known[0].old.same.is_measured());
     assert_eq!(old.now(), tests[0].cost);
 }

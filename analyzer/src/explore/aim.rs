@@ -7,6 +7,8 @@
 
 mod forced;
 mod seen;
+#[cfg(feature = "cli")]
+mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
@@ -24,6 +26,8 @@ use super::steering::Random;
 use super::test_code::is_test_code;
 
 pub use self::seen::Seen;
+#[cfg(feature = "cli")]
+pub(crate) use self::waits::AddedWait;
 
 /// A delay of up to this many times an added sleep only undoes that sleep. It must be longer than the sleep to reopen
 /// the window, but a much longer one could break a test that has a sound timeout.
@@ -68,8 +72,6 @@ pub struct Aim {
     added: Vec<String>,
     /// By line, the longest wait that the old version had there. It is `None` in the old version itself.
     old_waits: Option<BTreeMap<String, u64>>,
-    /// The lines of the tests that have such a wait.
-    old_waits_of_tests: BTreeSet<String>,
     has_same_program: bool,
     has_same_tests: bool,
     /// The longest pause that a test must survive, if there is one.
@@ -117,7 +119,6 @@ impl Aim {
             nearby,
             added,
             old_waits: None,
-            old_waits_of_tests: BTreeSet::new(),
             has_same_program: change.has_same_program(),
             has_same_tests: !change.edits_tests(),
             pause_ns: None,
@@ -130,15 +131,6 @@ impl Aim {
         let mut origin = plan.map_or(Vec::new(), |plan| Aim::new(plan, sources, &Change::default()).exact());
         origin.retain(|injection| !injection.is_choice());
         Aim { origin, ..self }
-    }
-
-    /// Adds the waits of the old version, as a schedule with a delay of that length at each of their lines.
-    #[cfg(feature = "cli")]
-    pub(crate) fn after_waits(self, waits: &Schedule, sources: Sources<'_>) -> Aim {
-        let moved = Aim::new(waits, sources, &Change::default()).exact().into_iter();
-        let waits = BTreeMap::from_iter(moved.filter_map(|it| Some((it.rule.at?, it.rule.duration_ns))));
-        let old_waits_of_tests = waits.keys().filter(|at| is_test_code(at, sources)).cloned().collect();
-        Aim { old_waits: Some(waits), old_waits_of_tests, ..self }
     }
 
     /// Gives the pauses of directed runs this length, instead of the margin that the old version had.
@@ -214,6 +206,8 @@ impl Aim {
 
     /// Whether a run's `doubt` can be dismissed, because its delays did no more than outlast a wait that the change has
     /// added to the program. `delay_ns` is the longest of them, and `seen` is of that run alone.
+    ///
+    /// `confirm` does not ask this: it compares the delays with the added waits, and with the timers of the test.
     pub fn dismisses(&self, doubt: &Doubt, delay_ns: u64, seen: &Seen) -> bool {
         let waits = self.added_waits(seen);
         let is_added = |line: &String| self.is_added_wait(line, seen);
@@ -232,25 +226,11 @@ impl Aim {
         }
     }
 
-    /// The same, if the delays have outlasted the waits at these lines, and the test has failed only after them.
-    #[cfg(feature = "cli")]
-    pub(crate) fn dismisses_after(&self, doubt: &Doubt, outlasted: &[String], seen: &Seen) -> bool {
-        matches!(doubt, Doubt::Slept(_) | Doubt::TestDelayed | Doubt::Paused)
-            && !self.entries.iter().any(|it| it.injection.is_pause())
-            && outlasted.iter().any(|line| self.is_added_wait(line, seen))
-    }
-
     /// Whether a wait that ends at `line` is one that the change has added.
     fn is_added_wait(&self, line: &String, seen: &Seen) -> bool {
         // A timer can expire at another line of its function than the one that has set it.
         let only_receives = self.touched.contains(line) && seen.waits().all(|(at, _)| at != line);
         self.added.contains(line) || self.added_waits(seen).iter().any(|(at, _)| *at == line || only_receives)
-    }
-
-    /// Whether the change may only have narrowed a race, by a wait or a comparison of times.
-    #[cfg(feature = "cli")]
-    pub(crate) fn adds_waiting(&self, seen: &Seen) -> bool {
-        self.adds_clock(seen) || self.added_waits(seen).iter().any(|(line, _)| self.touched.contains(*line))
     }
 
     /// Whether the change has made the program compare times. No event shows the limit of that.
@@ -260,14 +240,18 @@ impl Aim {
 
     /// The lines at which the change has made the program wait, or wait much longer, each with the length in ns.
     fn added_waits<'s>(&self, seen: &'s Seen) -> Vec<(&'s String, &'s u64)> {
-        let is_new = |line: &String, ns: u64| match self.old_waits.as_ref().map(|all| all.get(line)) {
-            // A random timeout can differ by less than this between two searches.
-            Some(Some(old)) => ns / 2 > *old && !self.old_waits_of_tests.contains(line),
-            // The change need not edit that line. It can call a function that waits.
-            Some(None) => self.has_same_tests,
-            None => false,
+        let is_added = |line: &String, ns: u64| {
+            let is_edited = self.added.contains(line);
+            let Some(old_waits) = &self.old_waits else { return is_edited };
+            match old_waits.get(line) {
+                Some(old_ns) if is_edited => ns > *old_ns,
+                // A random timeout can differ by less than a factor of two between two searches.
+                Some(old_ns) => ns / 2 > *old_ns,
+                // The change need not edit that line. It can call a function that waits.
+                None => is_edited || self.has_same_tests,
+            }
         };
-        seen.waits().filter(|(line, ns)| self.added.contains(line) || is_new(line, **ns)).collect()
+        seen.waits().filter(|(line, ns)| is_added(line, **ns)).collect()
     }
 
     /// The schedule itself, as far as its lines can be found. With its seed, it repeats the failure in unchanged code.
@@ -447,11 +431,13 @@ mod tests {
 
     #[cfg(feature = "cli")]
     #[test]
-    fn one_length_of_a_hold_just_outlasts_an_added_deadline() {
-        let aim = aim_at(&OLD.replace("\tcheck()", "\twait()\n\tcheck()"));
-        let seen = seen(&[r#""kind":"log","task":1,"src":"a.go:2","topic":"clock","deadline":1,"after":50"#]);
-        let usual = aim.lengths_of_holds(&Seen::default());
-        assert_eq!(Vec::from_iter(aim.lengths_of_holds(&seen).difference(&usual)), [&100]);
+    fn pauses_last_for_up_to_ten_times_an_added_wait() {
+        let source = OLD.replace("\tcheck()", "\twait()\n\tcheck()");
+        let aim = aim_at(&source);
+        let lengths = |seen: &Seen| aim.lengths_of_pauses(&aim.waits_of_change(seen, &|_| Some(source.clone())));
+        let wait_at = |line| seen(&[&format!(r#""kind":"sleep","task":1,"src":"a.go:{line}","for":50"#)]);
+        assert_eq!(lengths(&wait_at(2)), [100, 500]);
+        assert!(lengths(&wait_at(8)).is_empty(), "the change has not added that wait");
     }
 
     #[cfg(feature = "cli")]

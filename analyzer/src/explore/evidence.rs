@@ -13,7 +13,7 @@ const MIN_RUNS: u64 = 5;
 const ENOUGH_FAILURES: u64 = 7;
 
 /// How many of how many runs failed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Count {
     /// The runs that failed.
     pub failed: u64,
@@ -46,6 +46,18 @@ impl Count {
     #[cfg(feature = "cli")]
     pub(crate) fn is_decided_by(self, new: Count) -> bool {
         self.is_gone_in(Count { runs: new.runs / 2, ..new })
+    }
+
+    /// Estimates how many more runs of both versions would show the difference, if the `new` one never fails. There is no
+    /// estimate if the old version has not failed.
+    #[cfg(feature = "cli")]
+    pub(crate) fn runs_still_needed(self, new: Count) -> Option<u64> {
+        let failed = if self.is_measured() { self.failed } else { ENOUGH_FAILURES };
+        let old = Count { failed, runs: (self.runs * failed).checked_div(self.failed)? };
+        // With seven failures, as many runs as the old version has had are enough.
+        let is_enough = |runs: &u64| old.is_gone_in(Count { failed: 0, runs: *runs });
+        let new_runs = (MIN_RUNS..=old.runs.max(MIN_RUNS)).find(is_enough).unwrap_or(old.runs);
+        Some(old.runs - self.runs + new_runs.saturating_sub(new.runs))
     }
 
     /// The probability that all failures fall on the runs of `self`, and none on `others` further runs, if all runs are
@@ -126,6 +138,17 @@ mod tests {
             assert!(halved <= 2.0 * SIGNIFICANCE, "{rate}%: {halved}");
         }
         assert_eq!(share_gone(30, 0, 1000), 1.0);
+    }
+
+    #[cfg(feature = "cli")]
+    #[test]
+    fn the_estimate_of_the_missing_runs_is_enough() {
+        let passed = |runs| Count { failed: 0, runs };
+        let old = Count { failed: 7, runs: 70 };
+        let more = old.runs_still_needed(passed(10)).unwrap();
+        assert!(old.is_gone_in(passed(10 + more)) && !old.is_gone_in(passed(9 + more)));
+        assert_eq!(Count { failed: 1, runs: 10 }.runs_still_needed(passed(10)), Some(60 + more));
+        assert_eq!(passed(10).runs_still_needed(passed(10)), None);
     }
 
     #[test]

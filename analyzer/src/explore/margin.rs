@@ -99,27 +99,6 @@ fn delayed_reading(pause: Event<'_>) -> Option<Doubt> {
     Some(Doubt::Deadline(line.into()))
 }
 
-/// The lines that have given up waiting during a pause, if the test has failed only after that pause.
-///
-/// Such a test has waited for the paused task, so its own sleeps were not too short.
-pub(crate) fn outlasted(trace: &Trace) -> Vec<String> {
-    // Go's `t.Fail` logs nothing.
-    let is_failure = |event: &Event<'_>| fairness::is_failure(event) || event.field("verdict") == Some("fail");
-    let Some(failure) = trace.events_of(&[Kind::Log, Kind::TestEnd]).find(is_failure) else { return Vec::new() };
-    let Some(clocks) = clocks::read(trace).remove(&test_name(failure)) else { return Vec::new() };
-    let sleeps = clocks.wake_ups.iter().map(|id| trace.event(*id)).filter_map(|it| Some((it.src()?, it.ts())));
-    let expiries = clocks.decisions.expiries().map(|(line, ts)| (line, clocks.start + ts));
-    // A later entry of a line replaces the earlier ones. A loop that never gives up has its last one after the pause.
-    let last = BTreeMap::from_iter(BTreeSet::from_iter(sleeps.chain(expiries)));
-    let pauses = delay_events(trace).map(|it| it.ts()..fairness::end_of(it)).filter(|it| it.end <= failure.ts());
-    let pauses = Vec::from_iter(pauses);
-    // Rust records no comparison of times, so a reading of the clock after a pause may be one that gives up.
-    let is_late = |it: &Event<'_>| it.id() < failure.id() && pauses.iter().any(|pause| pause.end <= it.ts());
-    let readings = trace.events_saying(&[Kind::Log], "read").filter(|it| it.topic() == Some("clock")).filter(is_late);
-    let ended = last.into_iter().filter(|(_, ts)| pauses.iter().any(|it| it.contains(ts))).map(|(line, _)| line);
-    ended.chain(readings.filter_map(Event::src)).map(str::to_owned).collect()
-}
-
 /// Whether `limit` is a sleep of the test that ends during a delay of another task. Those of other tasks may only poll.
 pub(crate) fn ends_during_delay(trace: &Trace, limit: &Doubt) -> bool {
     let Doubt::Slept(line) = limit else { return false };
@@ -141,17 +120,6 @@ mod tests {
 
     fn limit(last: &str, shorter_ns: u64) -> Option<Doubt> {
         NearMiss { shorter_ns, ..NearMiss::default() }.limit(&trace_of(&[PAUSE, EARLY, last]))
-    }
-
-    #[test]
-    fn a_wait_is_outlasted_if_it_ends_for_good_during_a_pause_that_the_test_waits_for() {
-        const FAILURE: &str = r#""kind":"log","task":1,"topic":"panic","src":"a_test.go:9""#;
-        const OTHER: &str = r#""kind":"log","task":1"#;
-        assert_eq!(outlasted(&trace_of(&[PAUSE, EARLY, OTHER, FAILURE])), ["a.go:5"]);
-        assert!(outlasted(&trace_of(&[PAUSE, EARLY, OTHER, EARLY, FAILURE])).is_empty(), "it polls on");
-        let reading = r#""kind":"log","task":2,"topic":"clock","read":true,"src":"a.rs:7""#;
-        assert_eq!(outlasted(&trace_of(&[PAUSE, OTHER, OTHER, reading, FAILURE])), ["a.rs:7"]);
-        assert!(outlasted(&trace_of(&[PAUSE, EARLY, FAILURE])).is_empty(), "the test has not waited");
     }
 
     #[test]

@@ -232,13 +232,13 @@ impl Search {
         self.pauses.count(|_| true)
     }
 
-    /// The plan of a run that holds up one task for `ns`, usually near a known failure. For 0, it only forces an order.
+    /// The plan of a run that holds up one task for `ns`, usually near a known failure.
     #[cfg(feature = "cli")]
     pub(crate) fn plan_holding(&self, aim: &Aim, seed: u64, ns: u64) -> Vec<Injection> {
         let mut random = Random(!seed);
         let is_anywhere = random.below(4) == 0 || self.pauses.count(|line| aim.is_near(line)) == 0;
         let is_near = |line: &str| is_anywhere || aim.is_near(line);
-        let hold = self.pauses.hold(&mut random, is_near, ns).filter(|_| ns > 0);
+        let hold = self.pauses.hold(&mut random, is_near, ns);
         let order = match (hold.as_ref().map(|it| it.effect), random.below(4)) {
             (None, _) | (_, 0) => self.pauses.turns(&mut random, is_near),
             // A stall wakes all tasks that wait for a time, and the race is then one of order again.

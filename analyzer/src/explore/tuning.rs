@@ -205,61 +205,44 @@ pub(crate) mod inquiry {
 pub(crate) mod confirm {
     use super::Duration;
 
-    /// Without `--for`: the usual time, and how much longer it may take to get an answer.
+    /// The limit without `--for`.
     pub(crate) const TIME: Duration = Duration::from_secs(60);
-    pub(crate) const OVERTIME: Duration = Duration::from_secs(9 * 60);
-    /// The shares of that overtime after which the search for a failure ends, and its measurement.
-    pub(crate) const FIND_OVERTIME: f64 = 0.3;
-    pub(crate) const MEASURE_OVERTIME: f64 = 0.55;
 
-    /// To direct runs at the open bugs that the change does not touch, if their replays pass. Each gets this many.
+    /// Step 1: the share of the limit for directed runs at the open bugs that step 2 will not measure, and the runs of each.
     pub(crate) const RECURRENCE_SHARE: f64 = 0.05;
     pub(crate) const RECURRENCE_RUNS: u64 = 20;
-    /// To make the old version fail. Without a failure there is nothing to compare, so this is the largest.
-    pub(crate) const FIND_SHARE: f64 = 0.65;
-    /// The first part of that goes on after a failure, to find the one that the change is about. It has this many runs.
-    pub(crate) const SURVEY_SHARE: f64 = 0.15;
+
+    /// Step 2: the share of the limit for a search of the old version, if no failure is known.
+    pub(crate) const FIND_SHARE: f64 = 0.25;
+    /// For this many runs of each test, that search goes on after a failure, to find the one that the change is about.
     pub(crate) const SURVEY_RUNS: u64 = 100;
-    /// To measure the old version's first failure, and each further one.
-    pub(crate) const MEASURE_SHARE: f64 = 0.35;
-    pub(crate) const MEASURE_OTHER_SHARE: f64 = 0.05;
-    /// To direct runs at the new version until there is an answer.
-    pub(crate) const TRY_SHARE: f64 = 0.85;
-    /// Of the whole time: for directed runs that the answer does not need, for holds, for the search of all tests of the
-    /// new version, and for runs with the race detector.
-    pub(crate) const TRY_MORE_SHARE: f64 = 0.05;
-    pub(crate) const HOLD_SHARE: f64 = 0.1;
-    pub(crate) const SUITE_SHARE: f64 = 0.05;
-    pub(crate) const DATA_RACE_SHARE: f64 = 0.03;
-    /// Of the whole time: to shrink one failure, and to look in the old version for a failure of the new one.
-    pub(crate) const SHRINK_SHARE: f64 = 0.125;
-    pub(crate) const RECHECK_SHARE: f64 = 1.0 / 6.0;
-
-    /// To search with the old tests, if the old program passes with the new ones.
-    pub(crate) const OLD_TESTS_SHARE: f64 = 0.5;
-
+    /// More runs than these would only keep the user of a small test waiting.
+    pub(crate) const MOST_OLD_RUNS: u64 = 5000;
     /// One bug often shows in several ways. Following more of them than this, beyond the failures that were known
     /// before, leaves too few runs for each.
     pub(crate) const MAX_FAILURES: usize = 3;
+    /// The share of the time that is left for measuring a failure. The new version needs more runs than the old one.
+    pub(crate) const MEASURE_SHARE: f64 = 0.4;
+    /// The share of the limit for runs that the answer does not need: those for a further failure of the old version, and
+    /// those of the new version after the difference is clear.
+    pub(crate) const EXTRA_SHARE: f64 = 0.05;
+
+    /// Step 3: the share of the time that is left for directed runs, before the general ones get their turn.
+    pub(crate) const DIRECTED_SHARE: f64 = 0.7;
+    /// The share of the limit for the general runs, and their number for each test.
+    pub(crate) const GENERAL_SHARE: f64 = 0.05;
+    pub(crate) const GENERAL_RUNS: u64 = 400;
+    /// The share of the limit for pauses that outlast an added wait, their number for each line, and the time for one run.
+    pub(crate) const PAUSES_SHARE: f64 = 0.1;
+    pub(crate) const PAUSES_PER_LINE: usize = 50;
+    pub(crate) const LONGEST_PAUSED_RUN: Duration = Duration::from_secs(2);
+    /// The share of the limit for shrinking one failure.
+    pub(crate) const SHRINK_SHARE: f64 = 0.125;
+
+    /// The share of the limit for a look at a failure in another version. The gate of a search does that too.
+    pub(crate) const RECHECK_SHARE: f64 = 1.0 / 6.0;
     /// A version lacks a failure only if it has passed this many directed runs.
     pub(crate) const MEASURED_RUNS: u64 = 60;
-    /// More runs than these would only keep the user of a small test waiting: for the first failure, for a
-    /// measurement without any, and for each test in the search of the new version's suite.
-    pub(crate) const MOST_TO_FIND: u64 = 5000;
-    pub(crate) const MOST_TO_MEASURE: u64 = 1000;
-    pub(crate) const SUITE_RUNS: u64 = 400;
-    /// There are this many holds for each line of the test, to try its lengths with several arrivals and orders.
-    pub(crate) const HOLDS_PER_LINE: usize = 50;
-    pub(crate) const MOST_HOLDS: usize = 1000;
-    /// A run with a hold is set aside after this many times the usual time, or after this share of the whole time. The limit
-    /// of that share bounds the trace of a test that polls.
-    pub(crate) const HOLD_GROWTH: u32 = 4;
-    pub(crate) const ONE_HOLD_SHARE: f64 = 0.01;
-    pub(crate) const MAX_HOLD_SHARE: Duration = Duration::from_secs(2);
-    /// The race detector needs only one run in which both accesses happen, in any order.
-    pub(crate) const RUNS_FOR_DATA_RACE: usize = 100;
-    /// If directed runs do not show a failure in the other version, its test gets a search of this many runs.
+    /// The other version gets this many directed runs. If those do not show the failure, it gets as many general ones.
     pub(crate) const RECHECK_RUNS: u64 = 300;
-    /// This many other failures of the new version are looked for in the old one.
-    pub(crate) const MAX_RECHECKS: usize = 5;
 }

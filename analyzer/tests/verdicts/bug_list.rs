@@ -12,18 +12,19 @@ fn bugs_keep_their_numbers_until_they_are_closed() {
         ["search", "confirm"].map(|it| format!("peerscope {it} {LIMITS} -- $TESTS -run 'Double|Half'"));
     // The version that the search sees is not committed.
     project.expect(r"sed -i 's/n \* 2/n + 2/; s|n / 2|n - 2|' sums.go", 0, "");
-    project.expect(&search, 1, "found: .*TestHalf\n^1\\. .*TestDouble\n^2\\. .*TestHalf");
+    project.expect(&search, 1, "found: .*TestHalf\nThis is bug 1\nThis is bug 2");
     project.expect("peerscope bugs 2", 0, "wrong half\nreplay: \nnot wrong double");
     project.expect("peerscope bugs 3", 2, "no bug 3");
 
     let both = "^still fails: \n^  1. still there\n^  2. still there\nnot runs fail";
     project.expect(&format!("sed -i 's/n + 2/2 + n/' sums.go && {confirm}"), 1, both);
-    let one = "^fixed: .*\\(bug 1\\); 1 other failure remains\n^  1. gone: .*old: 30 of 30 runs\n^  2. still there";
+    let one =
+        "\\Astill fails: .*\\(bug 2\\)\n^fixed: .*\\(bug 1\\)\n^  1. gone: .*old: 30 of 30 runs\n^  2. still there";
     project.expect(&format!("sed -i 's/2 + n/2 * n/' sums.go && {confirm}"), 1, one);
 
     project.expect("sed -i '1i // The lines move.' sums_test.go", 0, "");
     project.expect(&search, 1, "found bug 2 again\nThis is bug 2\nnot did not recur");
-    let screen = "^2\\. .*TestHalf\npeerscope bugs 2\\s*\\z\nreport.txt\nnot ^passed: ";
+    let screen = "This is bug 2\nnot ^2\\. \nreport.txt\nnot ^passed: ";
     project.expect(&format!("script -qec \"{search}\" /dev/null"), 1, screen);
     project.expect(&search.replace("search", "search --seed 1"), 1, "This is bug 1\nnot bug 2");
 
@@ -66,9 +67,9 @@ fn a_guess_about_the_patch_does_not_override_the_runs() {
 
 #[test]
 #[ignore = "slow; .ci/long runs it"]
-fn the_fix_of_a_data_race_needs_no_flag() {
+fn a_thorough_comparison_shows_the_fix_of_a_data_race() {
     let line = format!(
-        r"sed -i 's/calls++/atomic.AddInt64(\&calls, 1)/' sums.go && peerscope confirm --seed 1 {LIMITS} -- $TESTS -run Count"
+        r"sed -i 's/calls++/atomic.AddInt64(\&calls, 1)/' sums.go && peerscope confirm --thorough --seed 1 {LIMITS} -- $TESTS -run Count"
     );
     Project::new(folder("bug_list")).expect(&line, 0, "^fixed: data-race\nthese runs had that flag");
 }
@@ -178,4 +179,24 @@ fn a_bug_stays_open_for_a_test_that_confirm_has_not_run() {
     project.expect(&confirm, 1, "^  1. still there");
     project.expect(&format!("{confirm} -run Double"), 0, "bug 1 stays open for TestHalf in a");
     project.expect("peerscope bugs", 0, "^1\\. .*TestHalf in a");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn counts_hold_for_one_environment_and_a_bug_for_one_branch() {
+    let project = Project::new(folder("bug_list"));
+    let [search, confirm] = ["search", "confirm"].map(|it| format!("peerscope {it} {LIMITS} -- $TESTS -run Double"));
+    project.expect(r"sed -i 's/n \* 2/n + 2/' sums.go && commit && git branch -q second", 0, "");
+    project.expect(&format!("echo '// Only here.' >>sums.go && commit && {search}"), 1, "This is bug 1");
+
+    let fix = "sed -i 's/n + 2/n * 2/' sums.go";
+    let elsewhere = "^fixed\nbug 1 stays open, because it was found on another branch";
+    project.expect(&format!("git checkout -q second && {fix} && {confirm}"), 0, elsewhere);
+    project.expect(
+        &format!("git checkout -q . && git checkout -q - && {fix} && OTHER=1 {confirm}"),
+        0,
+        "old: 5 of 5 runs",
+    );
+    project.expect("peerscope bugs", 0, "^no open bugs");
+    project.expect(&confirm, 0, "old: 30 of 30 runs");
 }

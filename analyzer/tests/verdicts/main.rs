@@ -107,8 +107,9 @@ fn check_patches(project: &Project) {
         let (answer, _) = text.split_once("\n\n").unwrap();
         let status = ["^fixed", "^still fails", "^not shown"].iter().position(|it| answer.starts_with(it)).unwrap();
         let name = patch.file_name().unwrap().display();
+        let thorough = if answer.contains("data race") { "--thorough" } else { "" };
         project.expect(
-            &format!("peerscope confirm {LIMITS} --values never --patch {name} -- $TESTS"),
+            &format!("peerscope confirm {LIMITS} {thorough} --values never --patch {name} -- $TESTS"),
             status as i32,
             answer,
         );

@@ -175,5 +175,7 @@ fn the_script_of_the_map_reduce_lab_is_recorded_and_repeated() {
     let search = "peerscope search -n 2 --for 60min -- sh test-mr.sh";
     lab.expect(search, 0, "MapReduce lab starts processes\n^1 passed; 2 runs");
     lab.expect(&format!("sed -i /Unlock/d mrapps/worker.go && {search}"), 1, "self-deadlock");
+    let confirm = "peerscope confirm -n 10 --for 60min -- sh test-mr.sh";
+    lab.expect(&format!("commit && git checkout -q HEAD~ mrapps && {confirm}"), 0, "^fixed: self-deadlock");
     lab.expect(&format!("echo false >test-mr.sh && {search}"), 2, "the build failed");
 }

@@ -1,5 +1,6 @@
 //! Decides the answer of `confirm` from what the runs have shown, and writes it as text, JSON or Markdown.
 
+mod facts;
 mod lines;
 
 use std::io::{self, Write};
@@ -7,11 +8,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use peerscope_analyzer::explore::evidence::{self, Count};
-use peerscope_analyzer::report::escape::{Escaped, clip};
+use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::{self, duration, markdown, twin};
 use serde_json::json;
 
-use self::lines::State;
 use super::build::Version;
 use super::reasons;
 use crate::cli::args::launch::When;
@@ -20,7 +20,8 @@ use crate::cli::{Exit, Failure, output};
 use crate::engine::bugs::Bug;
 use crate::engine::campaign::Done;
 use crate::engine::comparison::{Evidence, Known, Recurred};
-use crate::engine::judge::fix::{self, FixVerdict as Verdict};
+use crate::engine::judge::doubt::{self, FixDoubt};
+use crate::engine::judge::fix::{self, FixVerdict as Verdict, Remaining};
 use crate::engine::{self, Provocation};
 use crate::explore::schedule::Schedule;
 use crate::runner::supervisor::ns;
@@ -77,23 +78,27 @@ pub(super) struct Answer {
     pub(super) names: [String; 2],
     pub(super) pause: Duration,
     /// How to get more runs.
-    pub(super) advice: &'static str,
+    pub(super) advice: String,
+    /// Whether Go's race detector could show more, and has not run.
+    pub(super) may_be_data_race: bool,
+    /// How much of the limit the runs have used.
+    pub(super) took: Duration,
     pub(super) evidence: Evidence,
     /// The number and the cause of each open bug, and whether the command may run one of its tests.
     pub(super) open: Vec<(u32, String, bool)>,
     /// What the change may cost or hide, even if it is a fix.
     pub(super) costs: Vec<String>,
-    /// The failure that the change is about comes first, if it is still there.
     pub(super) failures: Vec<NewFailure>,
     pub(super) is_interrupted: bool,
 }
 
 impl Answer {
-    /// The failure of the new version that is reported in full.
+    /// The failure of the new version that leads: one that is still there, and of those the one with the lowest number.
     fn failure(&self) -> Option<&NewFailure> {
-        let has_failed_to_fix = self.gone().is_empty() && self.evidence.known.first().is_none_or(|it| it.has_recurred);
-        let is_main = |it: &&NewFailure| if has_failed_to_fix { it.is_known } else { it.is_new() };
-        self.failures.iter().find(is_main).or(self.failures.first())
+        self.failures.iter().min_by_key(|failure| {
+            let (cause, bug) = self.subject(failure);
+            (failure.is_new(), bug.unwrap_or(u32::MAX), cause)
+        })
     }
 
     pub(super) fn gone(&self) -> Vec<&Known> {
@@ -101,13 +106,18 @@ impl Answer {
     }
 
     fn verdict(&self) -> Verdict<'_> {
-        fix::verdict(&self.evidence, self.failure().map(NewFailure::is_new), self.is_interrupted)
+        let remaining = match self.failure() {
+            None => Remaining::Nothing,
+            Some(failure) if failure.is_new() => Remaining::OnlyNew,
+            Some(_) => Remaining::Old,
+        };
+        fix::verdict(&self.evidence, remaining, self.is_interrupted)
     }
 
     pub(super) fn exit(&self) -> Exit {
         match self.verdict() {
             Verdict::Fixed(_) => Exit::Clean,
-            Verdict::PartlyFixed | Verdict::StillFails | Verdict::FailsDifferently => Exit::Found,
+            Verdict::StillFails | Verdict::FailsDifferently => Exit::Found,
             Verdict::NotShown(_) if self.is_interrupted => Exit::INTERRUPTED,
             Verdict::NotShown(_) => Exit::Unusable,
         }
@@ -126,43 +136,34 @@ impl Answer {
         if self.gone().iter().any(|known| self.evidence.is_about_tests(known)) { "fixed in the test" } else { "fixed" }
     }
 
-    /// The first line of the text, in two parts.
-    fn first_line(&self) -> (String, String) {
+    /// The answer and its subject. If a bug is still there and another is gone, a second line says that.
+    fn first_lines(&self) -> Vec<(String, String)> {
         let name = |cause: &str, bug: Option<u32>| bug.map_or(cause.into(), |bug| format!("{cause} (bug {bug})"));
-        let gone = Vec::from_iter(self.gone().iter().map(|known| name(&known.cause, known.bug))).join(", and ");
-        let lines = lines::of(self);
-        let count = |state| lines.iter().filter(|line| line.state == state).count();
-        match (self.verdict(), self.failure()) {
-            (Verdict::Fixed(_) | Verdict::PartlyFixed, _) => {
-                let rest = match count(State::StillThere) {
-                    0 => String::new(),
-                    1 => "; 1 other failure remains".into(),
-                    count => format!("; {count} other failures remain"),
-                };
-                (self.fixed().into(), gone + &rest)
-            }
-            (_, Some(failure)) => {
-                let rest = if gone.is_empty() { gone } else { format!("; gone: {gone}") };
-                let (cause, bug) = self.subject(failure);
-                (self.headline().0, name(cause, bug) + &rest)
-            }
-            _ => self.headline(),
+        let mut gone = self.gone();
+        gone.sort_by_key(|known| (known.bug, &known.cause));
+        let names = Vec::from_iter(gone.iter().map(|known| name(&known.cause, known.bug)));
+        let fixed = (self.fixed().to_owned(), names.join(", and "));
+        let Some(failure) = self.failure() else {
+            return vec![if matches!(self.verdict(), Verdict::Fixed(_)) { fixed } else { self.headline() }];
+        };
+        let (cause, bug) = self.subject(failure);
+        let mut lines = vec![(self.headline().0, name(cause, bug))];
+        // A change that has broken something is not called a fix.
+        let has_broken_nothing = !self.failures.iter().any(NewFailure::is_new);
+        if !gone.is_empty() && has_broken_nothing && doubt::of(&self.evidence).is_none() {
+            lines.push(fixed);
         }
+        lines
     }
 
     /// The answer, and its subject or reason, as JSON has them.
     fn headline(&self) -> (String, String) {
-        let fixed = self.fixed();
         let cause = self.failure().map(|failure| self.subject(failure).0.to_owned()).unwrap_or_default();
         match self.verdict() {
-            Verdict::Fixed(known) => (fixed.into(), known.cause.clone()),
-            Verdict::PartlyFixed => match self.failures.len() {
-                1 => (format!("{fixed}; 1 other failure remains, as before"), cause),
-                count => (format!("{fixed}; {count} other failures remain, as before"), cause),
-            },
+            Verdict::Fixed(known) => (self.fixed().into(), known.cause.clone()),
             Verdict::StillFails => ("still fails".into(), cause),
             Verdict::FailsDifferently => ("fails differently".into(), cause),
-            Verdict::NotShown(why) => ("not shown".into(), reasons::text(why, self.advice)),
+            Verdict::NotShown(why) => ("not shown".into(), reasons::text(why, &self.advice)),
         }
     }
 
@@ -183,16 +184,14 @@ impl Answer {
         }
     }
 
+    /// The `but:` lines.
+    fn facts(&self) -> Vec<String> {
+        [facts::of(&self.evidence), self.costs.clone()].concat()
+    }
+
     /// A line for each bug, and what the runs say about the change as a whole.
     fn write_evidence(&self, out: &mut dyn Write) -> io::Result<()> {
         lines::of(self).iter().try_for_each(|line| writeln!(out, "  {}", Escaped(clip(&line.to_string(), 600))))?;
-        if let Some(runs) = self.gone().iter().map(|known| known.counts().1.runs).min() {
-            let bound = 100.0 * evidence::highest_rate(runs);
-            writeln!(
-                out,
-                "  With 95% confidence, fewer than {bound:.1}% of such runs still have what is gone. This is evidence, not proof."
-            )?;
-        }
         if matches!(self.verdict(), Verdict::Fixed(_)) && self.evidence.suite_runs > 0 {
             writeln!(
                 out,
@@ -201,10 +200,15 @@ impl Answer {
             )?;
         }
         self.margins().iter().try_for_each(|margins| writeln!(out, "  {margins}"))?;
-        for cost in &self.costs {
+        for cost in self.facts() {
             let mut lines = cost.lines().map(|line| Escaped(clip(line, 300)));
             lines.next().iter().try_for_each(|first| writeln!(out, "  but: {first}"))?;
             lines.try_for_each(|line| writeln!(out, "       {line}"))?;
+        }
+        if matches!(self.verdict(), Verdict::NotShown(FixDoubt::OldVersionPasses { runs: 1.. })) {
+            for way in reasons::what_would_show_it(self.may_be_data_race) {
+                writeln!(out, "  next: {way}")?;
+            }
         }
         writeln!(out, "  old version: {}; new version: {}", Escaped(&self.names[0]), Escaped(&self.names[1]))?;
         self.evidence.notes.iter().try_for_each(|note| writeln!(out, "  note: {}", Escaped(note)))
@@ -221,25 +225,23 @@ impl Answer {
 
     /// The short form is for a terminal. It has one finding at most.
     pub(super) fn write_text(&self, out: &mut dyn Write, is_short: bool) -> io::Result<()> {
-        let (answer, subject) = self.first_line();
-        writeln!(out, "{answer}: {}", Escaped(subject))?;
+        for (answer, subject) in self.first_lines() {
+            writeln!(out, "{answer}: {}", Escaped(subject))?;
+        }
         self.write_evidence(out)?;
         if !is_short || self.evidence.known.iter().any(|known| known.bug.is_none()) {
             self.write_old(out)?;
         }
         if let Some(NewFailure { cause, results, verdict, folder, bug, .. }) = self.failure() {
-            if let Some(bug) = bug.filter(|_| is_short && matches!(self.verdict(), Verdict::PartlyFixed)) {
+            // The reader is working on the bug that is gone, and has seen the report of this one.
+            if let Some(bug) = bug.filter(|_| is_short && self.first_lines().len() > 1) {
                 return writeln!(out, "all details of a bug: peerscope bugs {bug}");
             }
             writeln!(out, "\nin the new version: {}", Escaped(cause))?;
             write_choice(out, verdict.deciding.as_ref(), &verdict.provocation)?;
-            if is_short {
-                results.write_cause(out, folder, verdict)?;
-                verdict.replay.iter().try_for_each(|replay| replay.write(out, ""))?;
-            } else {
-                writeln!(out)?;
-                results.write(out, Some(folder), false)?;
-            }
+            results.write_cause(out, folder, verdict)?;
+            verdict.replay.iter().try_for_each(|replay| replay.write(out, ""))?;
+            writeln!(out, "next: peerscope view {}", quoted(folder))?;
         }
         self.write_excused(out)
     }
@@ -256,8 +258,9 @@ impl Answer {
     }
 
     pub(super) fn write_markdown(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (answer, subject) = self.first_line();
-        writeln!(out, "# {answer}: {}\n", markdown::code(&subject))?;
+        for (answer, subject) in self.first_lines().iter().take(1) {
+            writeln!(out, "# {answer}: {}\n", markdown::code(subject))?;
+        }
         markdown::block(out, "text", |out| self.write_evidence(out).and_then(|()| self.write_old(out)))?;
         if let Some(NewFailure { results, verdict, folder, .. }) = self.failure() {
             writeln!(out, "## The failure of the new version\n")?;
@@ -271,7 +274,6 @@ impl Answer {
         // Scripts know four answers, and take `fixed` to mean that nothing fails.
         let (answer, subject) = match (self.verdict(), self.headline()) {
             (Verdict::Fixed(_), (_, subject)) => ("fixed".into(), subject),
-            (Verdict::PartlyFixed, (_, subject)) => ("still fails".into(), subject),
             (_, headline) => headline,
         };
         let known = self.evidence.known.iter().map(|known| {
@@ -307,7 +309,7 @@ impl Answer {
         let all = json!({
             "version": 1, "answer": answer, "subject": subject, "versions": self.names, "evidence": evidence,
             "old_failures": Vec::from_iter(known.chain(replayed)), "new_failure": failure, "suite_runs": self.evidence.suite_runs,
-            "headline": self.headline().0, "same_program": self.evidence.has_same_program, "costs": self.costs,
+            "headline": self.headline().0, "same_program": self.evidence.has_same_program, "costs": self.facts(),
             "bugs": lines::of(self),
             "notes": self.evidence.notes, "interrupted": self.is_interrupted, "text": String::from_utf8_lossy(&text),
         });

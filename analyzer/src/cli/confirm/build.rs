@@ -9,6 +9,7 @@ use crate::cli::versions::{Entered, Files, Versions};
 use crate::cli::{Failure, args, progress};
 use crate::explore::schedule::Date;
 use crate::runner::captured::Tail;
+use crate::runner::go;
 use crate::runner::launcher::Launcher;
 use crate::runner::session::Options;
 use crate::settings::Settings;
@@ -31,6 +32,7 @@ pub(super) struct Setup {
     pub(super) is_patch: bool,
     pub(super) values: Option<args::launch::When>,
     pub(super) save: bool,
+    pub(super) is_thorough: bool,
 }
 
 /// Why a version does not build, with the messages of its compiler.
@@ -86,7 +88,7 @@ impl Setup {
                 stall,
                 time_limit,
                 first: None,
-                simulate: true,
+                simulate: !go::map_reduce::is_command(&self.command),
                 date: self.date,
                 repeated,
                 runs_doc_tests,
@@ -104,6 +106,10 @@ impl Setup {
             };
             let source_root = entered.original(launcher.session().source_root().unwrap_or(Path::new(".")))?;
             let version = Version { launcher, source_root, earlier_error: earlier_error.clone(), _entered: entered };
+            // A script or `go run` shows only in its first run whether it builds.
+            if version.launcher.session().is_go() && !go::is_test(&self.command) {
+                return Ok(Ok((version, form)));
+            }
             match version.launcher.build_failure()? {
                 None => return Ok(Ok((version, form))),
                 Some(own) => {

@@ -2,64 +2,22 @@
 
 use std::path::Path;
 use std::slice;
+use std::time::Duration;
 
 use super::answer::{Answer, NewFailure};
 use super::build::{Setup, Version};
 use super::open;
-use crate::cli::args::launch::{self, When};
+use crate::cli::args::launch::When;
 use crate::cli::versions::{Files, Versions};
 use crate::cli::{Failure, progress};
 use crate::engine::bugs::{self, List};
-use crate::engine::campaign::Done;
-use crate::engine::comparison::{Comparison, Evidence, Known, Races};
-use crate::engine::judge::doubt::{self, FixDoubt};
+use crate::engine::comparison::{Comparison, Evidence, FailedRuns, Progress};
 use crate::engine::judge::fix::{self, Status};
 use crate::engine::saved::{self, Saved};
 use crate::explore::change::Change;
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::session::was_any_interrupted;
-use crate::runner::wrapper::Wrapper;
-use crate::runner::{go, shell};
-
-/// Compares under each test command of a wrapper such as `make`, until the old version fails under one.
-pub(super) fn inside_wrapper(
-    setup: &Setup,
-    comparison: &Comparison,
-    mut versions: Versions,
-    given: Option<Saved>,
-) -> Result<Answer, Failure> {
-    let mut wrapper = Wrapper::start(&setup.command, progress::STDERR)?;
-    let mut answer = Answer::default();
-    while let Some(call) = wrapper.next_call() {
-        let line = shell::line(&call.command);
-        let repeated = [setup.repeated.clone(), wrapper.replay_options(&call)].concat();
-        let setup = Setup { command: launch::without_reports(&call.command), repeated, ..setup.clone() };
-        let comparison = Comparison {
-            directory: comparison.directory.join(format!("call-{}", wrapper.calls)),
-            ..comparison.clone()
-        };
-        answer = call.enter(|| {
-            versions.follow_working_directory()?;
-            compare(&setup, &comparison, &versions, given.clone())
-        })??;
-        if wrapper.calls > 1 {
-            answer.evidence.notes.push(format!("the new version has run only `{line}`"));
-        }
-        if answer.is_interrupted || answer.evidence.are_versions_equal {
-            return Ok(answer);
-        }
-        if !answer.evidence.known.is_empty() || !answer.failures.is_empty() {
-            answer.evidence.notes.push(format!("not checked: any test command after `{line}`"));
-            return Ok(answer);
-        }
-        wrapper.pass_on();
-    }
-    answer.is_interrupted = wrapper.is_interrupted();
-    if !answer.is_interrupted && !wrapper.finish(wrapper.calls > 0)? {
-        answer.evidence.notes.push(format!("not checked: the rest of `{}`, which has failed", wrapper.line));
-    }
-    Ok(answer)
-}
+use crate::runner::{cache, go};
 
 pub(super) fn compare(
     setup: &Setup,
@@ -71,29 +29,28 @@ pub(super) fn compare(
     let list = if setup.uses_list { List::load(&here, progress::STDERR)? } else { List::default() };
     let searched = setup.has_default_old.then(|| versions.searched(&list.searched())).flatten();
     let versions = searched.as_ref().unwrap_or(versions);
-    let answer = Answer {
-        names: versions.names.clone(),
-        pause: comparison.pause,
-        advice: comparison.advice(),
-        ..Answer::default()
-    };
+    let answer = Answer { names: versions.names.clone(), pause: comparison.pause, ..Answer::default() };
     let mut steps = Steps { setup, comparison: comparison.clone(), versions, answer };
-    let result = steps.take_all(list, &here, given).and_then(|()| steps.repeat_with_race_detector(&here));
+    let mut result = steps.take_all(list, &here, given);
+    if setup.is_thorough && result.is_ok() {
+        result = steps.repeat_with_race_detector(&here);
+    }
+    steps.answer.took = steps.comparison.used;
     // A signal can arrive during any step. It also makes a build fail, which is then no error of the user's.
     steps.answer.is_interrupted = was_any_interrupted();
     if steps.answer.is_interrupted { Ok(steps.answer) } else { result.map(|()| steps.answer) }
 }
 
-struct Steps<'s> {
-    setup: &'s Setup,
-    comparison: Comparison,
-    versions: &'s Versions,
-    answer: Answer,
+pub(super) struct Steps<'s> {
+    pub(super) setup: &'s Setup,
+    pub(super) comparison: Comparison,
+    pub(super) versions: &'s Versions,
+    pub(super) answer: Answer,
 }
 
 impl<'s> Steps<'s> {
     /// `list` is that of the project around `here`.
-    fn take_all(&mut self, mut list: List, here: &Path, given: Option<Saved>) -> Result<(), Failure> {
+    pub(super) fn take_all(&mut self, mut list: List, here: &Path, given: Option<Saved>) -> Result<(), Failure> {
         let Steps { setup, versions, .. } = *self;
         if versions.new.is_empty() {
             self.answer.evidence.are_versions_equal = true;
@@ -108,20 +65,29 @@ impl<'s> Steps<'s> {
         let runnable = Vec::from_iter(listed.iter().filter(|it| open::is_run(&it.0, target)).map(|it| it.1.clone()));
         let applies = |number| listed.iter().any(|it| it.0.bug == Some(number));
         self.answer.open = list.open().iter().map(|bug| (bug.number, bug.cause.clone(), applies(bug.number))).collect();
-        let saved = match given {
+        let mut saved = match given {
             Some(given) => vec![given],
             None => {
                 let open = listed.iter().map(|it| it.0.clone()).collect();
                 [open, saved::find(target.session())?, saved::accepted(target.session())?].concat()
             }
         };
+        let circumstances = bugs::circumstances(&setup.command);
+        let progress = self.progress(&root, &circumstances)?;
+        if let Some(progress) = &progress {
+            progress.add_to(&mut saved);
+        }
+
+        // Step 1.
         let mut pending = self.replay(new, saved)?;
 
+        // Step 2.
         let forms = versions.old_forms();
         let mut old = &forms[..];
-        if (self.answer.evidence.recurred.is_empty() || !pending.is_empty()) && self.may_go_on() {
+        let have_all_recurred = pending.is_empty() && !self.answer.evidence.recurred.is_empty();
+        if !have_all_recurred && self.may_go_on() {
             let mut prepared = |form: &Files| {
-                open::add_examinations(&mut pending, (&list, &listed), (versions, form), &root);
+                open::add_examinations(&mut pending, (&list, &listed), (versions, form), &root, &circumstances);
                 pending.clone()
             };
             old = slice::from_ref(self.examine_old(&forms, &mut prepared)?);
@@ -131,55 +97,76 @@ impl<'s> Steps<'s> {
         if let Some(first) = first.filter(|_| setup.save) {
             saved::save(&root, first, progress::STDERR)?;
         }
+
+        // Step 3.
         let change = versions.change(&old[0], &root);
         if !known.is_empty() && self.may_go_on() {
             let new = self.build_new(true)?;
             let (target, evidence) = (new.launcher.target(), &mut self.answer.evidence);
             let failures = self.comparison.timed(target, |it| it.examine_new(target, &change, evidence))?;
             self.add_failures(new, failures)?;
-            self.try_old_tests(&change)?;
-            self.look_for_data_races(&change)?;
-        }
-        self.look_in_old(old, &change)?;
-        for cost in fix::gone(&self.answer.evidence).flat_map(|known| known.costs(&change)) {
-            if !self.answer.costs.contains(&cost) {
-                self.answer.costs.push(cost);
+            if setup.is_thorough {
+                self.try_old_tests(&change)?;
+                self.look_for_data_races(&change)?;
             }
         }
+        self.look_in_old(old, &change)?;
+
+        self.add_facts(&change);
+        self.advise(progress.as_ref())?;
         if setup.uses_list && !setup.is_patch && !was_any_interrupted() {
-            open::update(&mut self.answer, &root, &runnable)?;
+            open::update(&mut self.answer, versions, &root, &runnable)?;
         }
         Ok(())
     }
 
-    /// A simulation never splits two plain accesses. So if the old version passes, the change may fix a data race.
-    fn repeat_with_race_detector(&mut self, here: &Path) -> Result<(), Failure> {
-        let Answer { evidence, failures, names, pause, advice, .. } = &self.answer;
-        let has_passed =
-            matches!(doubt::of(evidence), Some(FixDoubt::OldVersionPasses { runs: 1.. })) && failures.is_empty();
-        let change = self.versions.change(&self.versions.old, here);
-        let is_due = has_passed && (!change.has_same_program() || change.edits_tests()) && self.may_go_on();
-        let Some(command) = go::with_race_detector(&self.setup.command).filter(|_| is_due) else { return Ok(()) };
-        // A later search without `-race` could not repeat what this finds.
-        let setup = &Setup { command, uses_list: false, ..self.setup.clone() };
-        if setup.try_build(self.versions, "new", slice::from_ref(&self.versions.new), false)?.is_err() {
-            self.answer.evidence.notes.push("not checked: data races, because `-race` does not build here".into());
-            return Ok(());
+    /// Returns the place for the runs of these two versions. With a seed, the result must not depend on earlier runs.
+    fn progress(&self, root: &Path, circumstances: &str) -> Result<Option<Progress>, Failure> {
+        let Steps { setup, versions, comparison, .. } = self;
+        // `versions` has only the files that differ.
+        let Some(revision) = crate::cli::versions::revision().filter(|_| setup.uses_list) else { return Ok(None) };
+        let options = (&setup.repeated, comparison.pause, &comparison.faults);
+        let subject = cache::key((circumstances, root, options, revision, &versions.old, &versions.new));
+        Ok(Some(Progress::of(&bugs::project_of(root), subject)?))
+    }
+
+    /// Adds what the change may cost or hide, and what only `--thorough` would check.
+    fn add_facts(&mut self, change: &Change) {
+        let Answer { evidence, costs, may_be_data_race, .. } = &mut self.answer;
+        for cost in fix::gone(evidence).flat_map(|known| known.costs(change)) {
+            if !costs.contains(&cost) {
+                costs.push(cost);
+            }
         }
-        let answer = Answer { names: names.clone(), pause: *pause, advice, ..Answer::default() };
-        let mut steps = Steps { setup, comparison: self.comparison.part("race", 1.0), versions: self.versions, answer };
-        steps.take_all(List::default(), here, None)?;
-        let note = if steps.answer.evidence.known.is_empty() {
-            format!("the old version has also passed {} runs with `-race`", steps.answer.evidence.old_runs)
-        } else {
-            self.answer = Answer { open: std::mem::take(&mut self.answer.open), ..steps.answer };
-            "the old version passed without `-race`, so these runs had that flag".into()
-        };
-        self.answer.evidence.notes.push(note);
+        *may_be_data_race = !self.setup.is_thorough && go::with_race_detector(&self.setup.command).is_some();
+        let has_fixed_race = fix::gone(evidence).any(|known| known.is_race()) && !change.has_same_program();
+        if has_fixed_race && *may_be_data_race {
+            evidence.notes.push("not checked: data races in the new code; --thorough looks for them".into());
+        }
+    }
+
+    /// Says how to get more runs. If those are all that is missing, keeps the runs so far for the next call.
+    fn advise(&mut self, progress: Option<&Progress>) -> Result<(), Failure> {
+        let Answer { evidence, advice, failures, .. } = &mut self.answer;
+        *advice = self.comparison.advice().into();
+        let lacks_runs = evidence.known.iter().any(|it| fix::status(it, evidence) == Status::TOO_FEW_RUNS);
+        let is_unfinished = lacks_runs && failures.is_empty() && fix::gone(evidence).next().is_none();
+        let needed = self.comparison.time_still_needed(&evidence.known).filter(|_| is_unfinished);
+        match (needed, progress) {
+            (Some(needed), Some(progress)) => {
+                progress.keep(&evidence.known)?;
+                *advice = format!("they need about {} more, and the same command continues from here", roughly(needed));
+            }
+            (Some(needed), None) if self.comparison.most_runs == usize::MAX => {
+                *advice = format!("they need about --for {}", roughly(needed + self.comparison.used));
+            }
+            (None, Some(progress)) => progress.forget(),
+            _ => {}
+        }
         Ok(())
     }
 
-    fn may_go_on(&self) -> bool {
+    pub(super) fn may_go_on(&self) -> bool {
         !was_any_interrupted() && !self.comparison.left().is_zero()
     }
 
@@ -190,17 +177,17 @@ impl<'s> Steps<'s> {
     /// Replays the `saved` failures in the `new` version. Returns those that the old version has to decide.
     fn replay(&mut self, new: Version<'_>, mut saved: Vec<Saved>) -> Result<Vec<Saved>, Failure> {
         let (target, change) = (new.launcher.target(), self.versions.change(&self.versions.old, &new.source_root));
-        let (recurred, runs) = self.comparison.timed(target, |it| it.replay(target, &saved, &change))?;
+        let evidence = &mut self.answer.evidence;
+        let runs = self.comparison.timed(target, |it| it.replay(target, &saved, &change, evidence))?;
         self.add_failures(new, runs)?;
         self.answer.evidence.has_same_program = change.has_same_program();
         self.answer.evidence.saved.clone_from(&saved);
-        saved.retain(|it| !recurred.iter().any(|other| other.saved.is_same_bug(it)));
-        self.answer.evidence.recurred = recurred;
+        saved.retain(|it| !self.answer.evidence.recurred.iter().any(|other| other.saved.is_same_bug(it)));
         Ok(saved)
     }
 
     /// Adds failed runs of the `new` version, each with whether it was known before.
-    fn add_failures(&mut self, new: Version<'_>, runs: Vec<(Done, bool)>) -> Result<(), Failure> {
+    fn add_failures(&mut self, new: Version<'_>, runs: FailedRuns) -> Result<(), Failure> {
         let mut added = Vec::<NewFailure>::new();
         for (done, is_known) in runs {
             // The later run may have been examined.
@@ -226,28 +213,29 @@ impl<'s> Steps<'s> {
         let may_search = self.answer.evidence.recurred.is_empty();
         // A commit can change the program too, while its fix is in the tests.
         let with_old_tests = forms.iter().position(|it| *it == versions.old).filter(|at| *at > 0);
-        let mut examine = |some: &'f [Files], is_brief: bool| {
+        // If the old tests may get a search too, the two share its time.
+        let searches = if with_old_tests.is_some() { 2 } else { 1 };
+        let search_time = self.comparison.time.mul_f64(tuning::FIND_SHARE) / searches;
+        let mut examine = |some: &'f [Files], name: &str| {
             let (old, form) = setup.build(versions, "old", some, false)?;
             let (target, change) = (old.launcher.target(), versions.change(form, &old.source_root));
             let saved = saved(form);
             // If the new tests do not show an open bug, the old tests will.
             let has_second_try =
                 with_old_tests.is_some() && *form == forms[0] && saved.iter().any(|it| it.bug.is_some());
-            let may_search = may_search && !has_second_try;
-            let mut evidence = self.comparison.timed(target, |whole| {
-                let part = whole.part("old-tests", tuning::OLD_TESTS_SHARE);
-                (if is_brief { &part } else { whole }).examine_old(target, &saved, may_search, &change)
-            })?;
+            let search_time = if may_search && !has_second_try { search_time } else { Duration::ZERO };
+            let examine = |whole: &Comparison| whole.within(name).examine_old(target, &saved, search_time, &change);
+            let mut evidence = self.comparison.timed(target, examine)?;
             evidence.unbuilt_tests =
                 old.earlier_error.clone().filter(|_| with_old_tests.is_some() && *form == versions.old);
             Ok::<_, Failure>((form, evidence))
         };
-        let (mut form, mut evidence) = examine(forms, false)?;
+        let (mut form, mut evidence) = examine(forms, "")?;
         // New tests that always fail with the old program may only need what the change adds for them, such as a fake clock.
         let is_unclear =
             evidence.known.first().is_none_or(|it| it.is_unconditional() && it.bug.is_none() && !it.is_in_lab());
         if let Some(at) = with_old_tests.filter(|_| is_unclear && *form == forms[0] && !was_any_interrupted()) {
-            let mut other = examine(&forms[at..], true)?;
+            let mut other = examine(&forms[at..], "old-tests")?;
             if evidence.known.is_empty() || other.1.known.first().is_some_and(|it| !it.is_unconditional()) {
                 other.1.passes_with_new_tests = evidence.known.is_empty();
                 (form, evidence) = other;
@@ -260,53 +248,10 @@ impl<'s> Steps<'s> {
         }
         evidence.saved.splice(..0, self.answer.evidence.saved.drain(..));
         evidence.recurred.append(&mut self.answer.evidence.recurred);
+        evidence.added_waits.append(&mut self.answer.evidence.added_waits);
+        evidence.set_aside[1] = std::mem::take(&mut self.answer.evidence.set_aside[1]);
         self.answer.evidence = evidence;
         Ok(form)
-    }
-
-    /// Returns the positions of those failures that are gone and wanted, unless the user has interrupted.
-    fn gone(&self, is_wanted: impl Fn(&Known) -> bool) -> Vec<usize> {
-        let evidence = &self.answer.evidence;
-        let is_due = |it: &Known| is_wanted(it) && fix::status(it, evidence) == Status::Gone && !was_any_interrupted();
-        (0..evidence.known.len()).filter(|index| is_due(&evidence.known[*index])).collect()
-    }
-
-    /// A new test may simply avoid a race that the program still has, for example by turning on an option.
-    fn try_old_tests(&mut self, change: &Change) -> Result<(), Failure> {
-        let due = self.gone(|known| known.may_be_in_program() && (change.edits_tests() || known.is_race()));
-        let Some(files) = self.versions.new_with_old_tests().filter(|_| !due.is_empty()) else { return Ok(()) };
-        let Ok((mixed, _)) = self.setup.try_build(self.versions, "old", slice::from_ref(&files), false)? else {
-            return Ok(());
-        };
-        for index in due {
-            let (target, known) = (mixed.launcher.target(), &mut self.answer.evidence.known[index]);
-            known.observed.fails_with_old_tests =
-                self.comparison.timed(target, |it| it.recheck().has_failure(target, &known.saved, change))?;
-        }
-        Ok(())
-    }
-
-    fn look_for_data_races(&mut self, change: &Change) -> Result<(), Failure> {
-        let due = self.gone(|known| known.is_race() && !change.has_same_program());
-        let Some(command) = go::with_race_detector(&self.setup.command).filter(|_| !due.is_empty()) else {
-            return Ok(());
-        };
-        let setup = Setup { command, ..self.setup.clone() };
-        let built = setup.try_build(self.versions, "new", slice::from_ref(&self.versions.new), false)?;
-        let Evidence { known, notes, .. } = &mut self.answer.evidence;
-        for index in due {
-            known[index].observed.races = match built.as_ref().map(|(new, _)| new.launcher.target()) {
-                Ok(new) => self.comparison.timed(new, |it| it.data_race(new, &known[index], change))?,
-                Err(_) => Races::Unchecked("`-race` does not build here"),
-            };
-            if let Races::Unchecked(why) = known[index].observed.races
-                && !was_any_interrupted()
-            {
-                notes.push(format!("not checked: data races, because {why}"));
-                break;
-            }
-        }
-        Ok(())
     }
 
     /// Finds out whether the old version has the other failures of the new one too.
@@ -316,14 +261,19 @@ impl<'s> Steps<'s> {
         }
         let old = self.setup.build(self.versions, "old", forms, false)?.0;
         let (target, back) = (old.launcher.target(), change.reversed());
-        for failure in self.answer.failures.iter_mut().filter(|it| !it.is_known).take(tuning::MAX_RECHECKS) {
-            let Some(saved) = &failure.saved else { continue };
-            failure.is_in_old =
-                Some(self.comparison.timed(target, |it| it.recheck().has_failure(target, saved, &back))?);
+        for failure in self.answer.failures.iter_mut().filter(|it| !it.is_known) {
+            let Some(saved) = failure.saved.as_ref().filter(|_| !self.comparison.left().is_zero()) else { continue };
+            failure.is_in_old = Some(self.comparison.timed(target, |it| it.has_failure(target, saved, &back))?);
             if failure.is_in_old == Some(false) {
                 break;
             }
         }
         Ok(())
     }
+}
+
+/// Rounds up to a time that `--for` accepts.
+fn roughly(time: Duration) -> String {
+    let seconds = time.as_secs() + 1;
+    if seconds <= 90 { format!("{}s", seconds.next_multiple_of(10)) } else { format!("{}min", seconds.div_ceil(60)) }
 }

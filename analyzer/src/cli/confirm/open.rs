@@ -37,28 +37,45 @@ pub(super) fn is_run(saved: &Saved, new: &dyn Target) -> bool {
 }
 
 /// Adds to the `saved` failures what a search has learned, if it has tested the version with these `files`.
+/// Its counts of runs hold only in the same `circumstances`.
 pub(super) fn add_examinations(
     saved: &mut [Saved],
     (list, failures): (&List, &[(Saved, &Occurrence)]),
     (versions, files): (&Versions, &Files),
     root: &Path,
+    circumstances: &str,
 ) {
     let mut revisions = Vec::from_iter(failures.iter().filter_map(|it| list.revision_of(it.1)));
     revisions.dedup();
     revisions.retain(|revision| versions.is_revision(files, revision));
-    for saved in saved {
+    // An earlier comparison has brought its own examination.
+    for saved in saved.iter_mut().filter(|it| it.counted.is_none()) {
         let failure = failures.iter().find(|it| it.0.schedule == saved.schedule).map(|it| it.1);
         let is_of_version =
             |it: &&Occurrence| it.root == root && list.revision_of(it).is_some_and(|it| revisions.contains(&it));
-        saved.examination = failure.filter(is_of_version).and_then(|it| it.examination.clone());
+        saved.examination = failure.filter(is_of_version).and_then(|it| {
+            let examination = it.examination.clone()?;
+            let has_same_circumstances = it.circumstances.as_deref() == Some(circumstances);
+            Some(if has_same_circumstances { examination } else { examination.without_runs() })
+        });
     }
 }
 
 /// Closes the bugs that are gone from the working tree, and numbers its failures that are not on the list yet.
 /// The command has run the tests of the `checked` failures.
-pub(super) fn update(answer: &mut Answer, root: &Path, checked: &[Occurrence]) -> Result<(), Error> {
+pub(super) fn update(
+    answer: &mut Answer,
+    versions: &Versions,
+    root: &Path,
+    checked: &[Occurrence],
+) -> Result<(), Error> {
     List::update(root, progress::STDERR, |list| {
         for number in Vec::from_iter(answer.gone().iter().filter_map(|known| known.bug)) {
+            let failures = list.bugs.iter().filter(|bug| bug.number == number).flat_map(|bug| &bug.failures);
+            if failures.filter_map(|it| list.revision_of(it)).any(|it| versions.is_on_other_branch(it)) {
+                answer.evidence.notes.push(format!("bug {number} stays open, because it was found on another branch"));
+                continue;
+            }
             let Some(bug) = list.get(number) else { continue };
             bug.close_in(checked);
             if !bug.is_closed {

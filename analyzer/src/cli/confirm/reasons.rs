@@ -13,29 +13,33 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
         Unrecorded(why) => format!("no test of the old version was recorded: {why}"),
         OldVersionPasses { runs: 0 } => format!("the search of the old version finished no run; {advice}"),
         OldVersionPasses { runs } => {
-            format!("the old version did not fail in {runs} runs; select the test that fails, or {advice}")
+            format!("the tests do not show the bug: the old version did not fail in {runs} runs")
         }
         MissingTest(test) => format!("the new version does not run the test {test}"),
         SkippedTest => "the test now skips itself in some runs".into(),
-        UncheckedPart(gap) => format!("the runs of the new version could not check {gap}"),
-        UncheckedRule(gap) => format!("no run of the new version could check {gap}"),
+        Unchecked(gap) => format!("the runs of the new version could not check {gap}"),
         UnbuiltTests(error) => {
             format!("the new tests do not build with the old program ({error}), and the old tests did not fail")
         }
-        RaceOfCalls => "only the test has changed, but two of its calls raced inside the program".into(),
+        StillInProgram => "only a change to the test has removed it, but the runs place the bug in the program".into(),
         OtherSymptom => "it did not recur, but may have the same cause as a failure that did".into(),
         Hidden => "another failure ends the runs before this one could happen".into(),
-        SameProgram => "the test no longer shows this failure; the program still has it".into(),
         EditedAssertion(at) => format!("the change edits the assertion at {at}"),
-        UnreachedFunction(name) => format!("the test no longer runs `{name}`, which took part in the failure"),
-        IgnoredTask(at) => {
-            format!("the test now passes even if the task at {at} never continues; the old one needed its work")
-        }
-        FailsWithOldTests => "the old test still shows this failure in the new program".into(),
-        HiddenRaces(file) => format!("the change hides a function in {file} from the race detector"),
         DataRace(lines) => format!("the new version has a data race at {lines}; `go test -race` shows it"),
         TooFewRuns => {
-            format!("the failure did not recur, but it needs more runs to tell the versions apart; {advice}")
+            format!("the failure did not recur, but the runs are too few to tell the versions apart; {advice}")
         }
     }
+}
+
+/// Says what would show a bug that the old version's tests have not shown.
+pub(super) fn what_would_show_it(may_be_data_race: bool) -> Vec<&'static str> {
+    let mut ways = vec![
+        "add a test that fails without your change",
+        "if the failure is rare, run `peerscope search` on the old code until it fails; `confirm` starts from that",
+    ];
+    if may_be_data_race {
+        ways.push("if you have fixed a data race, add -race to the test command");
+    }
+    ways
 }

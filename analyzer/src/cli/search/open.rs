@@ -63,13 +63,14 @@ pub(super) fn update(
     summary: &mut Summary,
     revision: Option<&Revision>,
     options: &str,
+    circumstances: &str,
     uses_numbers: bool,
 ) -> Result<(), Error> {
     let Some(root) = summary.source_root.clone() else { return Ok(()) };
     let runs = List::runs(&root)?;
     List::update(&root, progress::STDERR, |list| {
         let bugs = causes::of(summary);
-        let numbers = list.add(&root, bugs.iter().map(|bug| entry(bug, options)).collect(), revision);
+        let numbers = list.add(&root, bugs.iter().map(|bug| entry(bug, options, circumstances)).collect(), revision);
         let by_folder = BTreeMap::from_iter(bugs.iter().map(|bug| bug.first().1.run.folder.clone()).zip(&numbers));
         for (bug, number) in bugs.into_iter().zip(numbers.iter().copied()) {
             if let Err(error) = runs.keep(number, &bug.first().1.run.folder) {
@@ -103,7 +104,7 @@ pub(super) fn update(
     })
 }
 
-fn entry(bug: &causes::Bug<'_>, options: &str) -> bugs::Bug {
+fn entry(bug: &causes::Bug<'_>, options: &str, circumstances: &str) -> bugs::Bug {
     let occurrence = |(test, found): &(&Test, &Found)| {
         let (verdict, mut saved) = (&found.run.verdict, found.saved.clone());
         if let Some(mut failure) = saved.failure().cloned() {
@@ -114,6 +115,7 @@ fn entry(bug: &causes::Bug<'_>, options: &str) -> bugs::Bug {
             package: test.id.package.clone(),
             options: verdict.provocation.has_faults.then(|| options.into()),
             examination: Some(test.sightings.examination(verdict)),
+            circumstances: Some(circumstances.into()),
             ..Occurrence::new(&found.root, &saved, &found.origin)
         }
     };

@@ -216,7 +216,6 @@ impl Part<'_> {
     fn comparison(&self) -> Result<Comparison, Failure> {
         Ok(Comparison {
             time: self.time,
-            overtime: Duration::ZERO,
             used: Duration::ZERO,
             workers: self.workers(),
             most_runs: self.args.runs.unwrap_or(usize::MAX),

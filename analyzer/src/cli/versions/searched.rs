@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{Files, Versions, WORKING_TREE, commit_of};
+use super::{Files, Versions, WORKING_TREE, commit_of, git};
 use crate::engine::bugs::Revision;
 
 /// Uncommitted files that are larger than this in all are not remembered.
@@ -43,11 +43,22 @@ impl Versions {
     }
 
     /// Returns what to compare instead of HEAD: the first of the `searched` versions that differs from the working
-    /// tree. That can be of an earlier commit only if the working tree has no edits.
+    /// tree. That can be of an earlier commit of this branch, if the working tree has no edits.
     pub(in crate::cli) fn searched(&self, searched: &[&Revision]) -> Option<Versions> {
         let head = commit_of(&self.root, "HEAD", "").ok()?;
-        let usable = searched.iter().copied().filter(|it| it.commit == head || self.new.is_empty());
+        let usable = searched
+            .iter()
+            .copied()
+            .filter(|it| it.commit == head || self.new.is_empty() && !self.is_on_other_branch(it));
         usable.filter_map(|it| self.since(it)).find(|it| !it.new.is_empty()).filter(|it| it.old != self.old)
+    }
+
+    /// Whether `revision` is on a branch, but not on this one. A commit that was amended or rebased is on none.
+    pub(in crate::cli) fn is_on_other_branch(&self, revision: &Revision) -> bool {
+        let Ok(commit) = commit_of(&self.root, &revision.commit, "") else { return false };
+        let is_ancestor = git(&self.root, ["merge-base", "--is-ancestor", &commit, "HEAD"]).is_ok();
+        let branches = || git(&self.root, ["for-each-ref", "--count=1", "--contains", &commit, "refs/heads"]);
+        !is_ancestor && branches().is_ok_and(|names| !names.is_empty())
     }
 
     /// Whether the version with these `files` is `revision`.

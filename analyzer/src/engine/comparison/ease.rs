@@ -83,12 +83,10 @@ impl Comparison {
         let mut is_in_tally = false;
         let attempt = || {
             series.add(series.run(Try::Exact(aim))?);
-            let usual_end = end();
             let is_enough = |_, tally: &Tally| {
-                let wanted = tuning::MEASURED_RUNS * if other.now() < usual_end { 5 } else { 1 };
-                series.has_shown(aim) || tally.same.failed > 0 || tally.any.runs >= wanted
+                series.has_shown(aim) || tally.same.failed > 0 || tally.any.runs >= tuning::RECHECK_RUNS
             };
-            let tallies = series.direct(usual_end + self.overtime, (slice::from_ref(aim), &[]), &is_enough)?;
+            let tallies = series.direct(end(), (slice::from_ref(aim), &[]), &is_enough)?;
             is_in_tally = tallies[0].same.failed > 0;
             if is_in_tally {
                 return Ok(());

@@ -35,18 +35,17 @@ pub(crate) struct Known {
     pub(crate) cause: String,
     pub(crate) provocation: Provocation,
     pub(crate) deciding: Option<twin::Cause>,
-    /// Whether a detector has proved it from events of the program, so that no change to a test can fix it.
-    pub(in crate::engine) is_proved_in_program: bool,
-    /// Whether an experiment has shown that two calls of the test fail only if they overlap inside the program.
-    pub(in crate::engine) is_race_of_calls: bool,
+    /// Whether the runs place it in the program, so that no change to a test can fix it. A detector may have proved it from
+    /// events of the program, or two calls of the test may fail only if they overlap inside the program.
+    pub(in crate::engine) is_in_program: bool,
     pub(super) profile: Profile,
     /// The lines whose events violate one of the project's own rules, if that is the failure.
     lines_of_rule: Vec<String>,
-    /// Whether the old test fails if the task that was late never continues.
-    pub(in crate::engine) needs_late_task: bool,
     /// Its directed runs in each version.
     pub(crate) old: Tally,
     pub(crate) new: Tally,
+    /// Whether the runs of the old version are those of a search, in which it always happened.
+    pub(super) is_counted_by_search: bool,
     /// Whether any run of the new version had it.
     pub(crate) has_recurred: bool,
     /// Whether that was this very failure, and not another one of its bug.
@@ -93,13 +92,12 @@ impl Known {
             cause,
             provocation,
             deciding,
-            is_race_of_calls,
             profile: Profile::of(&done.outcome),
-            is_proved_in_program,
+            is_in_program: is_proved_in_program || is_race_of_calls,
             lines_of_rule,
-            needs_late_task: false,
             old,
             new,
+            is_counted_by_search: false,
             has_recurred: false,
             has_same_symptom: false,
             bug: None,
@@ -109,8 +107,7 @@ impl Known {
 
     /// Whether its cause suggests that a change to tests alone cannot fix it.
     pub(crate) fn may_be_in_program(&self) -> bool {
-        self.is_proved_in_program
-            || self.deciding.as_ref().map_or(!self.is_outside_points(), |it| it.is_race_in_program)
+        self.is_in_program || self.deciding.as_ref().map_or(!self.is_outside_points(), |it| it.is_race_in_program)
     }
 
     pub(crate) fn is(&self, saved: &Saved) -> bool {
@@ -131,7 +128,7 @@ impl Known {
     /// Whether some runs pass and others fail, although no line of the program has been found to decide that.
     fn is_outside_points(&self) -> bool {
         let is_flaky = self.old.any.failed < self.old.any.runs;
-        self.deciding.is_none() && !self.is_proved_in_program && self.provocation.needed == 0 && is_flaky
+        self.deciding.is_none() && !self.is_in_program && self.provocation.needed == 0 && is_flaky
     }
 
     /// Whether it was simulated, and may come from the order of tasks, unlike a test that is merely short of time.
@@ -190,8 +187,8 @@ impl Known {
         self.observed.edited_assertion = edited;
         self.observed.unreached_function = aim.not_reached(seen).map(str::to_owned);
         self.observed.unreached_line = aim.bypassed(seen).map(str::to_owned);
-        self.observed.unchecked_rule = self.proved_by().and_then(|rule| seen.gap_of(rule));
-        self.observed.unchecked_part = seen.unchecked_part();
+        let unchecked_rule = self.proved_by().and_then(|rule| seen.gap_of(rule));
+        self.observed.unchecked = unchecked_rule.or_else(|| seen.unchecked_part());
     }
 
     /// What the change may cost or hide, even if the runs show a fix.
@@ -239,8 +236,13 @@ impl Known {
             bypassed.map(|at| format!("the operation at {at} took part in the race, and no run reaches it now"));
         let old_tests =
             self.observed.fails_with_old_tests.then(|| "the old test still fails with the new program".into());
-        let of_tests = [silenced, bypassed, old_tests, unknown, order, edited].into_iter().flatten();
-        of_tests.chain(warnings).chain(ordering).chain(recovery).collect()
+        // A function that the change has edited may run without recording anything.
+        let unreached = self.observed.unreached_function.as_ref().filter(|_| change.has_same_program());
+        let unreached = unreached.map(|name| format!("no run reaches `{name}` now, which took part in the failure"));
+        let hidden =
+            change.hides_races().map(|file| format!("the change hides a function in {file} from the race detector"));
+        let of_tests = [silenced, bypassed, unreached, old_tests, unknown, order, edited].into_iter().flatten();
+        of_tests.chain(warnings).chain(ordering).chain(recovery).chain(hidden).collect()
     }
 }
 

@@ -11,12 +11,8 @@ pub(crate) struct Observations {
     /// One of its functions, and one of its lines, that no run of the new version has reached.
     pub(crate) unreached_function: Option<String>,
     pub(crate) unreached_line: Option<String>,
-    /// The gap of the rule that it violates, if no run of the new version records what that rule needs.
-    pub(crate) unchecked_rule: Option<String>,
-    /// The gap of a part of its test that the runs of the new version could not check, such as a kind of fault.
-    pub(crate) unchecked_part: Option<String>,
-    /// The line of its late task, if the new test passes even when that never continues.
-    pub(crate) ignored_task: Option<String>,
+    /// The gap of the new version's runs, if they lack the events of its rule or a kind of fault.
+    pub(crate) unchecked: Option<String>,
     /// Whether the new program has it with the old tests.
     pub(crate) fails_with_old_tests: bool,
     pub(crate) races: Races,
@@ -29,8 +25,6 @@ pub(crate) enum Races {
     NoneKnown,
     /// It could not be asked, for this reason.
     Unchecked(&'static str),
-    /// The change turns it off for a function in this file.
-    Hidden(String),
     /// It reports a race between these lines.
     Found(String),
 }

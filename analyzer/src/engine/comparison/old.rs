@@ -1,12 +1,12 @@
-//! Makes the old version fail, and measures how often each of its failures recurs.
+//! Step 2 of a comparison: makes the old version fail, and measures how often each of its failures recurs.
 
 use std::time::Duration;
 use std::{fs, mem, slice};
 
 use super::whole::run_whole;
 use super::{Comparison, Evidence, Known, share};
-use crate::engine::identity::Owner;
-use crate::engine::saved::{self, Saved};
+use crate::engine::identity::{self, Owner};
+use crate::engine::saved::{self, Counted, Saved};
 use crate::engine::series::{Series, Tally};
 use crate::engine::{retry, schedules};
 use crate::explore::aim::Aim;
@@ -16,29 +16,29 @@ use crate::explore::schedule::{Failure, Schedule};
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::Error;
 use crate::runner::supervisor::End;
-use crate::runner::target::Target;
+use crate::runner::target::{Presence, Target};
 
 /// If a search had this many runs of a test, and all failed alike, they stand for the directed ones.
 const CERTAIN_RUNS: u64 = 3;
 
 impl Comparison {
     /// Finds and measures the failures of the old version, which `change` turns into the new one. It starts from the
-    /// `saved` ones, and searches only if none of them happens and it `may_search`.
+    /// `saved` ones, and searches for `search_time` only if none of them happens.
     pub(crate) fn examine_old(
         &self,
         old: &dyn Target,
         saved: &[Saved],
-        may_search: bool,
+        search_time: Duration,
         change: &Change,
     ) -> Result<Evidence, Error> {
         let session = old.session();
-        let end = old.now() + self.time.saturating_sub(self.used);
-        let last = old.now() + self.left().mul_f64(tuning::MEASURE_OVERTIME);
+        let end = old.now() + self.left();
+        let may_search = !search_time.is_zero();
         let mut evidence = Evidence { has_same_program: change.has_same_program(), ..Evidence::default() };
         let mut series = self.retry((old, "old"), saved, change, &mut evidence)?;
         let is_searched = series.failures().is_empty() && may_search;
         if is_searched {
-            series = self.find(old, end, change, &mut evidence)?;
+            series = self.find(old, old.now() + search_time, change, &mut evidence)?;
         }
         series.provoker.stop_examining();
         // What the measurement of one failure shows of others is looked at in the next round.
@@ -48,16 +48,15 @@ impl Comparison {
                 self.follow_others(&series, change, &mut evidence)?;
             }
             let (earlier, rest) = evidence.known.split_at_mut(measured);
-            let is_last = rest.len() == 1;
             let Some(known) = rest.first_mut() else { break };
             let aim = self.aim(known, session, &change.reversed());
-            let until = match measured == 0 || aim.is_touched() && !earlier.iter().any(|it| it.old.same.is_measured()) {
-                true if self.overtime.is_zero() => share(old, end, tuning::MEASURE_SHARE),
-                // Half is left for the next failure, in case this one is too rare.
-                true => share(old, last, if is_last { 1.0 } else { 0.5 }),
-                false => old.now() + self.time.mul_f64(tuning::MEASURE_OTHER_SHARE),
+            let is_first_touched = aim.is_touched() && !earlier.iter().any(|it| it.old.same.is_measured());
+            let until = if measured == 0 || is_first_touched {
+                share(old, end, tuning::MEASURE_SHARE)
+            } else {
+                old.now() + self.time.mul_f64(tuning::EXTRA_SHARE)
             };
-            self.measure(&series, (known, &aim), until, change)?;
+            self.measure(&series, known, &aim, until)?;
             measured += 1;
         }
         let aims = saved::aims(saved, session);
@@ -72,12 +71,13 @@ impl Comparison {
         for done in series.failures().iter() {
             evidence.saved.extend(done.to_any_saved(session)?.map(|it| Saved::new(String::new(), it, None)));
         }
+        evidence.set_aside[0].merge(mem::take(&mut series.others().set_aside));
         if evidence.known.is_empty() {
             evidence.others = mem::take(&mut *series.others());
         }
         let as_delay = |(at, ns): (&String, &u64)| Rule { at: Some(at.clone()), duration_ns: *ns, ..Rule::default() };
         let waits = Vec::from_iter(series.provoker.search().seen().waits().map(as_delay).map(Injection::from));
-        evidence.waits = Some(Schedule::of(0, true, &waits, &schedules::sources(session.source_root())));
+        evidence.old_waits = Some(Schedule::of(0, true, &waits, &schedules::sources(session.source_root())));
         Ok(evidence)
     }
 
@@ -109,7 +109,8 @@ impl Comparison {
             if is_skipped || old.session().is_interrupted() {
                 continue;
             }
-            let lines = series.showing("repeating a failure in the old version", || retry::saved(&series, saved))?;
+            let lines =
+                series.showing("repeating a failure in the old version", || self.repeat(&series, saved, aim))?;
             let note = lines.first().map(|it| format!("in the old version, {it}"));
             let failures = series.failures();
             let Some(done) = failures.iter().find(|done| done.verdict.is(aim)) else {
@@ -122,6 +123,11 @@ impl Comparison {
             let Some(mut known) = Known::new(done, saved.examination.as_ref(), old.session())? else { continue };
             if let Some(runs) = saved.examination.as_ref().map(|it| it.certain_runs).filter(|it| *it >= CERTAIN_RUNS) {
                 known.old = Tally::of_certain(runs, done, aim);
+                known.is_counted_by_search = true;
+            }
+            if let Some(Counted { old, new }) = saved.counted {
+                known.old = Tally::continuing(old);
+                known.new = Tally::continuing(new);
             }
             known.bug = saved.bug;
             evidence.known.push(known);
@@ -129,7 +135,23 @@ impl Comparison {
         Ok(series)
     }
 
-    /// Searches the old version, and repeats what has failed.
+    /// Makes one `saved` failure happen again, if it can. Returns lines on what happened.
+    fn repeat(&self, series: &Series<'_>, saved: &Saved, aim: &Aim) -> Result<Vec<String>, Error> {
+        if aim.is_simulated {
+            return match retry::saved(series, saved) {
+                Err(Error::Refused(why)) => Ok(vec![format!("{} could not be replayed: {why}", saved.name)]),
+                other => other,
+            };
+        }
+        // A failure in real time has no replay. Its test runs until it fails.
+        if identity::presence(aim.failure.as_ref(), series.target).is_none_or(|it| it == Presence::Selected) {
+            let until = series.target.now() + self.time.mul_f64(tuning::FIND_SHARE);
+            series.direct(until, (slice::from_ref(aim), &[]), &|_, tally| tally.any.failed > 0)?;
+        }
+        Ok(Vec::new())
+    }
+
+    /// Searches the old version until `end`, and repeats what has failed.
     fn find<'t>(
         &self,
         old: &'t dyn Target,
@@ -139,21 +161,14 @@ impl Comparison {
     ) -> Result<Series<'t>, Error> {
         let session = old.session();
         let search = || {
-            let until = share(old, end, tuning::SURVEY_SHARE);
+            let until = share(old, end, 0.5);
             let survey =
                 self.search((old, old.tests()?), ("survey", self.seed), until, (tuning::SURVEY_RUNS, false))?;
             if !survey.failures.is_empty() || self.most_runs as u64 <= tuning::SURVEY_RUNS.min(survey.runs) {
                 return Ok((survey.failures, survey.runs));
             }
             let seed = self.seed.wrapping_add(tuning::SURVEY_RUNS);
-            // A single quick test has had hundreds of runs by the usual end.
-            let overtime = if survey.runs < tuning::SURVEY_RUNS || old.tests()?.len() > 1 {
-                self.overtime
-            } else {
-                Duration::ZERO
-            };
-            let until = share(old, end, tuning::FIND_SHARE) + overtime.mul_f64(tuning::FIND_OVERTIME);
-            let more = self.search((old, old.tests()?), ("search", seed), until, (tuning::MOST_TO_FIND, true))?;
+            let more = self.search((old, old.tests()?), ("search", seed), end, (tuning::MOST_OLD_RUNS, true))?;
             Ok::<_, Error>((more.failures, survey.runs + more.runs))
         };
         let (failures, runs) = session.options.observer.phase("searching the old version", search)?;
@@ -206,24 +221,13 @@ impl Comparison {
         Ok(())
     }
 
-    fn measure(
-        &self,
-        series: &Series<'_>,
-        (known, aim): (&mut Known, &Aim),
-        until: Duration,
-        change: &Change,
-    ) -> Result<(), Error> {
-        if known.old.any.runs == 0 {
-            let is_enough = |_, tally: &Tally| {
-                tally.same.is_measured() || tally.same.failed == 0 && tally.any.runs >= tuning::MOST_TO_MEASURE
-            };
-            let direct = || series.direct(until, (slice::from_ref(aim), &[]), &is_enough);
-            known.old = series.showing("measuring the old version", direct)?.swap_remove(0);
+    fn measure(&self, series: &Series<'_>, known: &mut Known, aim: &Aim, until: Duration) -> Result<(), Error> {
+        if known.is_counted_by_search {
+            return Ok(());
         }
-        // An edited assertion may need less, and the answer shows that edit.
-        if (change.has_same_program() || change.edits_tests()) && known.edited_assertion(change).is_none() {
-            known.needs_late_task = self.hold(series.target, aim)?.is_some_and(|(_, is_ignored)| !is_ignored);
-        }
+        let is_enough = |_, tally: &Tally| tally.same.is_measured() || tally.any.runs >= tuning::MOST_OLD_RUNS;
+        let direct = || series.direct(until, (slice::from_ref(aim), slice::from_ref(&known.old)), &is_enough);
+        known.old = series.showing("measuring the old version", direct)?.swap_remove(0);
         Ok(())
     }
 }

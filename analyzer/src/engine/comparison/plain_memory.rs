@@ -15,20 +15,20 @@ use crate::runner::target::{Allowance, Target};
 use crate::runner::{Error, cache};
 use crate::vocabulary::Kind;
 
+/// The race detector needs only one run in which both accesses happen, in any order.
+const MOST_RUNS: usize = 100;
+
 impl Comparison {
     /// Looks for a data race at a line that `change` has added, or at which `known` was reported.
     /// `new` must be built with the race detector.
     pub(crate) fn data_race(&self, new: &dyn Target, known: &Known, change: &Change) -> Result<Races, Error> {
-        if let Some(file) = change.hides_races() {
-            return Ok(Races::Hidden(file.into()));
-        }
         let (aim, time) = (self.aim(known, new.session(), change), self.time.mul_f64(tuning::RECHECK_SHARE));
         let series =
             self.series(new, &format!("races-{}", cache::key(&known.cause)), self.provoker(new, &[]).ignoring_others());
         let series = series.allowing(Allowance { each: time, until: Duration::MAX });
-        let end = new.now() + self.time.mul_f64(tuning::DATA_RACE_SHARE);
+        let end = new.now() + self.time.mul_f64(tuning::EXTRA_SHARE);
         let mut result = Races::Unchecked("no run with `-race` has finished");
-        for _ in 0..tuning::RUNS_FOR_DATA_RACE.min(self.most_runs) {
+        for _ in 0..MOST_RUNS.min(self.most_runs) {
             if new.now() >= end || new.session().is_interrupted() {
                 break;
             }

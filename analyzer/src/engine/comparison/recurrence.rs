@@ -1,10 +1,12 @@
-//! Finds out which known failures the new version still has. That needs no run of the old one.
+//! Step 1 of a comparison: finds out which known failures the new version still has. That needs no run of the old one.
 
-use super::{Comparison, FailedRuns, locate};
+use std::mem;
+
+use super::{Comparison, Evidence, FailedRuns, locate};
 use crate::engine::campaign::Done;
-use crate::engine::identity;
 use crate::engine::saved::Saved;
 use crate::engine::series::{Series, Tally, Try, proof};
+use crate::engine::{identity, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::tuning::confirm as tuning;
@@ -38,14 +40,15 @@ impl Comparison {
         saved.iter().map(|it| aim(it).pausing(longest_pause_ns(ns(self.pause)))).collect()
     }
 
-    /// Replays the `saved` failures in the `new` version. Returns those that recur, and the runs that failed. What the
-    /// change touches is tried first.
+    /// Replays the `saved` failures in the `new` version. Notes those that recur in `evidence`, and returns the runs
+    /// that failed. What the change touches is tried first.
     pub(crate) fn replay(
         &self,
         new: &dyn Target,
         saved: &[Saved],
         change: &Change,
-    ) -> Result<(Vec<Recurred>, FailedRuns), Error> {
+        evidence: &mut Evidence,
+    ) -> Result<FailedRuns, Error> {
         let aims = self.aims(saved, new, change);
         let series = self.series(new, "replays", self.provoker(new, &aims).knowing(aims.clone()).assuming_flaky());
         series.provoker.stop_examining();
@@ -72,10 +75,8 @@ impl Comparison {
                 if is_tried || has_recurred(index) || new.session().is_interrupted() {
                     continue;
                 }
-                match series.run(Try::Exact(&aims[index])) {
-                    Err(Error::Refused(_)) => continue,
-                    done => series.add(done?),
-                }
+                let Some(done) = series.run_or_set_aside(Try::Exact(&aims[index]))? else { continue };
+                series.add(done);
                 tried.push(index);
             }
             // A bug that the change is not about is probably still there, and one failure shows that.
@@ -95,11 +96,16 @@ impl Comparison {
             }
             Ok::<_, Error>(())
         })?;
-        let recurred = shown_in(&series, saved, &aims);
+        evidence.recurred = shown_in(&series, saved, &aims);
+        evidence.set_aside[1] = mem::take(&mut series.others().set_aside);
+        if let Some(any) = aims.first() {
+            let sources = schedules::sources(new.session().source_root());
+            evidence.added_waits = any.waits_of_change(series.provoker.search().seen(), &sources);
+        }
         let judge = |done: Done| {
             let is_known = aims.iter().any(|aim| done.verdict.is(aim) || proof(&done, aim).is_some());
             (done, is_known)
         };
-        Ok((recurred, series.failures().drain(..).map(judge).collect()))
+        Ok(series.failures().drain(..).map(judge).collect())
     }
 }

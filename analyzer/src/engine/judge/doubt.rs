@@ -1,7 +1,6 @@
 //! Decides why passing runs of a new version do not show a fix, from what a comparison has observed.
 
-use crate::engine::comparison::{Evidence, Known, Observations, Races};
-use crate::report::twin::CauseKind;
+use crate::engine::comparison::{Evidence, Known, Races};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FixDoubt<'a> {
@@ -15,17 +14,11 @@ pub(crate) enum FixDoubt<'a> {
     UnbuiltTests(&'a str),
     MissingTest(&'a str),
     SkippedTest,
-    UncheckedRule(&'a str),
-    UncheckedPart(&'a str),
-    /// Only tests have changed, and a detector or a crash has placed the failure in the program.
-    SameProgram,
-    /// Only tests have changed, and two of their calls have raced inside the program.
-    RaceOfCalls,
     EditedAssertion(&'a str),
-    UnreachedFunction(&'a str),
-    IgnoredTask(&'a str),
-    FailsWithOldTests,
-    HiddenRaces(&'a str),
+    /// The runs of the new version lack the events or the faults that the failure needs. It holds that gap.
+    Unchecked(&'a str),
+    /// The runs place the bug in the program, and only a change to the tests has removed it.
+    StillInProgram,
     DataRace(&'a str),
     /// Another failure has recurred, which may have the same cause.
     OtherSymptom,
@@ -36,55 +29,44 @@ pub(crate) enum FixDoubt<'a> {
 
 /// Returns the strongest reason why the whole comparison shows no fix, even if all runs have passed.
 pub(crate) fn of(evidence: &Evidence) -> Option<FixDoubt<'_>> {
-    let Some(first) = evidence.known.first() else {
-        return Some(match (&evidence.unbuilt_tests, &evidence.unrecorded) {
-            _ if evidence.are_versions_equal => FixDoubt::EqualVersions,
-            (Some(error), _) => FixDoubt::UnbuiltTests(error),
-            (_, Some(why)) => FixDoubt::Unrecorded(why),
-            _ => FixDoubt::OldVersionPasses { runs: evidence.old_runs },
-        });
-    };
-    // The fix of one bug does not excuse silencing the test of another.
-    let silences = |doubt: &FixDoubt<'_>| {
-        matches!(doubt, FixDoubt::MissingTest(_) | FixDoubt::SkippedTest | FixDoubt::EditedAssertion(_))
-    };
-    about(first, evidence).or_else(|| evidence.known.iter().filter_map(|it| about(it, evidence)).find(silences))
+    if !evidence.known.is_empty() {
+        // The fix of one bug does not excuse silencing the test of another.
+        return evidence.known.iter().find_map(|known| about(known, evidence));
+    }
+    Some(match (&evidence.unbuilt_tests, &evidence.unrecorded) {
+        _ if evidence.are_versions_equal => FixDoubt::EqualVersions,
+        (Some(error), _) => FixDoubt::UnbuiltTests(error),
+        (_, Some(why)) => FixDoubt::Unrecorded(why),
+        _ => FixDoubt::OldVersionPasses { runs: evidence.old_runs },
+    })
 }
 
 /// The same for one failure. Each reason rests on a detector or on a record of the runs.
 pub(crate) fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> {
-    let (seen, is_in_program) = (&known.observed, known.is_proved_in_program || known.is_race_of_calls);
-    Some(match seen {
-        _ if known.has_recurred => return None,
-        Observations { missing_test: Some(test), .. } => FixDoubt::MissingTest(test),
-        _ if known.new.skipped > 0 && known.old.skipped == 0 => FixDoubt::SkippedTest,
-        Observations { unchecked_rule: Some(gap), .. } => FixDoubt::UncheckedRule(gap),
-        Observations { unchecked_part: Some(gap), .. } => FixDoubt::UncheckedPart(gap),
-        _ if evidence.has_same_program && known.is_proved_in_program => FixDoubt::SameProgram,
-        _ if evidence.has_same_program && known.is_race_of_calls => FixDoubt::RaceOfCalls,
-        Observations { edited_assertion: Some(at), .. }
-            if is_in_program || seen.removes_assertion || known.is_unconditional() =>
-        {
-            FixDoubt::EditedAssertion(at)
-        }
-        // A changed function may run without recording anything.
-        Observations { unreached_function: Some(name), .. }
-            if evidence.has_same_program && known.new.any.runs > 0 && !may_be_faked(known, seen) =>
-        {
-            FixDoubt::UnreachedFunction(name)
-        }
-        Observations { ignored_task: Some(at), .. } => FixDoubt::IgnoredTask(at),
-        Observations { fails_with_old_tests: true, .. } if is_in_program => FixDoubt::FailsWithOldTests,
-        Observations { races: Races::Hidden(file), .. } => FixDoubt::HiddenRaces(file),
-        Observations { races: Races::Found(lines), .. } => FixDoubt::DataRace(lines),
-        _ => return None,
-    })
-}
-
-/// Whether the usual fix replaces the code that reads the clock, sets the timer or draws the number.
-fn may_be_faked(known: &Known, seen: &Observations) -> bool {
-    known.deciding.as_ref().is_some_and(|it| match it.kind {
-        CauseKind::Pause => !known.needs_late_task && seen.edited_assertion.is_none(),
-        kind => matches!(kind, CauseKind::Clock | CauseKind::Random),
-    })
+    let seen = &known.observed;
+    if known.has_recurred {
+        return None;
+    }
+    if let Some(test) = &seen.missing_test {
+        return Some(FixDoubt::MissingTest(test));
+    }
+    if known.new.skipped > 0 && known.old.skipped == 0 {
+        return Some(FixDoubt::SkippedTest);
+    }
+    if let Some(gap) = &seen.unchecked {
+        return Some(FixDoubt::Unchecked(gap));
+    }
+    let program_still_has_it = evidence.has_same_program || seen.fails_with_old_tests;
+    if known.is_in_program && program_still_has_it {
+        return Some(FixDoubt::StillInProgram);
+    }
+    // A flaky test may be right to relax an assertion that assumed too much. A `but:` line then shows the edit.
+    let needs_its_assertion = seen.removes_assertion || known.is_in_program || known.is_unconditional();
+    if let Some(at) = seen.edited_assertion.as_ref().filter(|_| needs_its_assertion) {
+        return Some(FixDoubt::EditedAssertion(at));
+    }
+    match &seen.races {
+        Races::Found(lines) => Some(FixDoubt::DataRace(lines)),
+        Races::NoneKnown | Races::Unchecked(_) => None,
+    }
 }

@@ -5,8 +5,6 @@ use crate::engine::comparison::{Evidence, Known};
 
 pub(crate) enum FixVerdict<'a> {
     Fixed(&'a Known),
-    /// A failure is gone, and all others were there before.
-    PartlyFixed,
     StillFails,
     FailsDifferently,
     NotShown(FixDoubt<'a>),
@@ -20,12 +18,16 @@ pub(crate) enum Status<'a> {
     NotKnown(FixDoubt<'a>),
 }
 
+impl Status<'_> {
+    pub(crate) const TOO_FEW_RUNS: Self = Status::NotKnown(FixDoubt::TooFewRuns);
+}
+
 pub(crate) fn status<'e>(known: &'e Known, evidence: &Evidence) -> Status<'e> {
     let is_symptom = |other: &Known| other.has_recurred && !known.is_other_bug_than(other);
     match doubt::about(known, evidence) {
         _ if known.has_recurred => Status::StillThere,
         Some(doubt) => Status::NotKnown(doubt),
-        None if evidence.known.first().is_some_and(is_symptom) => Status::NotKnown(FixDoubt::OtherSymptom),
+        None if evidence.known.iter().any(is_symptom) => Status::NotKnown(FixDoubt::OtherSymptom),
         None if known.is_gone() => Status::Gone,
         None if 2 * known.new.same.runs < known.new.any.runs => Status::NotKnown(FixDoubt::Hidden),
         None => Status::NotKnown(FixDoubt::TooFewRuns),
@@ -37,14 +39,26 @@ pub(crate) fn gone(evidence: &Evidence) -> impl Iterator<Item = &Known> {
     evidence.known.iter().filter(|known| status(known, evidence) == Status::Gone)
 }
 
-/// If the new version has any failure, `is_any_new` says whether the old version has not shown one of them.
-pub(crate) fn verdict(evidence: &Evidence, is_any_new: Option<bool>, is_interrupted: bool) -> FixVerdict<'_> {
+/// What the runs of the new version have failed with.
+#[derive(Clone, Copy)]
+pub(crate) enum Remaining {
+    Nothing,
+    /// At least one failure of the old version.
+    Old,
+    /// Only failures that the old version has not shown.
+    OnlyNew,
+}
+
+/// The answer does not depend on the order in which the failures were found.
+pub(crate) fn verdict(evidence: &Evidence, remaining: Remaining, is_interrupted: bool) -> FixVerdict<'_> {
+    match remaining {
+        Remaining::Old => return FixVerdict::StillFails,
+        Remaining::OnlyNew => return FixVerdict::FailsDifferently,
+        Remaining::Nothing => {}
+    }
     let doubt = if is_interrupted { Some(FixDoubt::Interrupted) } else { doubt::of(evidence) };
-    match (is_any_new, gone(evidence).next().filter(|_| doubt.is_none())) {
-        (Some(true), _) => FixVerdict::FailsDifferently,
-        (Some(false), Some(_)) => FixVerdict::PartlyFixed,
-        (Some(false), None) => FixVerdict::StillFails,
+    match (doubt, gone(evidence).min_by_key(|known| known.bug)) {
         (None, Some(gone)) => FixVerdict::Fixed(gone),
-        (None, None) => FixVerdict::NotShown(doubt.unwrap_or(FixDoubt::TooFewRuns)),
+        (doubt, _) => FixVerdict::NotShown(doubt.unwrap_or(FixDoubt::TooFewRuns)),
     }
 }

@@ -12,8 +12,8 @@ use crate::engine::trial::{Failed, Trial};
 use crate::explore::Sources;
 use crate::explore::aim::{Aim, Seen};
 use crate::explore::fairness::{self, Baseline, Doubt};
-use crate::explore::margin;
 use crate::explore::plan::Fired;
+use crate::explore::test_timers;
 use crate::report::{FindingNote, Options, Report};
 use crate::runner::outcome::Outcome;
 use crate::runner::supervisor::End;
@@ -93,12 +93,12 @@ impl Judge {
         } else if traces().any(fairness::has_reordered_test) {
             Some(Doubt::OneThread)
         } else {
-            failed.limit.clone().filter(|limit| !self.must_survive(trial, failed, limit))
+            failed.limit.clone().filter(|limit| !self.must_survive(trial, failed, limit, context.sources))
         }
     }
 
     /// Whether the test has to pass with the delays of `trial`, although they have exceeded this `limit`.
-    fn must_survive(&self, trial: &Trial, failed: &Failed, limit: &Doubt) -> bool {
+    fn must_survive(&self, trial: &Trial, failed: &Failed, limit: &Doubt, sources: Sources<'_>) -> bool {
         // A lost datagram has no duration, but is not like a short pause.
         let is_timed = |it: &Fired| !it.exact.takes_time() || it.exact.rule.duration_ns > 0;
         let (detector, src) = failed.cause.finding();
@@ -112,14 +112,8 @@ impl Judge {
         if is_short && trial.fired.iter().all(is_timed) && (limit.is_about_speed() || is_hang) {
             return true;
         }
-        // A change that only adds a wait has narrowed its failure, however long the wait is.
-        let longest = trial.fired.iter().map(|it| it.exact.rule.duration_ns).max().unwrap_or(0);
-        self.expected.iter().filter(|aim| aim.is_same(detector, src)).any(|aim| {
-            let mut seen = Seen::default();
-            trial.traces().for_each(|(trace, _)| seen.add(trace));
-            aim.dismisses(limit, longest, &seen)
-                || trial.traces().any(|(trace, _)| aim.dismisses_after(limit, &margin::outlasted(trace), &seen))
-        })
+        let mut expected = self.expected.iter().filter(|aim| aim.is_same(detector, src));
+        limit.is_about_speed() && expected.any(|aim| only_outlasts_added_wait(trial, aim, sources))
     }
 
     /// How `trial` has failed, by the findings that `select` keeps of a report. A failure that no limit of time decided is
@@ -170,4 +164,17 @@ impl Judge {
         let (cause, title) = causes::of(end, Some(Ok(report)), options)?;
         Some(Failed { cause, title: own_title.unwrap_or(title), test, doubt: None, limit })
     }
+}
+
+/// Whether the delays of `trial` are in proportion to a wait that the change has added, and leave the test its own time.
+/// That wait has then only narrowed the failure of `aim`.
+fn only_outlasts_added_wait(trial: &Trial, aim: &Aim, sources: Sources<'_>) -> bool {
+    let mut seen = Seen::default();
+    for (trace, _) in trial.traces() {
+        seen.add(trace);
+    }
+    let allowed_ns = aim.longest_pause_ns(&aim.waits_of_change(&seen, sources));
+    let longest_ns = trial.fired.iter().map(|it| it.exact.rule.duration_ns).max().unwrap_or(0);
+    let is_in_proportion = allowed_ns > 0 && longest_ns <= allowed_ns;
+    is_in_proportion && !trial.traces().any(|(trace, _)| test_timers::are_outlasted(trace, sources))
 }

@@ -8,9 +8,6 @@ use crate::explore::order::{self, at_every_point, turns};
 use crate::explore::plan::{Effect, Injection, Point, Rule};
 use crate::explore::steering::Random;
 
-/// No test waits for five minutes.
-#[cfg(feature = "cli")]
-const FOREVER_NS: u64 = 300_000_000_000;
 /// This is enough for a few tasks to use up a few retries.
 const ARRIVALS_IN_TURNS: u64 = 60;
 
@@ -67,33 +64,5 @@ impl Aim {
     #[cfg(feature = "cli")]
     pub(in crate::explore) fn is_near(&self, line: &str) -> bool {
         self.nearby.contains_key(line) || self.entries.iter().any(|entry| entry.lines.iter().any(|it| it == line))
-    }
-
-    /// How long to hold up a task, in ns. These outlast each wait that the change has added, and any loop of such waits.
-    #[cfg(feature = "cli")]
-    pub(crate) fn lengths_of_holds(&self, seen: &Seen) -> BTreeSet<u64> {
-        use crate::explore::schedule::{MAX_DELAY_NS, MAX_PAUSE_NS};
-        let longest_waits =
-            BTreeSet::from_iter(self.added_waits(seen).into_iter().map(|(_, ns)| *ns)).into_iter().rev();
-        let own = longest_waits.take(2).map(|ns| ns.saturating_mul(2).clamp(1, MAX_PAUSE_NS));
-        let limit = if self.is_scenario() { crate::explore::scenario::LONGEST_HOLD_NS } else { MAX_PAUSE_NS };
-        own.chain([0, 1_000_000_000, 60_000_000_000, MAX_DELAY_NS, MAX_PAUSE_NS]).map(|ns| ns.min(limit)).collect()
-    }
-
-    #[cfg(feature = "cli")]
-    fn is_scenario(&self) -> bool {
-        self.entries.iter().any(|entry| entry.injection.is_step())
-    }
-
-    /// Stops the task that was late in the failure, for longer than any test waits. Returns its line too.
-    #[cfg(feature = "cli")]
-    pub(crate) fn holding(&self) -> Option<(String, Vec<Injection>)> {
-        let late = self
-            .exact()
-            .into_iter()
-            .find(|it| it.is_preemption() || matches!(it.effect, Effect::Pause | Effect::PauseTask | Effect::Delay))?;
-        let at = late.rule.at?;
-        let plan = self.pause(&at, FOREVER_NS, late.rule.nth.unwrap_or(1));
-        Some((at, plan))
     }
 }

@@ -76,7 +76,7 @@ pub(super) fn of(answer: &Answer) -> Vec<Line> {
             Status::Gone => (State::Gone, Some(counts)),
             Status::NotKnown(FixDoubt::TooFewRuns) => (State::NotKnown, Some(format!("too few runs; {counts}"))),
             Status::NotKnown(why) => {
-                (State::NotKnown, Some(format!("{}; {counts}", reasons::text(why, answer.advice))))
+                (State::NotKnown, Some(format!("{}; {counts}", reasons::text(why, &answer.advice))))
             }
         };
         add(known.bug, state, &known.cause, detail);

@@ -1,0 +1,39 @@
+//! The `but:` lines about waits and lost runs. They state facts, and do not change the answer.
+
+use crate::engine::comparison::{Evidence, Paused};
+use crate::explore::aim::AddedWait;
+use crate::report::duration::format as time;
+
+/// How many waits get a line.
+const MAX_WAITS: usize = 3;
+
+pub(super) fn of(evidence: &Evidence) -> Vec<String> {
+    let mut waits = Vec::from_iter(&evidence.added_waits);
+    waits.sort_by_key(|wait| (!wait.is_edited, std::cmp::Reverse(wait.ns)));
+    let mut facts = Vec::from_iter(waits.iter().take(MAX_WAITS).map(|wait| describe(wait)));
+    if let Some(last) = facts.last_mut() {
+        if waits.len() > MAX_WAITS {
+            *last += &format!(", and there are {} more such waits", waits.len() - MAX_WAITS);
+        }
+        let Paused { runs, longest_ns } = evidence.paused;
+        if runs > 0 && evidence.known.iter().all(|known| !known.has_recurred) {
+            *last += &format!("\n{runs} runs with pauses of up to {} did not bring the failure back", time(longest_ns));
+        }
+    }
+    for (version, lost) in ["old", "new"].into_iter().zip(&evidence.set_aside) {
+        if let Some(why) = &lost.first {
+            let runs = if lost.runs == 1 { "1 run".into() } else { format!("{} runs", lost.runs) };
+            facts.push(format!("{runs} of the {version} version could not finish, and did not count: {why}"));
+        }
+    }
+    facts
+}
+
+fn describe(AddedWait { at, ns, before_ns, is_edited }: &AddedWait) -> String {
+    let now = time(*ns);
+    match before_ns {
+        Some(before_ns) => format!("the wait at {at} has grown from {} to {now}", time(*before_ns)),
+        None if *is_edited => format!("the change adds a wait of {now} at {at}"),
+        None => format!("the new version waits for {now} at {at}, which no run of the old version did"),
+    }
+}
