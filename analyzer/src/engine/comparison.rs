@@ -42,7 +42,7 @@ use crate::runner::supervisor::ns;
 use crate::runner::target::{Run, Target, TestId};
 
 pub(crate) use self::known::Known;
-pub(crate) use self::observations::{Observations, Races};
+pub(crate) use self::observations::Races;
 pub(crate) use self::progress::Progress;
 pub(crate) use self::recurrence::Recurred;
 

@@ -42,9 +42,7 @@ pub(crate) enum Try<'a> {
     Exact(&'a Aim),
     /// A directed run, with this recipe or a new one.
     Around(&'a Aim, Option<u64>),
-    /// The seed and the test of a known failure, with another plan.
-    With(&'a Aim, &'a [Injection]),
-    /// The same with the next seed.
+    /// The test of a known failure, with the next seed and this plan.
     Fresh(&'a Aim, &'a [Injection]),
 }
 
@@ -271,7 +269,7 @@ impl<'t> Series<'t> {
         let own = self.seed_of(index);
         let aim = match next {
             Try::Search | Try::InRealTime => None,
-            Try::Exact(aim) | Try::Around(aim, _) | Try::With(aim, _) | Try::Fresh(aim, _) => Some(aim),
+            Try::Exact(aim) | Try::Around(aim, _) | Try::Fresh(aim, _) => Some(aim),
         };
         let is_simulated = !matches!(next, Try::InRealTime) && aim.is_none_or(|aim| aim.is_simulated);
         let (seed, test, injections) = match next {
@@ -279,7 +277,6 @@ impl<'t> Series<'t> {
             _ if !is_simulated => (own, aim.and_then(Aim::test), aim.map(Aim::exact).unwrap_or_default()),
             Try::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
             Try::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
-            Try::With(aim, plan) => (aim.seed, aim.test(), plan.to_vec()),
             Try::Fresh(aim, plan) => (own, aim.test(), plan.to_vec()),
             Try::Around(aim, recipe) => {
                 let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own);
@@ -295,7 +292,7 @@ impl<'t> Series<'t> {
             folder: self.directory.join((index + 1).to_string()),
             run: Run {
                 seed: self.first.seed.and(is_simulated.then_some(seed)),
-                date: if let Try::Exact(aim) | Try::With(aim, _) = next { Some(aim.date) } else { None },
+                date: if let Try::Exact(aim) = next { Some(aim.date) } else { None },
                 shuffle: failure.and_then(|it| it.shuffle),
                 binary: failure.and_then(|it| identity::binary_of(it, self.target)),
                 ..self.first

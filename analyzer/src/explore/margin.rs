@@ -3,7 +3,7 @@
 //! A run without any pause differs from the failure in many ways, and most of them decide nothing. The last run that
 //! passed while the margin was measured differs in few.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use peerscope_format::vocabulary::Kind;

@@ -17,7 +17,7 @@ use crate::runner::supervisor::End;
 use crate::runner::target::{Target, TestId};
 
 /// The runs of the new version.
-struct New<'a> {
+struct Runs<'a> {
     comparison: &'a Comparison,
     series: Series<'a>,
     /// Each measured failure of the old version, in the new source.
@@ -47,7 +47,7 @@ impl Comparison {
     ) -> Result<FailedRuns, Error> {
         let end = new.now() + self.left();
         let saved = self.aims(&evidence.saved, new, change);
-        let runs = New::new(self, new, change, evidence, &saved);
+        let runs = Runs::new(self, new, change, evidence, &saved);
         let (series, aims) = (&runs.series, &runs.aims);
         let place = |done: &Done| aims.iter().chain(&saved).position(|aim| done.verdict.is(aim));
         // One failure that the old version lacks already decides the answer.
@@ -85,7 +85,7 @@ impl Comparison {
     }
 }
 
-impl<'a> New<'a> {
+impl<'a> Runs<'a> {
     /// `saved` has an aim for each of the saved failures in `evidence`.
     fn new(
         comparison: &'a Comparison,
@@ -93,7 +93,7 @@ impl<'a> New<'a> {
         change: &Change,
         evidence: &Evidence,
         saved: &[Aim],
-    ) -> New<'a> {
+    ) -> Runs<'a> {
         let sources = schedules::sources(target.session().source_root());
         let aim_at = |known: &Known| {
             let aim = comparison.aim(known, target.session(), change);
@@ -118,7 +118,7 @@ impl<'a> New<'a> {
         if is_lab {
             series.provoker.stop_examining();
         }
-        New { comparison, series, aims, symptoms, is_lab }
+        Runs { comparison, series, aims, symptoms, is_lab }
     }
 
     /// Whether a run has had the known failure with this index, or another failure of its bug.
@@ -212,7 +212,7 @@ impl<'a> New<'a> {
 
     /// Looks for anything that the change has broken. The tests of a lab take too long to wait for all.
     fn search_all_tests(&self, evidence: &mut Evidence) -> Result<(), Error> {
-        let New { comparison, series, is_lab, .. } = self;
+        let Runs { comparison, series, is_lab, .. } = self;
         let new = series.target;
         let has_run = |test: &TestId| {
             let is_its = |known: &&Known| {
