@@ -85,6 +85,8 @@ pub(crate) struct Evidence {
     pub(crate) passes_with_new_tests: bool,
     /// How many runs the general search of the new version had.
     pub(crate) suite_runs: u64,
+    /// Whether the time was over during the one run of all its tests. One of them may hang.
+    pub(crate) is_suite_unfinished: bool,
     pub(crate) notes: Vec<String>,
     pub(crate) others: Others,
     /// The runs of the old and of the new version that could not finish.
@@ -93,13 +95,24 @@ pub(crate) struct Evidence {
     old_waits: Option<Schedule>,
     /// Those that the change has added to the program, and the runs that have outlasted them.
     pub(crate) added_waits: Vec<AddedWait>,
-    pub(crate) paused: Paused,
+    pub(crate) paused: Option<Paused>,
 }
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Paused {
-    pub(crate) runs: u64,
+    /// The runs that have passed, and those whose failure does not count. Others have not finished.
+    pub(crate) passed: u64,
+    pub(crate) excused: u64,
+    /// The longest pause of a run that has passed.
     pub(crate) longest_ns: u64,
+}
+
+impl Paused {
+    fn merge(&mut self, other: Paused) {
+        self.passed += other.passed;
+        self.excused += other.excused;
+        self.longest_ns = self.longest_ns.max(other.longest_ns);
+    }
 }
 
 impl Evidence {

@@ -54,6 +54,7 @@ pub(crate) struct Counted {
 pub(crate) struct Counts {
     pub(crate) any: Count,
     pub(crate) same: Count,
+    pub(crate) skipped: u64,
 }
 
 /// What a search has learned about a failure. It holds only for the version that was searched.

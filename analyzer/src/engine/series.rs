@@ -31,6 +31,10 @@ use crate::runner::target::{Allowance, Run, Target};
 /// By how many the runs that cannot finish may outnumber the others.
 const MOST_SET_ASIDE: u64 = 5;
 
+/// A run may hang if it has taken this many times as long as the others, and at least this long.
+const ENDLESS_FACTOR: u32 = 20;
+const ENDLESS_TIME: Duration = Duration::from_secs(5);
+
 /// What a run tries.
 #[derive(Clone, Copy)]
 pub(crate) enum Try<'a> {
@@ -66,7 +70,9 @@ pub(crate) struct Tally {
     /// By detector, the runs in which it has reported an error or a warning.
     pub(crate) detectors: BTreeMap<&'static str, u64>,
     /// The runs that could not finish. No count includes them.
-    set_aside: u64,
+    pub(crate) set_aside: u64,
+    /// How long a run had lasted when the time was over, if that is far longer than the others.
+    pub(crate) endless: Option<Duration>,
     /// How long a run has taken, on average. It is zero before the first.
     pub(crate) time_per_run: Duration,
     /// The runs behind that average. Those of an earlier command are not among them.
@@ -81,12 +87,12 @@ impl Tally {
     }
 
     /// Continues from the counts of an earlier command.
-    pub(super) fn continuing(Counts { any, same }: Counts) -> Tally {
-        Tally { any, same, ..Tally::default() }
+    pub(super) fn continuing(Counts { any, same, skipped }: Counts) -> Tally {
+        Tally { any, same, skipped, ..Tally::default() }
     }
 
     pub(super) fn counts(&self) -> Counts {
-        Counts { any: self.any, same: self.same }
+        Counts { any: self.any, same: self.same, skipped: self.skipped }
     }
 
     /// Returns a tally with these `counts`, for runs that repeat the recipes which have failed here.
@@ -95,8 +101,19 @@ impl Tally {
     }
 
     /// Whether so many runs could not finish that more would be no use.
-    fn is_hopeless(&self) -> bool {
+    pub(super) fn is_hopeless(&self) -> bool {
         self.set_aside > self.any.runs + MOST_SET_ASIDE
+    }
+
+    /// Whether far more of these runs were set aside than of the `old` ones. They may be just those that would fail.
+    pub(super) fn loses_more_than(&self, old: &Tally) -> bool {
+        let share = |tally: &Tally| tally.set_aside as f64 / (tally.set_aside + tally.any.runs).max(1) as f64;
+        self.set_aside >= MOST_SET_ASIDE && share(self) > 2.0 * share(old)
+    }
+
+    /// Whether the test skips itself in a greater share of these runs than of the `old` ones.
+    pub(super) fn skips_more_than(&self, old: &Tally) -> bool {
+        self.skipped * old.any.runs.max(1) > old.skipped * self.any.runs
     }
 
     fn add_time(&mut self, took: Duration) {
@@ -448,7 +465,12 @@ impl Strategy for Directing<'_> {
             lock(&self.tallies)[index].set_aside += 1;
             return Ok(());
         };
-        if done.outcome.end != End::Interrupted && !done.outcome.reports.is_empty() {
+        if done.outcome.end == End::Interrupted {
+            let tally = &mut lock(&self.tallies)[index];
+            if tally.timed_runs > 0 && done.took > ENDLESS_TIME.max(tally.time_per_run * ENDLESS_FACTOR) {
+                tally.endless = Some(done.took);
+            }
+        } else if !done.outcome.reports.is_empty() {
             let (has_failed, aim) = (done.verdict.has_failed(), &self.aims[index]);
             let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
             let proof = proof(&done, aim);
@@ -462,8 +484,9 @@ impl Strategy for Directing<'_> {
                 tally.same.add(is_same);
             }
             tally.recipes.extend(recipe.or(done.run.seed).filter(|_| has_failed));
-            tally.skipped +=
-                u64::from(done.outcome.tests.iter().any(|test| test.verdict == verdicts::Verdict::Skipped));
+            // Another subtest may always skip itself.
+            let mut own = done.outcome.tests.iter().filter(|test| aim.test().is_none_or(|name| name == test.name));
+            tally.skipped += u64::from(own.any(|test| test.verdict == verdicts::Verdict::Skipped));
             let detectors = findings.clone().filter(|it| it.severity != Severity::Info).map(|it| it.detector);
             BTreeSet::from_iter(detectors).into_iter().for_each(|it| *tally.detectors.entry(it).or_default() += 1);
             let is_plain = !has_failed && done.verdict.provocation.injected == 0;

@@ -429,6 +429,7 @@ fn a_failure_is_found_in_another_version_however_it_happens_there() {
     let has_failure = |test: FakeTest| {
         let (directory, failure) = (tempfile::tempdir().unwrap(), &evidence.known[0].saved);
         comparison(directory.path()).has_failure(&Fake::new(&[test]), failure, &Change::default()).unwrap()
+            == Some(true)
     };
     assert!(has_failure(FakeTest::new("A", |now| now.seed.map(|_| 10))));
     assert!(has_failure(FakeTest::new("A", |now| (now.paused > Duration::from_millis(5)).then_some(10))));
@@ -492,4 +493,15 @@ fn a_comparison_follows_every_failure_of_a_search() {
         Vec::from_iter(evidence.known.iter().map(|it| (it.is_gone(), it.has_recurred))),
         [(true, false), (false, true)]
     );
+}
+
+#[test]
+fn a_run_of_the_new_version_that_never_ends_is_no_fix() {
+    let (mut evidence, _) = compare(&[FakeTest::new("A", race)], &[FakeTest::new("A", passes)], &[]);
+    assert_eq!(doubt::of(&evidence), None);
+    evidence.known[0].new.set_aside = 30;
+    assert_eq!(doubt::of(&evidence), Some(FixDoubt::LostRuns));
+    evidence.known[0].new.endless = Some(TIME);
+    assert_eq!(doubt::of(&evidence), Some(FixDoubt::EndlessRun(TIME)));
+    assert!(fix::gone(&evidence).next().is_none());
 }

@@ -72,6 +72,9 @@ pub struct Aim {
     added: Vec<String>,
     /// By line, the longest wait that the old version had there. It is `None` in the old version itself.
     old_waits: Option<BTreeMap<String, u64>>,
+    /// Whether any run of the old version has reached its end.
+    #[cfg(feature = "cli")]
+    has_old_passed: bool,
     has_same_program: bool,
     has_same_tests: bool,
     /// The longest pause that a test must survive, if there is one.
@@ -119,6 +122,8 @@ impl Aim {
             nearby,
             added,
             old_waits: None,
+            #[cfg(feature = "cli")]
+            has_old_passed: false,
             has_same_program: change.has_same_program(),
             has_same_tests: !change.edits_tests(),
             pause_ns: None,
@@ -457,7 +462,7 @@ mod tests {
         let timer = |ns| seen(&[&format!(r#""kind":"timer.set","task":1,"after":{ns},"src":"a.go:2""#)]);
         let wait = Injection::from(Rule { at: Some("a.go:2".into()), duration_ns: 100, ..Rule::default() });
         let sources = |_: &str| Some(OLD.to_owned());
-        let aim = aim_at(OLD).after_waits(&Schedule::of(0, true, &[wait], &sources), &sources);
+        let aim = aim_at(OLD).after_waits(&Schedule::of(0, true, &[wait], &sources), true, &sources);
         let expired = Doubt::Timeout("a.go:2".into());
         assert!(aim.dismisses(&expired, u64::MAX, &timer(1000)) && !aim.dismisses(&expired, u64::MAX, &timer(150)));
     }

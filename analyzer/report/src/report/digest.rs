@@ -3,12 +3,14 @@
 //! The caller has written the headline. Each fact becomes a part with a priority. `room` then drops the least important
 //! parts until the rest fits, and the caller says where the whole is.
 
+mod relatives;
 mod room;
 #[cfg(test)]
 mod tests;
 
 use std::io::{self, Write};
 
+use self::relatives::Relatives;
 use self::room::{Parts, Priority};
 use super::escape::clip;
 use super::style::{Ink, Style};
@@ -87,9 +89,10 @@ impl Digest<'_> {
         if let Some(story) = self.story {
             self.add_story(&mut parts, story)?;
         }
-        self.add_consequences(&mut parts, bug, own)?;
-        if self.names_others {
-            self.add_others(&mut parts, &groups, bug)?;
+        if let Some(own) = bug.get(own) {
+            let relatives = Relatives::of(self.report, &groups, own, &bug[0]);
+            self.add_consequences(&mut parts, &relatives.consequences, has_proven_error(self.report, bug))?;
+            self.add_others(&mut parts, relatives)?;
         }
         // The advice for a proven cause covers its consequences.
         let advised = cause.filter(|it| it.severity == Severity::Error || finding::advice(note).is_none());
@@ -147,7 +150,7 @@ impl Digest<'_> {
                 (Priority::Step(distance), Priority::Quote(distance))
             };
             parts.add(Priority::LeadUp, |pen| steps.write_lead_up(pen, index))?;
-            if note.detector == TEST_FAILED && witness.text.contains(message(note)) {
+            if index == blamed && note.detector == TEST_FAILED && witness.text.contains(message(note)) {
                 // The title has the message already.
                 parts.add(step, |pen| {
                     let at = witness.src.as_deref().map(|src| format!(" at {}", clip(src, 120))).unwrap_or_default();
@@ -192,12 +195,10 @@ impl Digest<'_> {
         Ok(())
     }
 
-    /// Names what the finding at `own` in `bug` has led to. A failed test is quoted, because the reader knows its message.
-    fn add_consequences(&self, parts: &mut Parts, bug: &[Group], own: usize) -> io::Result<()> {
-        let later = bug.iter().enumerate().filter(|(index, _)| *index > 0 && *index != own);
-        let notes = later.map(|(_, group)| &self.report.findings[group.shown]);
-        let (failures, others): (Vec<_>, Vec<_>) = notes.partition(|note| note.detector == TEST_FAILED);
-        let label = if has_proven_error(self.report, bug) { "which led to" } else { "which may have led to" };
+    /// Names what the finding has led to. A failed test is quoted, because the reader knows its message.
+    fn add_consequences(&self, parts: &mut Parts, notes: &[&FindingNote], is_proven: bool) -> io::Result<()> {
+        let (failures, others): (Vec<_>, Vec<_>) = notes.iter().copied().partition(|note| note.detector == TEST_FAILED);
+        let label = if is_proven { "which led to" } else { "which may have led to" };
         let failure = failures.first().map(|note| format!("{}: {}", named(note), message(note)));
         let text = match (names(&others), failure) {
             (Some(others), Some(failure)) => format!("{label} {others}, and then {failure}"),
@@ -207,14 +208,14 @@ impl Digest<'_> {
         parts.add(Priority::Essential, |pen| pen.hanging(Ink::Plain, INDENT, WIDTH, &clip(&text, MAX_TITLE)))
     }
 
-    /// Names the errors and warnings of the run that are no part of `bug`.
-    fn add_others(&self, parts: &mut Parts, groups: &[Group], bug: &[Group]) -> io::Result<()> {
-        let outside = groups.iter().filter(|group| !bug.contains(group)).map(|it| &self.report.findings[it.shown]);
-        let (failures, mut others): (Vec<_>, Vec<_>) =
-            outside.filter(|note| note.severity != Severity::Info).partition(|note| note.detector == TEST_FAILED);
+    /// Names the other errors and warnings of the run.
+    fn add_others(&self, parts: &mut Parts, Relatives { linked, mut unlinked, .. }: Relatives<'_>) -> io::Result<()> {
+        unlinked.retain(|note| self.names_others && note.severity != Severity::Info);
+        let (failures, mut others): (Vec<_>, Vec<_>) = unlinked.into_iter().partition(|it| it.detector == TEST_FAILED);
         others.sort_by_key(|note| note.severity);
         let failure = failures.first().filter(|note| self.is_new(message(note)));
         let lines = [
+            names(&linked).map(|names| format!("also in this chain of causes: {names}")),
             failure.map(|note| format!("with no proven link to this, {}", note.title)),
             names(&others).map(|names| format!("also found in this run, with no proven link to this: {names}")),
         ];

@@ -88,7 +88,12 @@ impl<'s> Steps<'s> {
         if !have_all_recurred && self.may_go_on() {
             let mut prepared = |form: &Files| {
                 open::add_examinations(&mut pending, (&list, &listed), (versions, form), &root, &circumstances);
-                pending.clone()
+                let mut saved = pending.clone();
+                // Only the runs of the first form are kept between calls.
+                if *form != forms[0] {
+                    saved.iter_mut().for_each(|it| it.counted = None);
+                }
+                saved
             };
             old = slice::from_ref(self.examine_old(&forms, &mut prepared)?);
         }
@@ -113,7 +118,7 @@ impl<'s> Steps<'s> {
         self.look_in_old(old, &change)?;
 
         self.add_facts(&change);
-        self.advise(progress.as_ref())?;
+        self.advise(progress.as_ref().filter(|_| old[0] == forms[0] && !was_any_interrupted()))?;
         if setup.uses_list && !setup.is_patch && !was_any_interrupted() {
             open::update(&mut self.answer, versions, &root, &runnable)?;
         }
@@ -196,7 +201,8 @@ impl<'s> Steps<'s> {
                 if is_known || done.verdict.is_proved() || !self.may_go_on() { When::Never } else { When::Auto };
             let is_first = added.iter().all(|it| it.is_known != is_known);
             let values = if is_first { self.setup.values.unwrap_or(usual) } else { When::Never };
-            added.push(NewFailure::new(done, &new, values, is_known)?);
+            let describe = |_: &Comparison| NewFailure::new(done, &new, values, is_known);
+            added.push(self.comparison.timed(new.launcher.target(), describe)?);
         }
         self.answer.failures.splice(..0, added);
         Ok(())
@@ -263,7 +269,7 @@ impl<'s> Steps<'s> {
         let (target, back) = (old.launcher.target(), change.reversed());
         for failure in self.answer.failures.iter_mut().filter(|it| !it.is_known) {
             let Some(saved) = failure.saved.as_ref().filter(|_| !self.comparison.left().is_zero()) else { continue };
-            failure.is_in_old = Some(self.comparison.timed(target, |it| it.has_failure(target, saved, &back))?);
+            failure.is_in_old = self.comparison.timed(target, |it| it.has_failure(target, saved, &back))?;
             if failure.is_in_old == Some(false) {
                 break;
             }

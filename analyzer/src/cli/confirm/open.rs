@@ -72,7 +72,8 @@ pub(super) fn update(
     List::update(root, progress::STDERR, |list| {
         for number in Vec::from_iter(answer.gone().iter().filter_map(|known| known.bug)) {
             let failures = list.bugs.iter().filter(|bug| bug.number == number).flat_map(|bug| &bug.failures);
-            if failures.filter_map(|it| list.revision_of(it)).any(|it| versions.is_on_other_branch(it)) {
+            let revisions = Vec::from_iter(failures.filter_map(|it| list.revision_of(it)));
+            if !revisions.is_empty() && revisions.iter().all(|it| versions.is_on_other_branch(it)) {
                 answer.evidence.notes.push(format!("bug {number} stays open, because it was found on another branch"));
                 continue;
             }

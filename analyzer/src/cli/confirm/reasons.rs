@@ -17,6 +17,13 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
         }
         MissingTest(test) => format!("the new version does not run the test {test}"),
         SkippedTest => "the test now skips itself in some runs".into(),
+        EndlessRun(took) => format!("a run of the new version may hang: it had not ended after {} s", took.as_secs()),
+        LostRuns => {
+            "many runs of the new version cannot be simulated, and those may be the ones that would fail".into()
+        }
+        UnfinishedSuite => {
+            "the time was over before all tests of the new version had run; select fewer, or raise --for".into()
+        }
         Unchecked(gap) => format!("the runs of the new version could not check {gap}"),
         UnbuiltTests(error) => {
             format!("the new tests do not build with the old program ({error}), and the old tests did not fail")

@@ -61,7 +61,7 @@ impl Steps<'_> {
         for index in due {
             let (target, known) = (mixed.launcher.target(), &mut self.answer.evidence.known[index]);
             known.observed.fails_with_old_tests =
-                self.comparison.timed(target, |it| it.has_failure(target, &known.saved, change))?;
+                self.comparison.timed(target, |it| it.has_failure(target, &known.saved, change))? == Some(true);
         }
         Ok(())
     }

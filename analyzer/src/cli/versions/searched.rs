@@ -57,7 +57,8 @@ impl Versions {
     pub(in crate::cli) fn is_on_other_branch(&self, revision: &Revision) -> bool {
         let Ok(commit) = commit_of(&self.root, &revision.commit, "") else { return false };
         let is_ancestor = git(&self.root, ["merge-base", "--is-ancestor", &commit, "HEAD"]).is_ok();
-        let branches = || git(&self.root, ["for-each-ref", "--count=1", "--contains", &commit, "refs/heads"]);
+        let branches =
+            || git(&self.root, ["for-each-ref", "--count=1", "--contains", &commit, "refs/heads", "refs/remotes"]);
         !is_ancestor && branches().is_ok_and(|names| !names.is_empty())
     }
 

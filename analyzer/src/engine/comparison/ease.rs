@@ -21,8 +21,14 @@ use crate::runner::target::{Allowance, Target};
 use crate::runner::{Error, cache};
 
 impl Comparison {
-    /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
-    pub(crate) fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
+    /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads. Too few
+    /// runs give no answer.
+    pub(crate) fn has_failure(
+        &self,
+        other: &dyn Target,
+        failure: &Schedule,
+        change: &Change,
+    ) -> Result<Option<bool>, Error> {
         let sighting = self.look_for(other, failure, change)?;
         let observer = other.session().options.observer;
         let test = failure.failure().and_then(|it| it.test.as_deref()).unwrap_or("the tests");
@@ -34,7 +40,11 @@ impl Comparison {
             )),
             _ => {}
         }
-        Ok(sighting == Sighting::Shown)
+        Ok(match sighting {
+            Sighting::Shown => Some(true),
+            Sighting::NotShown | Sighting::NoTest => Some(false),
+            Sighting::NotRun(_) | Sighting::TooFewRuns(_) => None,
+        })
     }
 
     /// Counts how often the version that has shown `failure` has it without delays or preemptions.
@@ -88,6 +98,9 @@ impl Comparison {
             };
             let tallies = series.direct(end(), (slice::from_ref(aim), &[]), &is_enough)?;
             is_in_tally = tallies[0].same.failed > 0;
+            if let Some(why) = series.others().set_aside.first.clone().filter(|_| tallies[0].is_hopeless()) {
+                return Err(Error::Refused(why));
+            }
             if is_in_tally {
                 return Ok(());
             }
@@ -106,11 +119,11 @@ impl Comparison {
             found.failures.into_iter().for_each(|(done, _)| series.add(done));
             Ok(())
         };
-        match observer.phase("trying the failure in another version", attempt) {
+        let result = observer.phase("trying the failure in another version", attempt);
+        let runs = series.begun() - series.others().set_aside.runs;
+        match result {
             Ok(()) | Err(Error::Refused(_)) if is_in_tally || series.has_shown(aim) => Ok(Sighting::Shown),
-            Ok(()) if series.begun() < tuning::MEASURED_RUNS.min(self.most_runs as u64) => {
-                Ok(Sighting::TooFewRuns(series.begun()))
-            }
+            Ok(()) if runs < tuning::MEASURED_RUNS.min(self.most_runs as u64) => Ok(Sighting::TooFewRuns(runs)),
             Ok(()) => Ok(Sighting::NotShown),
             Err(Error::Refused(cause)) => Ok(Sighting::NotRun(cause)),
             Err(error) => Err(error),

@@ -182,8 +182,9 @@ impl Known {
     /// Notes which of its code the change edits, or the runs of the new version have not `seen`.
     pub(super) fn observe_code(&mut self, aim: &Aim, change: &Change, seen: &Seen) {
         let edited = self.edited_assertion(change);
-        let only_loses = |at: &String| change.edits_around(at).iter().all(|line| line.starts_with('-'));
-        self.observed.removes_assertion = edited.as_ref().is_some_and(only_loses);
+        // Any other assertion would be a call. `_ = got` only keeps Go's compiler quiet.
+        let gains_call = |at: &String| change.edits_around(at).iter().any(|it| it.starts_with('+') && it.contains('('));
+        self.observed.removes_assertion = edited.as_ref().is_some_and(|at| !gains_call(at));
         self.observed.edited_assertion = edited;
         self.observed.unreached_function = aim.not_reached(seen).map(str::to_owned);
         self.observed.unreached_line = aim.bypassed(seen).map(str::to_owned);

@@ -4,7 +4,7 @@ use std::mem;
 use std::time::Duration;
 
 use super::whole::run_suite;
-use super::{Comparison, Evidence, FailedRuns, Known, Paused, recurrence, share};
+use super::{Comparison, Evidence, FailedRuns, Known, recurrence, share};
 use crate::engine::campaign::Done;
 use crate::engine::series::{Series, Tally, Try};
 use crate::engine::{identity, schedules};
@@ -97,7 +97,8 @@ impl<'a> Runs<'a> {
         let sources = schedules::sources(target.session().source_root());
         let aim_at = |known: &Known| {
             let aim = comparison.aim(known, target.session(), change);
-            evidence.old_waits.iter().fold(aim, |aim, waits| aim.after_waits(waits, &sources))
+            let has_passed = known.old.any.failed < known.old.any.runs;
+            evidence.old_waits.iter().fold(aim, |aim, waits| aim.after_waits(waits, has_passed, &sources))
         };
         let aims = Vec::from_iter(evidence.known.iter().map(aim_at));
         let of_bug = |known: &Known| {
@@ -200,11 +201,12 @@ impl<'a> Runs<'a> {
         let time = self.comparison.time.mul_f64(tuning::PAUSES_SHARE) / open.len().max(1) as u32;
         for aim in open {
             let lengths = aim.lengths_of_pauses(&evidence.added_waits);
-            let Some(longest_ns) = lengths.last().copied() else { continue };
+            if lengths.is_empty() {
+                continue;
+            }
             let pause = || self.comparison.try_pauses(&self.series, aim, &lengths, target.now() + time);
-            let runs = target.session().options.observer.phase("pausing its tasks", pause)?;
-            let Paused { runs: earlier, .. } = evidence.paused;
-            evidence.paused = Paused { runs: earlier + runs, longest_ns };
+            let paused = target.session().options.observer.phase("pausing its tasks", pause)?;
+            evidence.paused.get_or_insert_default().merge(paused);
         }
         self.note_recurrences(&mut evidence.known);
         Ok(())
@@ -227,6 +229,7 @@ impl<'a> Runs<'a> {
         if !is_lab && !have_all_run && !new.session().is_interrupted() {
             let done = series.showing("running all tests", || run_suite(series, &mut evidence.notes))?;
             have_all_run = done.outcome.end != End::Interrupted;
+            evidence.is_suite_unfinished = !have_all_run;
             series.add(done);
         }
         let end = new.now() + comparison.time.mul_f64(tuning::GENERAL_SHARE);

@@ -6,7 +6,7 @@ pub(crate) struct Observations {
     pub(crate) missing_test: Option<String>,
     /// The line of its assertion, if the change edits that.
     pub(crate) edited_assertion: Option<String>,
-    /// Whether the change only takes lines from the function of that assertion.
+    /// Whether the change puts nothing in its place that could be another assertion.
     pub(crate) removes_assertion: bool,
     /// One of its functions, and one of its lines, that no run of the new version has reached.
     pub(crate) unreached_function: Option<String>,

@@ -4,7 +4,7 @@ use std::time::Duration;
 use std::{fs, mem, slice};
 
 use super::whole::run_whole;
-use super::{Comparison, Evidence, Known, share};
+use super::{Comparison, Evidence, Known, Searched, share};
 use crate::engine::identity::{self, Owner};
 use crate::engine::saved::{self, Counted, Saved};
 use crate::engine::series::{Series, Tally};
@@ -165,13 +165,14 @@ impl Comparison {
             let survey =
                 self.search((old, old.tests()?), ("survey", self.seed), until, (tuning::SURVEY_RUNS, false))?;
             if !survey.failures.is_empty() || self.most_runs as u64 <= tuning::SURVEY_RUNS.min(survey.runs) {
-                return Ok((survey.failures, survey.runs));
+                return Ok(survey);
             }
             let seed = self.seed.wrapping_add(tuning::SURVEY_RUNS);
             let more = self.search((old, old.tests()?), ("search", seed), end, (tuning::MOST_OLD_RUNS, true))?;
-            Ok::<_, Error>((more.failures, survey.runs + more.runs))
+            Ok::<_, Error>(Searched { runs: survey.runs + more.runs, ..more })
         };
-        let (failures, runs) = session.options.observer.phase("searching the old version", search)?;
+        let Searched { failures, runs, unfinished } =
+            session.options.observer.phase("searching the old version", search)?;
         evidence.old_runs = runs;
         let (simulated, real): (Vec<_>, Vec<_>) = failures.into_iter().partition(|(done, _)| done.run.seed.is_some());
         let mut found = Vec::new();
@@ -186,7 +187,9 @@ impl Comparison {
         // A failure in real time cannot be replayed.
         real.into_iter().filter(|_| found.is_empty()).for_each(|(done, _)| series.add(done));
         evidence.saved = found;
-        if series.failures().is_empty() && !session.is_interrupted() {
+        // If the search has not finished each test, one run of all would take longer than the search may.
+        let is_short = unfinished.is_empty() || runs == 0;
+        if series.failures().is_empty() && is_short && !session.is_interrupted() {
             // The tests may fail only when all of them run, or may not be recorded.
             let whole = run_whole(&series)?;
             if whole.outcome.reports.is_empty() && whole.outcome.end != End::Interrupted {

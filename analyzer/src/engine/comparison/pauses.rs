@@ -2,29 +2,30 @@
 //!
 //! A long pause can break a test in many other ways, so only the known failure counts here.
 
+use std::sync::Mutex;
 use std::time::Duration;
 use std::{fs, mem, slice};
 
-use super::Comparison;
+use super::{Comparison, Paused};
 use crate::engine::campaign::{Campaign, Done, Next, Strategy};
 use crate::engine::series::{Series, Try};
 use crate::explore::aim::Aim;
 use crate::explore::search::Search;
 use crate::explore::tuning::confirm as tuning;
 use crate::parallel::lock;
+use crate::runner::supervisor::End;
 use crate::runner::target::Allowance;
 use crate::runner::{Error, cache};
 
 impl Comparison {
-    /// Adds the failure of `aim` to `series` if a pause of one of these `lengths` in ns brings it back. Returns the
-    /// number of runs.
+    /// Adds the failure of `aim` to `series` if a pause of one of these `lengths` in ns brings it back.
     pub(super) fn try_pauses(
         &self,
         series: &Series<'_>,
         aim: &Aim,
         lengths: &[u64],
         until: Duration,
-    ) -> Result<u64, Error> {
+    ) -> Result<Paused, Error> {
         let provoker = self.provoker(series.target, slice::from_ref(aim)).ignoring_others().assuming_flaky();
         let name = format!("pauses-{}", cache::key(format!("{:?}", aim.failure)));
         // A test that polls during a long pause could take all the time, and fill the disk.
@@ -36,8 +37,9 @@ impl Comparison {
 
         let search = series.provoker.search();
         let most_runs = self.most_runs.min(tuning::PAUSES_PER_LINE * search.lines_to_hold());
-        let pauses = Pauses { series: &paused, aim, search: &search, lengths, most_runs };
+        let pauses = Pauses { series: &paused, aim, search: &search, lengths, most_runs, results: Mutex::default() };
         Campaign::new(series.target).workers(workers).until(until).run(&pauses, &|| {})?;
+        let results = *lock(&pauses.results);
         drop(search);
 
         for (_, folder) in &paused.others().excused {
@@ -46,7 +48,7 @@ impl Comparison {
         for done in mem::take(&mut *paused.failures()) {
             series.add(done);
         }
-        Ok(paused.begun())
+        Ok(results)
     }
 }
 
@@ -59,23 +61,33 @@ struct Pauses<'a> {
     search: &'a Search,
     lengths: &'a [u64],
     most_runs: usize,
+    results: Mutex<Paused>,
 }
 
 impl Strategy for Pauses<'_> {
-    type Key = ();
+    /// The length of the pause.
+    type Key = u64;
 
-    fn next(&self, turn: usize) -> Result<Next<()>, Error> {
+    fn next(&self, turn: usize) -> Result<Next<u64>, Error> {
         let is_due = turn < self.most_runs && self.series.failures().is_empty();
         let Some(ns) = self.lengths.iter().cycle().nth(turn).filter(|_| is_due) else { return Ok(Next::End) };
         let plan = self.search.plan_holding(self.aim, self.series.next_seed(), *ns);
-        Ok(Next::Run((), self.series.job(Try::Fresh(self.aim, &plan)).into()))
+        Ok(Next::Run(*ns, self.series.job(Try::Fresh(self.aim, &plan)).into()))
     }
 
-    fn finished(&self, (): (), done: Result<Done, Error>) -> Result<(), Error> {
-        match done {
+    fn finished(&self, ns: u64, done: Result<Done, Error>) -> Result<(), Error> {
+        let done = match done {
             // The pause has led the test to something that cannot be simulated.
-            Err(Error::Refused(_)) => Ok(()),
-            done => done.map(|done| self.series.add(done)),
+            Err(Error::Refused(_)) => return Ok(()),
+            done => done?,
+        };
+        let provocation = &done.verdict.provocation;
+        if provocation.excused.is_some() {
+            lock(&self.results).excused += 1;
+        } else if done.outcome.end == End::Status(0) && provocation.injected > 0 {
+            lock(&self.results).merge(Paused { passed: 1, excused: 0, longest_ns: ns });
         }
+        self.series.add(done);
+        Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! Keeps the runs of a comparison that had too few, so that the next one continues from there.
 //!
-//! The name of the file is a key of the command, its environment and both versions, so no other comparison reads it.
+//! The file has a key of the command, its environment and both versions, so no other comparison reads it.
 
 use std::fs;
 use std::path::PathBuf;
@@ -45,8 +45,7 @@ impl Progress {
     ///
     /// A file that is missing or damaged only costs those runs again.
     pub(crate) fn add_to(&self, saved: &mut Vec<Saved>) {
-        let stored = fs::read(&self.file).ok().and_then(|bytes| serde_json::from_slice::<Stored>(&bytes).ok());
-        let Some(stored) = stored.filter(|stored| stored.subject == self.subject) else { return };
+        let Some(stored) = self.read() else { return };
         let mut earlier = Vec::new();
         for Failure { schedule, origin, bug, examination, counted } in stored.failures {
             let Ok(schedule) = Schedule::parse(&schedule) else { continue };
@@ -72,7 +71,15 @@ impl Progress {
     }
 
     pub(crate) fn forget(&self) {
-        let _ = fs::remove_file(&self.file);
+        if self.read().is_some() {
+            let _ = fs::remove_file(&self.file);
+        }
+    }
+
+    /// Returns what is stored, if it is about the same subject.
+    fn read(&self) -> Option<Stored> {
+        let stored = serde_json::from_slice::<Stored>(&fs::read(&self.file).ok()?).ok()?;
+        (stored.subject == self.subject).then_some(stored)
     }
 }
 

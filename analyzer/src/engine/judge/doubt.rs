@@ -1,5 +1,7 @@
 //! Decides why passing runs of a new version do not show a fix, from what a comparison has observed.
 
+use std::time::Duration;
+
 use crate::engine::comparison::{Evidence, Known, Races};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +21,12 @@ pub(crate) enum FixDoubt<'a> {
     Unchecked(&'a str),
     /// The runs place the bug in the program, and only a change to the tests has removed it.
     StillInProgram,
+    /// A run was still going on after this long, when the time was over.
+    EndlessRun(Duration),
+    /// Far more runs cannot be simulated than in the old version.
+    LostRuns,
+    /// The time was over before the other tests of the command had finished once.
+    UnfinishedSuite,
     DataRace(&'a str),
     /// Another failure has recurred, which may have the same cause.
     OtherSymptom,
@@ -31,7 +39,8 @@ pub(crate) enum FixDoubt<'a> {
 pub(crate) fn of(evidence: &Evidence) -> Option<FixDoubt<'_>> {
     if !evidence.known.is_empty() {
         // The fix of one bug does not excuse silencing the test of another.
-        return evidence.known.iter().find_map(|known| about(known, evidence));
+        let about_one = evidence.known.iter().find_map(|known| about(known, evidence));
+        return about_one.or(evidence.is_suite_unfinished.then_some(FixDoubt::UnfinishedSuite));
     }
     Some(match (&evidence.unbuilt_tests, &evidence.unrecorded) {
         _ if evidence.are_versions_equal => FixDoubt::EqualVersions,
@@ -50,8 +59,14 @@ pub(crate) fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoub
     if let Some(test) = &seen.missing_test {
         return Some(FixDoubt::MissingTest(test));
     }
-    if known.new.skipped > 0 && known.old.skipped == 0 {
+    if known.new.skips_more_than(&known.old) {
         return Some(FixDoubt::SkippedTest);
+    }
+    if let Some(took) = known.new.endless {
+        return Some(FixDoubt::EndlessRun(took));
+    }
+    if known.new.loses_more_than(&known.old) {
+        return Some(FixDoubt::LostRuns);
     }
     if let Some(gap) = &seen.unchecked {
         return Some(FixDoubt::Unchecked(gap));

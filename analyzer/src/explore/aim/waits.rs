@@ -27,10 +27,10 @@ pub(crate) struct AddedWait {
 
 impl Aim {
     /// Adds the waits of the old version, as a schedule with a delay of that length at each of their lines.
-    pub(crate) fn after_waits(self, waits: &Schedule, sources: Sources<'_>) -> Aim {
+    pub(crate) fn after_waits(self, waits: &Schedule, has_old_passed: bool, sources: Sources<'_>) -> Aim {
         let moved = Aim::new(waits, sources, &Change::default()).exact().into_iter();
         let waits = BTreeMap::from_iter(moved.filter_map(|it| Some((it.rule.at?, it.rule.duration_ns))));
-        Aim { old_waits: Some(waits), ..self }
+        Aim { old_waits: Some(waits), has_old_passed, ..self }
     }
 
     /// Returns the waits that the runs have `seen`, and that the change has added to the program or made longer.
@@ -51,7 +51,9 @@ impl Aim {
         if self.entries.iter().any(|entry| entry.injection.is_pause()) {
             return 0;
         }
-        let longest_ns = waits.iter().map(|wait| wait.ns).max().unwrap_or(0);
+        // An old version that always fails may only have ended before it got to a wait.
+        let is_surely_added = |wait: &&AddedWait| wait.is_edited || wait.before_ns.is_some() || self.has_old_passed;
+        let longest_ns = waits.iter().filter(is_surely_added).map(|wait| wait.ns).max().unwrap_or(0);
         // A scenario goes on while a task is paused, and would end without it.
         let is_scenario = self.entries.iter().any(|entry| entry.injection.is_step());
         let limit_ns = if is_scenario { LONGEST_HOLD_NS } else { MAX_PAUSE_NS };

@@ -1,7 +1,7 @@
 //! Digests of small traces, with and without enough room.
 
 use super::{Digest, LeftOut};
-use crate::report::{self, Options, Report, Style};
+use crate::report::{self, FindingNote, Options, Report, Style};
 use crate::testing::trace_from_jsonl;
 
 const DOUBLE_VOTE: &str = r#"
@@ -68,4 +68,20 @@ fn peers_of_several_groups_have_the_name_of_their_group() {
     assert!(text.contains("peer 2 votes") && !text.contains("group"), "{text}");
     let (text, _) = digest(&check(&format!("{one_group}\n{}", vote(3, 101, 0))), "double-vote", "", 30);
     assert!(text.contains("peer 2 of group 100 votes"), "{text}");
+}
+
+#[test]
+fn a_cause_is_never_listed_as_a_consequence_or_as_unlinked() {
+    let mut report = check(DOUBLE_VOTE);
+    let vote = report.findings.iter().find(|it| it.detector == "double-vote").expect("a double vote").clone();
+    let chain = ["double-vote", "two-leaders-in-term", "log-divergence", "apply-divergence"];
+    let link = |(index, detector): (usize, &'static str)| {
+        let caused_by = Vec::from_iter(index.checked_sub(1).map(|cause| chain[cause].to_owned()));
+        FindingNote { id: detector.into(), detector, caused_by, ..vote.clone() }
+    };
+    report.findings = chain.into_iter().enumerate().map(link).collect();
+    let (text, _) = digest(&report, "log-divergence", "", 30);
+    assert!(text.contains("which led to apply-divergence at a.go:2\n"), "{text}");
+    assert!(text.contains("chain of causes: double-vote at a.go:2 and two-leaders-in-term"), "{text}");
+    assert!(!text.contains("no proven link"), "{text}");
 }

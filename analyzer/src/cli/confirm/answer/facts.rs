@@ -15,9 +15,8 @@ pub(super) fn of(evidence: &Evidence) -> Vec<String> {
         if waits.len() > MAX_WAITS {
             *last += &format!(", and there are {} more such waits", waits.len() - MAX_WAITS);
         }
-        let Paused { runs, longest_ns } = evidence.paused;
-        if runs > 0 && evidence.known.iter().all(|known| !known.has_recurred) {
-            *last += &format!("\n{runs} runs with pauses of up to {} did not bring the failure back", time(longest_ns));
+        if let Some(paused) = evidence.paused.filter(|_| evidence.known.iter().all(|known| !known.has_recurred)) {
+            *last += &format!("\n{}", results_of(paused));
         }
     }
     for (version, lost) in ["old", "new"].into_iter().zip(&evidence.set_aside) {
@@ -36,4 +35,15 @@ fn describe(AddedWait { at, ns, before_ns, is_edited }: &AddedWait) -> String {
         None if *is_edited => format!("the change adds a wait of {now} at {at}"),
         None => format!("the new version waits for {now} at {at}, which no run of the old version did"),
     }
+}
+
+fn results_of(Paused { passed, excused, longest_ns }: Paused) -> String {
+    let mut text = match passed {
+        0 => "no run with a longer pause has passed, so the wait may only hide the failure".to_owned(),
+        _ => format!("the test passed in {passed} runs with pauses of up to {}", time(longest_ns)),
+    };
+    if excused > 0 {
+        text += &format!("; {excused} failed, but their pauses may have used up the test's own time");
+    }
+    text
 }
