@@ -163,6 +163,10 @@ impl Digest<'_> {
             // The blamed line is quoted at the blamed step, which is never dropped.
             let quoted = Vec::from_iter((0..index).chain([blamed]).filter(|_| index != blamed));
             parts.add(quote, |pen| steps.write_quote(pen, index, &quoted))?;
+            // Only at the blamed step may the bug be in a function that the line calls.
+            if index == blamed || self.room == usize::MAX {
+                parts.add(quote, |pen| steps.write_calls(pen, index, &quoted))?;
+            }
         }
         Ok(())
     }
@@ -176,7 +180,7 @@ impl Digest<'_> {
         match request {
             Some(request) => line(parts, Priority::Essential, Ink::Strong, request)?,
             None if story.places.is_empty() => {}
-            None => line(parts, Priority::Step(0), Ink::Strong, "the statements that led to it, latest first:")?,
+            None => line(parts, Priority::Step(0), Ink::Strong, "the statements that led to it:")?,
         }
         add_places(parts, story.places.iter().map(|place| (place.rank, place)))?;
         if let Some(health) = &story.raft {

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use peerscope_report::report::digest::{Digest, LeftOut};
 
 use super::causes::Bug;
-use super::headline::{counts, headline, is_named_by_finding, is_named_by_request, plural, title};
+use super::headline::{counts, is_named_by_finding, is_named_by_request, plural, title, with_cause};
 use super::names::Names;
 use super::summary::{Found, Kept, Test};
 use crate::cli::output;
@@ -50,7 +50,7 @@ impl<'e> Entry<'e> {
     }
 
     pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        let headline = headline(self.test, self.run);
+        let headline = with_cause(self.test, self.run);
         let mut digest = self.digest(&headline);
 
         let mut top = Vec::new();
@@ -161,15 +161,19 @@ impl<'e> Entry<'e> {
     }
 
     fn write_left_out(&self, out: &mut dyn Write, LeftOut { steps, statements }: LeftOut) -> io::Result<()> {
-        let (what, command) = match (steps as u64, statements as u64) {
-            (0, 0) => return Ok(()),
-            (0, statements) => (plural(statements, "more statement"), "why"),
-            (steps, 0) => (plural(steps, "more step"), "check"),
-            (steps, statements) => (plural(steps + statements, "more step"), "check"),
-        };
+        let folder = quoted(&self.run.folder);
+        let mut parts = Vec::new();
+        for (count, noun, command) in [(steps, "more step", "check"), (statements, "more statement", "why")] {
+            if count > 0 {
+                parts.push(format!("{}: peerscope {command} {folder}", plural(count as u64, noun)));
+            }
+        }
         match self.listed_number() {
-            Some(number) => writeln!(out, "  {what}: peerscope bugs {number}"),
-            None => writeln!(out, "  {what}: peerscope {command} {}", quoted(&self.run.folder)),
+            _ if parts.is_empty() => Ok(()),
+            Some(number) => {
+                writeln!(out, "  {}: peerscope bugs {number}", plural((steps + statements) as u64, "more step"))
+            }
+            None => writeln!(out, "  {}", parts.join("; ")),
         }
     }
 

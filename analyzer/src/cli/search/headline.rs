@@ -114,9 +114,10 @@ pub(super) fn title(run: &Kept) -> String {
     Escaped(clip(title.unwrap_or_default(), 200)).to_string()
 }
 
-/// The same as [`headline`], for a list, where no further line can name the finding.
-pub(super) fn in_list(test: &Test, run: &Kept) -> String {
+/// The same as [`headline`], with the finding if that does not name a cause.
+pub(super) fn with_cause(test: &Test, run: &Kept) -> String {
     let is_named = is_named_by_finding(test, run)
+        || run.verdict.lost_write().is_some()
         || run.verdict.deciding.is_some()
         || run.verdict.provocation.endless_wait.is_some()
         || run.request.is_some()

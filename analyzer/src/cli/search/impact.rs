@@ -61,8 +61,11 @@ impl Impact {
 /// Says what a bug of this `group` does to a run of `test` to which Peerscope has added no fault.
 fn seen_in(test: &Test, group: Group) -> String {
     match group {
-        Group::FailsTest => format!("It makes {} fail even if Peerscope adds no faults.", test.id),
-        _ => format!("It happens in {} even if Peerscope adds no faults, but has not made that test fail.", test.id),
+        Group::FailsTest => format!("It appears in failed runs of {}, even if Peerscope adds no faults.", test.id),
+        _ => format!(
+            "It appears in {} even if Peerscope adds no faults, but no test has failed because of it so far.",
+            test.id
+        ),
     }
 }
 

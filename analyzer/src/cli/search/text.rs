@@ -167,7 +167,7 @@ impl<'s> Report<'s> {
             same[0].group().iter().try_for_each(|group| writeln!(out, "{}:", group.heading()))?;
             for bug in same {
                 let (test, found) = bug.first();
-                let line = headline::in_list(test, &found.run);
+                let line = headline::with_cause(test, &found.run);
                 let (line, tests) = match (&bug.impact, bug.tests().len() - 1) {
                     // The heading and the count say more than the frequency in its clearest test.
                     (Some(impact), _) if impact.group != Group::NeedsFaults => {

@@ -98,6 +98,7 @@ fn witnesses(
             steps.write_lead_up(pen, index)?;
             steps.write_step(pen, index)?;
             steps.write_quote(pen, index, &written)?;
+            steps.write_calls(pen, index, &written)?;
             written.push(index);
         } else if index == omitted.start {
             let margin = steps.margin;

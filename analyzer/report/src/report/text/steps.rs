@@ -85,18 +85,21 @@ impl<'r> Steps<'r> {
         Ok(())
     }
 
-    /// Quotes the line of the witness at `index`, and the innermost line that it called. What one of the `earlier`
-    /// witnesses has quoted is not repeated.
+    /// Quotes the line of the witness at `index`, unless one of the `earlier` witnesses has quoted it.
     pub(crate) fn write_quote(&self, pen: &mut Pen<'_>, index: usize, earlier: &[usize]) -> io::Result<()> {
         let witness = &self.witnesses[index];
-        let Some(src) = &witness.src else { return Ok(()) };
-        let at_same_line = || earlier.iter().map(|it| &self.witnesses[*it]).filter(|it| it.src == witness.src);
-        if at_same_line().next().is_none() {
-            self.write_excerpt(pen, witness.excerpt.as_deref())?;
-        }
+        let is_quoted = earlier.iter().any(|it| self.witnesses[*it].src == witness.src);
+        if is_quoted { Ok(()) } else { self.write_excerpt(pen, witness.excerpt.as_deref()) }
+    }
 
-        let Some(((innermost, excerpt), between)) = witness.via.split_last() else { return Ok(()) };
-        if at_same_line().any(|it| it.via == witness.via) {
+    /// The same for the lines that it has called. They fold into one, and only the innermost is quoted.
+    pub(crate) fn write_calls(&self, pen: &mut Pen<'_>, index: usize, earlier: &[usize]) -> io::Result<()> {
+        let witness = &self.witnesses[index];
+        let (Some(src), Some(((innermost, excerpt), between))) = (&witness.src, witness.via.split_last()) else {
+            return Ok(());
+        };
+        let is_same = |other: &WitnessNote| other.src == witness.src && other.via == witness.via;
+        if earlier.iter().any(|it| is_same(&self.witnesses[*it])) {
             return Ok(());
         }
         let callers = between.iter().rev().map(|(caller, _)| caller).chain([src]);
