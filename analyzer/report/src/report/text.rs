@@ -301,10 +301,10 @@ mod tests {
     #[test]
     fn simulated_times_are_shown_where_events_have_them() {
         let mut report = super::Report::default();
-        assert_eq!(finding::stamp(&report, 1_000_000, Some(7_000_000)), "1.000 ms");
+        assert_eq!(steps::stamp(&report, 1_000_000, Some(7_000_000)), "1.000 ms");
         report.simulated = true;
-        assert_eq!(finding::stamp(&report, 1_000_000, Some(7_000_000)), "7.000 ms");
-        assert_eq!(finding::stamp(&report, 1_000_000, None), "no sim");
+        assert_eq!(steps::stamp(&report, 1_000_000, Some(7_000_000)), "7.000 ms");
+        assert_eq!(steps::stamp(&report, 1_000_000, None), "no sim");
     }
 
     use super::*;
