@@ -42,8 +42,6 @@ pub mod shrink;
 mod source;
 pub mod steering;
 mod test_code;
-#[cfg(feature = "cli")]
-pub(crate) mod test_timers;
 mod tokens;
 #[cfg(feature = "cli")]
 pub(crate) mod tuning;

@@ -7,8 +7,6 @@
 mod build;
 pub mod ci;
 pub mod custom;
-#[doc(hidden, alias = "internal")]
-pub mod digest;
 #[doc(hidden)]
 pub mod escape;
 pub(crate) mod excerpt;
@@ -59,6 +57,8 @@ pub use self::ci::Invocation;
 pub use self::groups::Group;
 pub use self::json::write as write_json;
 pub use self::style::Style;
+#[doc(hidden, alias = "internal")]
+pub use self::text::digest;
 #[doc(hidden)]
 pub use crate::text::duration;
 

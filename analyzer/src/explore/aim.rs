@@ -8,6 +8,8 @@
 mod forced;
 mod seen;
 #[cfg(feature = "cli")]
+pub(crate) mod test_timers;
+#[cfg(feature = "cli")]
 mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};

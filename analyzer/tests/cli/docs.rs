@@ -141,8 +141,14 @@ fn settings_features_and_header_keys_are_documented() {
 #[test]
 fn json_keys_are_documented() {
     // These write private files, in the cache or beside a run's trace.
-    let private =
-        ["engine/bugs.rs", "engine/saved.rs", "simulation/earlier.rs", "simulation/recipe.rs", "executions/files.rs"];
+    let private = [
+        "engine/bugs.rs",
+        "engine/saved.rs",
+        "comparison/progress.rs",
+        "simulation/earlier.rs",
+        "simulation/recipe.rs",
+        "executions/files.rs",
+    ];
     let source: String =
         files(&["analyzer/src", "analyzer/trace/src", "analyzer/detect/src", "analyzer/report/src"], "rs")
             .iter()

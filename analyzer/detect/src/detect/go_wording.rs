@@ -2,9 +2,12 @@
 //!
 //! The default advice mentions Rust macros and adapters. Go programs are instrumented automatically and have neither.
 
+use peerscope_format::vocabulary::Kind;
+
 use super::finding::Outcome;
 use crate::model::{Source, Trace};
 
+const FIELD_NAMES: &str = "name the fields of the RPC arguments and replies as in Figure 2";
 const MAPPING: &str = "run `peerscope test --print-mapping`, and name the missing fields under [go] in peerscope.toml";
 
 pub(super) fn apply(trace: &Trace, outcome: &mut Outcome) {
@@ -16,9 +19,14 @@ pub(super) fn apply(trace: &Trace, outcome: &mut Outcome) {
             gap.why = "some peers change no recorded Raft state in the goroutine that receives a reply".into();
             gap.advice = "";
         } else if gap.advice.contains("adapter") {
-            gap.advice = "name the fields of the RPC arguments and replies as in Figure 2";
+            gap.advice = if has_rpcs_with_fields(trace) { FIELD_NAMES } else { "" };
         } else if gap.advice.contains('!') {
             gap.advice = MAPPING;
         }
     }
+}
+
+/// The body of an HTTP request is not recorded, so no name of a field would help there.
+fn has_rpcs_with_fields(trace: &Trace) -> bool {
+    trace.events_of(&[Kind::RpcSend]).any(|send| send.field("protocol") != Some("http"))
 }

@@ -2,6 +2,7 @@
 //! then what could not be checked.
 
 pub(crate) mod coverage;
+pub mod digest;
 pub(crate) mod finding;
 mod lanes;
 pub(crate) mod steps;

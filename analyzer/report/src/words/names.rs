@@ -36,9 +36,9 @@ pub fn name(text: &str) -> String {
     safe(text, MAX_NAME)
 }
 
-/// `peer 0`, with its group if that is needed to tell it from others.
+/// `peer 0`.
 pub fn peer(trace: &Trace, peer: PeerId) -> String {
-    safe(&crate::describe::Words(trace).peer(peer), "peer ".len() + MAX_NAME)
+    format!("peer {}", name(&trace.peers().name(peer)))
 }
 
 /// The peer that a field of `event` names; its bare id if the trace knows no such peer.

@@ -14,6 +14,7 @@ use crate::explore::{code_at, is_test_code};
 use crate::report::twin::{CauseKind, Operation};
 use crate::runner::cache;
 use crate::runner::target::TestId;
+use crate::vocabulary::Kind;
 
 /// The failures that have one cause.
 pub(super) struct Bug<'s> {
@@ -100,12 +101,17 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let is_cycle = |detector| matches!(detector, "deadlock-cycle" | "stuck-task" | "data-race");
         let cycle = finding.filter(|it| is_cycle(it.detector) && it.src().is_some());
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
+        // A task that waits for a notification forever is one bug, whether or not another task then waits for it.
+        let waits = finding.filter(|it| it.detector == "deadlock-cycle").into_iter().flat_map(|it| &it.witnesses);
+        let waits = waits.filter(|witness| witness.kind == Kind::CondWait.name());
+        let waits = waits.filter_map(|witness| witness.src.clone().map(Key::Finding));
         // A search of the whole test would also keep one failure for each assertion.
         let whole = test.id.parent().filter(|it| it.name.is_some()).map(|it| Key::Test(it, verdict.cause()));
         let all = [delivery, wrong_read, cycle, whole]
             .into_iter()
             .flatten()
             .chain(own_rule)
+            .chain(waits)
             .chain(keys(&test.id, verdict, &sources));
         all.map(|key| key.within(&test.id))
     });

@@ -114,13 +114,18 @@ impl<'e> Entry<'e> {
     fn write_tests(&self, out: &mut dyn Write, headline: &str) -> io::Result<()> {
         let most = if self.detail == Detail::Whole { usize::MAX } else { MAX_TESTS };
         let mut named = vec![headline.to_owned()];
+        let mut previous = None;
         for (test, found) in self.bug.failures.iter().take(most) {
+            let cause = found.run.verdict.cause();
+            if previous.replace(&test.id) == Some(&test.id) {
+                writeln!(out, "  it also shows there as {}", Escaped(cause))?;
+                continue;
+            }
             write!(out, "  {}", self.names.of(&test.id))?;
             let counts = counts(test, found);
             if !headline.starts_with(&counts) {
                 write!(out, " ({counts})")?;
             }
-            let cause = found.run.verdict.cause();
             // What follows from a lost write is among its consequences.
             let is_consequence = found.run.verdict.lost_write().is_some();
             if !is_consequence && !named.iter().any(|text| text.contains(&cause)) {

@@ -62,10 +62,7 @@ impl Impact {
 fn seen_in(test: &Test, group: Group) -> String {
     match group {
         Group::FailsTest => format!("It appears in failed runs of {}, even if Peerscope adds no faults.", test.id),
-        _ => format!(
-            "It appears in {} even if Peerscope adds no faults, but no test has failed because of it so far.",
-            test.id
-        ),
+        _ => format!("It breaks a rule in {}, even if Peerscope adds no faults.", test.id),
     }
 }
 

@@ -157,7 +157,7 @@ fn a_failure_of_a_course_test_comes_before_one_that_needs_our_faults() {
     target.mishap = Some((0, Mishap::BreaksRuleAndHangs));
     let (_, text) = search_as(&target, Duration::from_secs(30), true);
     let first = r"This is bug 1\. It appears in failed runs of TestB";
-    let second = r"two-leaders.*This is bug 2\. It appears in TestC .* but no test has failed";
+    let second = r"two-leaders.*This is bug 2\. It breaks a rule in TestC";
     let third = r"TestA .*This is bug 3\. So far, it has happened only with faults";
     assert!(regex::Regex::new(&format!("(?s){first}.*{second}.*{third}")).unwrap().is_match(&text), "{text}");
     assert!(text.contains("Without added faults, 1 of 3 course tests failed: TestB in "), "{text}");

@@ -194,6 +194,8 @@ impl<'a> Runs<'a> {
         let sources = schedules::sources(target.session().source_root());
         let Some(any) = self.aims.first() else { return Ok(()) };
         evidence.added_waits = any.waits_of_change(self.series.provoker.search().seen(), &sources);
+        // A lab that gets further than before reaches its own timers, such as that of the next election.
+        evidence.added_waits.retain(|wait| !self.is_lab || wait.is_edited || wait.before_ns.is_some());
 
         let is_open = |known: &Known| !known.has_recurred && known.observed.missing_test.is_none();
         let open = evidence.known.iter().zip(&self.aims).filter(|(known, aim)| is_open(known) && aim.is_simulated);

@@ -3,6 +3,7 @@
 pub mod busy_wait;
 pub mod channel_misuse;
 pub mod channel_without_partner;
+pub(crate) mod late_waits;
 pub(crate) mod looks;
 pub mod lost_wakeup;
 pub mod notify_one_strands_waiters;

@@ -2,6 +2,7 @@
 
 use super::lanes::{Owner, task_name};
 use super::roughly;
+use crate::describe::Words;
 use crate::describe::constants::named_fields;
 use crate::facts::Facts;
 use crate::model::Event;
@@ -25,6 +26,7 @@ pub(super) fn sentence(facts: &Facts<'_>, event: Event<'_>, owner: Owner) -> Str
             format!("{} of {}", task_name(trace, task), names::peer(trace, peer))
         }
         (Owner::Task(task), _) => task_name(trace, task),
+        (Owner::Peer(peer), _) => safe(&Words(trace).peer(peer), MAX_QUOTE),
         _ => owner.name(trace),
     };
     let method = method(facts, event);

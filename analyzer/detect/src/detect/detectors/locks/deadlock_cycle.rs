@@ -9,7 +9,7 @@ use rustc_hash::FxHashSet;
 use crate::describe::Words;
 use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, finish, hold};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::detectors::signaling::lost_wakeup;
+use crate::detect::detectors::signaling::late_waits;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Cycle, Facts, Wait, WaitOn};
@@ -62,7 +62,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         !matches!(wait.on, WaitOn::Lock(_) | WaitOn::Semaphore(_) | WaitOn::Poll) && !unpolled.contains(&wait.task)
     };
     let knots = causes.knots.iter().filter(|knot| knot.len() > 1 && knot.iter().all(is_plain));
-    let (lost, knots): (Vec<_>, Vec<_>) = knots.partition(|knot| lost_wakeup::explains(facts, knot));
+    let (lost, knots): (Vec<_>, Vec<_>) = knots.partition(|knot| late_waits::explain(facts, knot));
     outcome.findings.extend(knots.into_iter().map(|knot| over_channels(facts, knot)));
     outcome.told_elsewhere = !lost.is_empty() || facts.wait_graph().cycles().iter().any(chains::blocks_polls);
     outcome

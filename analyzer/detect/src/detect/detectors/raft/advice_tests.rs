@@ -1,6 +1,5 @@
 //! Tests that a piece of advice appears if the trace shows its premise, and that the same detector is silent otherwise.
 
-use super::liveness::{silent_peer, slow_operations};
 use crate::test_support::fixture::{END, detect_all};
 use crate::testing::trace_from_jsonl;
 
@@ -43,14 +42,16 @@ fn a_reply_to_a_request_of_an_earlier_term() {
 #[test]
 fn a_sender_that_waits_for_a_reply() {
     let connect = r#"{"ts":1000001000,"#;
-    let events = events_of(silent_peer::DETECTOR.explain.trace).replace(connect, &format!("?\n{connect}"));
+    let events =
+        events_of(include_str!("liveness/examples/silent_peer.txt")).replace(connect, &format!("?\n{connect}"));
     let ends = r#"{"ts":3000,"peer":0,"task":2,"kind":"task.end","how":"ok"}"#;
     check("silent-peer", &events, &[("", "a task of its own"), (ends, "")]);
 }
 
 #[test]
 fn a_step_that_follows_a_sleep() {
-    let events = events_of(slow_operations::DETECTOR.explain.trace).replace(r#""kind":"sleep""#, r#""kind":"?""#);
+    let events =
+        events_of(include_str!("liveness/examples/slow_operations.txt")).replace(r#""kind":"sleep""#, r#""kind":"?""#);
     check("slow-operations", &events, &[("sleep", "wake the task"), ("log", "")]);
 }
 

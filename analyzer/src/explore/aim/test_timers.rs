@@ -5,10 +5,10 @@ use std::ops::Range;
 
 use peerscope_format::vocabulary::Kind;
 
-use super::fairness::{end_of, is_failure};
-use super::plan::delay_events;
-use super::source::Sources;
-use super::test_code::is_test_code;
+use crate::explore::fairness::{end_of, is_failure};
+use crate::explore::plan::delay_events;
+use crate::explore::source::Sources;
+use crate::explore::test_code::is_test_code;
 use crate::model::{Event, Trace};
 
 /// Whether tasks were paused for more than half of a wait of the test that has ended before the test failed.

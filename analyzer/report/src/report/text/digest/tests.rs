@@ -8,7 +8,7 @@ const DOUBLE_VOTE: &str = r#"
     {"ts":1,"test":"t","kind":"test.begin","name":"t"}
     {"ts":2,"test":"t","peer":2,"term":3,"kind":"vote","for":0,"src":"a.go:1"}
     {"ts":3,"test":"t","peer":2,"term":3,"kind":"vote","for":1,"src":"a.go:2"}
-    {"ts":4,"test":"t","kind":"test.end","ok":false,"msg":"the file is missing","src":"a_test.go:9"}
+    {"ts":4,"test":"t","kind":"test.end","verdict":"fail","why":"the file is missing","src":"a_test.go:9"}
     {"ts":5,"kind":"process.end","how":"exit 1"}
 "#;
 

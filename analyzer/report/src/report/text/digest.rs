@@ -12,13 +12,13 @@ use std::io::{self, Write};
 
 use self::relatives::Relatives;
 use self::room::{Parts, Priority};
-use super::escape::clip;
-use super::style::{Ink, Style};
-use super::text::steps::{EventNumbers, Steps, stamp};
-use super::text::{MAX_TITLE, WIDTH, finding, has_proven_error};
-use super::values::{Place, Story, is_symptom};
-use super::{FindingNote, Group, Report};
+use super::steps::{EventNumbers, Steps, stamp};
+use super::{MAX_TITLE, WIDTH, finding, has_proven_error};
 use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::report::escape::clip;
+use crate::report::style::{Ink, Style};
+use crate::report::values::{Place, Story, is_symptom};
+use crate::report::{FindingNote, Group, Report};
 use crate::text::enumerate;
 
 const INDENT: usize = 2;
@@ -180,7 +180,7 @@ impl Digest<'_> {
         match request {
             Some(request) => line(parts, Priority::Essential, Ink::Strong, request)?,
             None if story.places.is_empty() => {}
-            None => line(parts, Priority::Step(0), Ink::Strong, "the statements that led to it:")?,
+            None => line(parts, Priority::Step(0), Ink::Strong, "values from a replay of this run:")?,
         }
         add_places(parts, story.places.iter().map(|place| (place.rank, place)))?;
         if let Some(health) = &story.raft {
