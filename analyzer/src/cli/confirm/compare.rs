@@ -15,6 +15,7 @@ use crate::engine::comparison::{Comparison, Evidence, FailedRuns, Progress};
 use crate::engine::judge::fix::{self, Status};
 use crate::engine::saved::{self, Saved};
 use crate::explore::change::Change;
+use crate::explore::schedule::Schedule;
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::session::was_any_interrupted;
 use crate::runner::{cache, go};
@@ -262,12 +263,19 @@ impl<'s> Steps<'s> {
 
     /// Finds out whether the old version has the other failures of the new one too.
     fn look_in_old(&mut self, forms: &[Files], change: &Change) -> Result<(), Failure> {
-        if self.answer.failures.iter().all(|it| it.is_known) || !self.may_go_on() {
+        // If a test has failed in every run of the old version, that hides whatever would have come later in it.
+        let test_of = |saved: &Schedule| saved.failure().map(|failure| failure.test.clone());
+        let always_failed = self.answer.evidence.known.iter().filter(|known| known.is_unconditional());
+        let ended_early =
+            Vec::from_iter(always_failed.filter(|known| known.ends_its_test()).map(|it| test_of(&it.saved)));
+        let is_due =
+            |it: &NewFailure| !it.is_known && it.saved.as_ref().is_some_and(|it| !ended_early.contains(&test_of(it)));
+        if !self.answer.failures.iter().any(is_due) || !self.may_go_on() {
             return Ok(());
         }
         let old = self.setup.build(self.versions, "old", forms, false)?.0;
         let (target, back) = (old.launcher.target(), change.reversed());
-        for failure in self.answer.failures.iter_mut().filter(|it| !it.is_known) {
+        for failure in self.answer.failures.iter_mut().filter(|it| is_due(it)) {
             let Some(saved) = failure.saved.as_ref().filter(|_| !self.comparison.left().is_zero()) else { continue };
             failure.is_in_old = self.comparison.timed(target, |it| it.has_failure(target, saved, &back))?;
             if failure.is_in_old == Some(false) {

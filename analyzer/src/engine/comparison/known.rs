@@ -148,6 +148,11 @@ impl Known {
         self.deciding.is_none() && self.provocation.needed == 0 && self.old.any.failed == self.old.any.runs
     }
 
+    /// Whether its test has failed by itself. Otherwise only a detector has objected, and the test ran to its end.
+    pub(crate) fn ends_its_test(&self) -> bool {
+        self.provocation.failed_at_first
+    }
+
     /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
     pub(crate) fn is_gone(&self) -> bool {
         !self.has_recurred && self.old.gone_in(&self.new).is_some()

@@ -85,7 +85,7 @@ pub(super) fn of(answer: &Answer) -> Vec<Line> {
         let (state, detail) = match failure.is_in_old {
             Some(true) => (State::StillThere, "found now; the old version has it too"),
             Some(false) => (State::New, "a short search did not find it in the old version"),
-            None => (State::New, "the old version had too few runs to tell whether it has this too"),
+            None => (State::New, "the runs of the old version do not show whether it has this too"),
         };
         add(failure.bug, state, &failure.cause, Some(detail.into()));
     }

@@ -5,10 +5,17 @@
 //! that variable and its wait. Without tracked variables, it is reported only if the task hangs, and either no
 //! notification ever found a waiter, or the task began to wait just after the notifier had moved on to join it.
 
+use peerscope_format::vocabulary::Kind;
+
 use super::late_waits;
+use crate::describe::Words;
 use crate::detect::chains::{self, finish};
-use crate::detect::detector::{Detector, Explain};
-use crate::detect::finding::Object;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::detect::gaps::{self, missing_parts};
+use crate::facts::sync::conditions::unfinished;
+use crate::facts::{Facts, Wait, WaitOn};
+use crate::model::EventId;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
