@@ -28,12 +28,13 @@ use crate::runner::Error;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Allowance, Run, Target};
 
-/// By how many the runs that cannot finish may outnumber the others.
+/// How many runs that cannot finish a tally may have for each one that does.
 const MOST_SET_ASIDE: u64 = 5;
 
 /// A run may hang if it has taken this many times as long as the others, and at least this long.
 const ENDLESS_FACTOR: u32 = 20;
 const ENDLESS_TIME: Duration = Duration::from_secs(5);
+const LEAST_PATIENCE: Duration = Duration::from_millis(500);
 
 /// What a run tries.
 #[derive(Clone, Copy)]
@@ -102,18 +103,25 @@ impl Tally {
 
     /// Whether so many runs could not finish that more would be no use.
     pub(super) fn is_hopeless(&self) -> bool {
-        self.set_aside > self.any.runs + MOST_SET_ASIDE
+        self.set_aside > MOST_SET_ASIDE * (self.any.runs + 2)
     }
 
     /// Whether far more of these runs were set aside than of the `old` ones. They may be just those that would fail.
     pub(super) fn loses_more_than(&self, old: &Tally) -> bool {
         let share = |tally: &Tally| tally.set_aside as f64 / (tally.set_aside + tally.any.runs).max(1) as f64;
-        self.set_aside >= MOST_SET_ASIDE && share(self) > 2.0 * share(old)
+        // An old version that always fails may not get as far.
+        let has_old_passed = old.any.failed < old.any.runs;
+        has_old_passed && self.set_aside >= MOST_SET_ASIDE && share(self) > 2.0 * share(old)
     }
 
     /// Whether the test skips itself in a greater share of these runs than of the `old` ones.
     pub(super) fn skips_more_than(&self, old: &Tally) -> bool {
         self.skipped * old.any.runs.max(1) > old.skipped * self.any.runs
+    }
+
+    /// How long a run may take once another has been set aside.
+    fn patience(&self) -> Duration {
+        if self.timed_runs == 0 { ENDLESS_TIME } else { LEAST_PATIENCE.max(self.time_per_run * ENDLESS_FACTOR) }
     }
 
     fn add_time(&mut self, took: Duration) {
@@ -457,7 +465,12 @@ impl Strategy for Directing<'_> {
         };
         let recipe = tally.recipes.get(turn / 2 / count % tally.recipes.len().max(1)).copied();
         let recipe = recipe.filter(|_| turn.is_multiple_of(2));
-        Ok(Next::Run((index, recipe), self.series.job(Try::Around(&self.aims[index], recipe)).into()))
+        let mut job = self.series.job(Try::Around(&self.aims[index], recipe));
+        // It can take long to find out that a run cannot finish. And without an allowance, one such run would stand for all.
+        if self.series.others().set_aside.runs > 0 {
+            job.run.allowance = Some(Allowance { each: tally.patience(), until: Duration::MAX });
+        }
+        Ok(Next::Run((index, recipe), job.into()))
     }
 
     fn finished(&self, (index, recipe): Self::Key, done: Result<Done, Error>) -> Result<(), Error> {
@@ -467,7 +480,10 @@ impl Strategy for Directing<'_> {
         };
         if done.outcome.end == End::Interrupted {
             let tally = &mut lock(&self.tallies)[index];
-            if tally.timed_runs > 0 && done.took > ENDLESS_TIME.max(tally.time_per_run * ENDLESS_FACTOR) {
+            if done.run.allowance.is_some() && self.series.first.allowance.is_none() {
+                tally.set_aside += 1;
+                self.series.others().set_aside.runs += 1;
+            } else if tally.timed_runs > 0 && done.took > ENDLESS_TIME.max(tally.time_per_run * ENDLESS_FACTOR) {
                 tally.endless = Some(done.took);
             }
         } else if !done.outcome.reports.is_empty() {

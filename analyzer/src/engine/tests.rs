@@ -499,6 +499,7 @@ fn a_comparison_follows_every_failure_of_a_search() {
 fn a_run_of_the_new_version_that_never_ends_is_no_fix() {
     let (mut evidence, _) = compare(&[FakeTest::new("A", race)], &[FakeTest::new("A", passes)], &[]);
     assert_eq!(doubt::of(&evidence), None);
+    evidence.known[0].old.any.add(false);
     evidence.known[0].new.set_aside = 30;
     assert_eq!(doubt::of(&evidence), Some(FixDoubt::LostRuns));
     evidence.known[0].new.endless = Some(TIME);

@@ -444,6 +444,7 @@ mod tests {
         let lengths = |seen: &Seen| aim.lengths_of_pauses(&aim.waits_of_change(seen, &|_| Some(source.clone())));
         let wait_at = |line| seen(&[&format!(r#""kind":"sleep","task":1,"src":"a.go:{line}","for":50"#)]);
         assert_eq!(lengths(&wait_at(2)), [100, 500]);
+        assert_eq!(lengths(&seen(&[r#""kind":"cond.wait","task":1,"cond":1,"src":"a.go:2","for":7"#])), [14, 70]);
         assert!(lengths(&wait_at(8)).is_empty(), "the change has not added that wait");
     }
 

@@ -10,6 +10,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::model::{Event, Trace};
 use crate::report::Report;
 
+/// In Rust, such a wait has its timeout in the field `for`, and sets no timer.
+pub(super) const WAITS_WITH_TIMEOUT: [Kind; 3] = [Kind::CondWait, Kind::ChanRecv, Kind::LockWait];
+
 /// What the runs of one version have executed.
 #[derive(Debug, Default)]
 pub struct Seen {
@@ -67,6 +70,7 @@ impl Seen {
                 _ => {}
             }
         }
+        timers.extend(trace.events_of(&WAITS_WITH_TIMEOUT).filter_map(|wait| wait.src().zip(wait.field("for"))));
         self.clocks.extend(clocks.into_iter().map(str::to_owned));
         for (all, waits) in [(&mut self.sleeps, sleeps), (&mut self.timers, timers)] {
             for (src, ns) in waits {

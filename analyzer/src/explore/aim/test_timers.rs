@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use peerscope_format::vocabulary::Kind;
 
+use super::seen::WAITS_WITH_TIMEOUT;
 use crate::explore::fairness::{end_of, is_failure};
 use crate::explore::plan::delay_events;
 use crate::explore::source::Sources;
@@ -20,7 +21,7 @@ pub(crate) fn are_outlasted(trace: &Trace, sources: Sources<'_>) -> bool {
     let Some(failure) = trace.events_of(&[Kind::Log, Kind::TestEnd]).find(is_failed) else { return false };
 
     let mut last_waits = BTreeMap::new();
-    for event in trace.events_of(&[Kind::Sleep, Kind::TimerSet]) {
+    for event in trace.events_of(&[Kind::Sleep, Kind::TimerSet]).chain(trace.events_of(&WAITS_WITH_TIMEOUT)) {
         let length_ns = event.field::<u64>("for").or_else(|| event.field("after"));
         let (Some(line), Some(length_ns)) = (event.src(), length_ns) else { continue };
         let wait = event.ts()..event.ts().saturating_add(length_ns);
