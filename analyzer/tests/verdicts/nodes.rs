@@ -23,7 +23,7 @@ fn each_node_is_a_machine() {
 #[ignore = "needs Go"]
 fn a_stall_shows_the_lines_that_have_changed_and_commands_that_work() {
     let project = Project::new(folder("stalled_chain"));
-    let lines = r"^stall: the lines that peers only repeat
+    let lines = r"^  stall: the lines that peers only repeat
 // repeated\n.* peer \d: runs again and again
 if number > expected.3 .\n.*was true; number = \d+, expected = \d+
 // unreached\n.* peer \d: is not reached again after this, although line 34 still runs";
@@ -53,7 +53,7 @@ fn each_check_has_its_report() {
         ("MemberExits", 1, "node 2 exits by itself"),
         ("RemovedNodeExits", 0, "no errors found"),
         ("BusyLoop", 0, "no errors found"),
-        ("Redirect", 1, "peer 1 answers"),
+        ("Redirect", 1, "reads .. from peer 1"),
         ("Leaders", 1, "two-leaders-in-term\nnot found no `"),
     ] {
         project.expect(
