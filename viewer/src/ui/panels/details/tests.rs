@@ -114,7 +114,7 @@ fn finding_shows_its_witnesses_and_effects() {
     let mut harness = bench(None, Some(0)).harness(320.0);
     harness.get_by_label("task 1 of peer 0 waits for lock raft, which it already holds");
     harness.get_by_label("1 task 1 of peer 0 acquires lock raft #1");
-    harness.get_by_label("Suggested fix");
+    assert!(harness.query_by_label("Suggested fix").is_none(), "the run shows no premise for any advice");
     harness.get_by_label("2 task 1 of peer 0 tries to acquire lock raft again and is blocked forever #3").click();
     harness.run();
     harness.get_by_label("stuck-task/1").click();

@@ -323,7 +323,10 @@ fn flag(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
     finding.witness(answer, answered);
     if let Some(persist) = promise.dropped {
         finding.witness(persist, format!("{who} {}", describe::raft::persisting(trace, persist)));
-        finding.fix = "include votedFor in the persisted state: a write after the vote does not have it".into();
+        let has_vote = |write: Event<'_>| write.field::<u64>("vote").is_some() || write.field::<&str>("vote").is_some();
+        if !trace.events_of(&[Kind::Persist]).any(has_vote) {
+            finding.fix = "include votedFor in the persisted state: no write has it".into();
+        }
     }
     if let Some((event, what)) = then {
         finding.witness(event, format!("{who} {what}"));
