@@ -46,7 +46,8 @@ fn unedited_labs_get_the_right_blame() {
         }
         if let Some(runs) = case.get("scenarios") {
             let search = "peerscope search -o \"$OUT\" --scenarios only --until-failure --seed 1 -j 1 --for 60min";
-            let summary = if case.is_design() { &format!("scenarios: {runs} of") } else { "fails in a scenario" };
+            let summary =
+                if case.is_design() { &format!("0 of {runs} scenarios failed") } else { "fails in a scenario" };
             // A search shares its time between tests, so the first of two to fail would depend on the machine.
             let has_raft_bug = !case.is_design() && !case.name.starts_with("kvraft/");
             let filter = if has_raft_bug { "-- --skip kvraft" } else { "" };
@@ -114,7 +115,8 @@ fn for_each(is_selected: fn(&Case) -> bool, test: fn(&Lab, &Case)) {
 /// Apart from the failure of the test, the first finding must be at the marked line.
 fn check_blame(lab: &Lab, case: &Case, report: &str) {
     assert!(!report.contains("failed verification"), "{report}");
-    let heading = Regex::new(r"(?m)^(?:error|warning) \[([\w-]+)/\d+\] ?([\w/.:]*)").unwrap();
+    let heading =
+        Regex::new(r"(?m)^(?:error \[|warning \[|fails in a scenario: )([\w-]+)(?:/\d+\] ?| at )([\w/.:]*)").unwrap();
     let mut findings = heading.captures_iter(report).map(|it| it.extract::<2>().1);
     if case.is_design() {
         assert_eq!(findings.next(), None, "{report}");

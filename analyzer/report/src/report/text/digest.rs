@@ -231,7 +231,12 @@ impl Digest<'_> {
 }
 
 fn add_places<'p>(parts: &mut Parts, places: impl Iterator<Item = (usize, &'p Place)>) -> io::Result<()> {
+    let mut has_line_of_test = false;
     for (rank, place) in places {
+        // One line of the test shows the reader what it was doing, however far that is from the failure.
+        let is_first_of_test = place.src.contains("_test.go:") && !has_line_of_test;
+        has_line_of_test |= is_first_of_test;
+        let rank = if is_first_of_test { rank.min(1) } else { rank };
         let priority = if rank == 0 { Priority::Essential } else { Priority::Step(rank) };
         parts.add_place(priority, |pen| place.write(pen))?;
     }
