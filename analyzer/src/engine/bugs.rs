@@ -198,7 +198,7 @@ impl Located {
 
 /// Returns a key of a test `command` and of this process's environment. Counts of runs hold only for one such key.
 pub(crate) fn circumstances(command: &[OsString]) -> String {
-    // A shell sets these anew for each command.
+    // A shell changes these between commands.
     let is_stable = |name: &OsString| !["_", "OLDPWD", "SHLVL"].iter().any(|it| name == it);
     let environment = BTreeMap::from_iter(env::vars_os().filter(|(name, _)| is_stable(name)));
     cache::key((command, environment))
