@@ -145,13 +145,18 @@ impl Tally {
 
 /// Returns the finding of `aim` in a failed run. A detector's finding counts wherever it is in the report, but any
 /// error can lead to an assertion.
-pub(super) fn proof<'d>(done: &'d Done, aim: &Aim) -> Option<&'d FindingNote> {
+fn proof<'d>(done: &'d Done, aim: &Aim) -> Option<&'d FindingNote> {
     if !done.verdict.may_have(aim.failure.as_ref()?) {
         return None;
     }
     let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
     let is_proof = |it: &&FindingNote| done.verdict.has_failed() && !causes::is_assertion(it.detector);
     findings.filter(is_proof).find(|it| aim.is_same(Some(it.detector), it.src()))
+}
+
+/// Whether a run has had the failure of `aim`, as its root cause or beside another.
+pub(super) fn shows(done: &Done, aim: &Aim) -> bool {
+    done.verdict.is(aim) || proof(done, aim).is_some()
 }
 
 /// What the runs that were discarded have shown.

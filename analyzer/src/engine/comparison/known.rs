@@ -210,7 +210,9 @@ impl Known {
             let (FindingNote { detector, title, .. }, at) = (warning, warning.src().unwrap_or("?"));
             // A rare warning may be missing from the old runs by chance, and a run that fails may end before it.
             let now = Count { failed: self.new.detectors.get(detector).copied().unwrap_or(0), ..self.new.any };
-            let is_new = now.is_gone_in(Count { failed: 0, runs: self.old.any.runs - self.old.any.failed });
+            let old_passes = self.old.any.runs - self.old.any.failed;
+            let is_in_every_run = now.failed == now.runs && old_passes > 0;
+            let is_new = is_in_every_run || now.is_gone_in(Count { failed: 0, runs: old_passes });
             match self.old.detectors.contains_key(detector) {
                 false if !is_new && change.touched_lines().contains(at) => {
                     Some(format!("a changed function has a warning: {detector} at {at}: {title}"))

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::whole::run_suite;
 use super::{Comparison, Evidence, FailedRuns, Known, recurrence, share};
 use crate::engine::campaign::Done;
-use crate::engine::series::{Series, Tally, Try};
+use crate::engine::series::{Series, Tally, Try, shows};
 use crate::engine::{identity, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
@@ -49,7 +49,7 @@ impl Comparison {
         let saved = self.aims(&evidence.saved, new, change);
         let runs = Runs::new(self, new, change, evidence, &saved);
         let (series, aims) = (&runs.series, &runs.aims);
-        let place = |done: &Done| aims.iter().chain(&saved).position(|aim| done.verdict.is(aim));
+        let place = |done: &Done| aims.iter().chain(&saved).position(|aim| shows(done, aim));
         // One failure that the old version lacks already decides the answer.
         let is_open = |evidence: &Evidence| {
             let has_new_failure = series.failures().iter().any(|done| place(done).is_none());

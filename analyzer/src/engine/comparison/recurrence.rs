@@ -5,7 +5,7 @@ use std::mem;
 use super::{Comparison, Evidence, FailedRuns, locate};
 use crate::engine::campaign::Done;
 use crate::engine::saved::Saved;
-use crate::engine::series::{Series, Tally, Try, proof};
+use crate::engine::series::{Series, Tally, Try, shows};
 use crate::engine::{identity, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
@@ -103,7 +103,7 @@ impl Comparison {
             evidence.added_waits = any.waits_of_change(series.provoker.search().seen(), &sources);
         }
         let judge = |done: Done| {
-            let is_known = aims.iter().any(|aim| done.verdict.is(aim) || proof(&done, aim).is_some());
+            let is_known = aims.iter().any(|aim| shows(&done, aim));
             (done, is_known)
         };
         Ok(series.failures().drain(..).map(judge).collect())

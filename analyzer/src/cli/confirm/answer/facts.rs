@@ -31,7 +31,8 @@ pub(super) fn of(evidence: &Evidence) -> Vec<String> {
 fn describe(AddedWait { at, ns, before_ns, is_edited }: &AddedWait) -> String {
     let now = time(*ns);
     match before_ns {
-        Some(before_ns) => format!("the wait at {at} has grown from {} to {now}", time(*before_ns)),
+        // The change need not be the cause: a run that no longer fails can call a helper with a longer time.
+        Some(before_ns) => format!("the longest wait at {at} was {}, and is {now} now", time(*before_ns)),
         None if *is_edited => format!("the change adds a wait of {now} at {at}"),
         None => format!("the new version waits for {now} at {at}, which no run of the old version did"),
     }
