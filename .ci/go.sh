@@ -44,7 +44,7 @@ marked() { echo "(raft/)?election\.go:($(grep -n "// finding: $1\$" election.go 
 first="; (root cause|first):"
 root_cause() { reports "$first $1 at $(marked "$1")"; }
 
-modules=("$PWD/analyzer/go" "$PWD/samples/go-lab" "$PWD/samples/go-lab/sockets" "$PWD/samples/go-store")
+modules=("$PWD/analyzer/run/go" "$PWD/samples/go-lab" "$PWD/samples/go-lab/sockets" "$PWD/samples/go-store")
 checksums() { find "${modules[@]}" -type f -exec cksum {} + | sort; }
 checksums >"$scratch/checksums"
 

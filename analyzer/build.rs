@@ -1,25 +1,32 @@
-//! Lists the sources that the `peerscope` binary embeds: everything under `go/`, `lab/` and `scheduler/` except tests.
-//! Also finds the commit that `--version` prints.
+//! Finds the commit that `--version` prints.
 
-use std::path::{Path, PathBuf};
+use std::env;
+use std::path::Path;
 use std::process::Command;
-use std::{env, fs, io};
 
-fn main() -> io::Result<()> {
+/// Watching git itself would compile the library again after every commit. Changes to these do that anyway.
+const INPUTS: [&str; 10] = [
+    "Cargo.toml",
+    "src",
+    "import/src",
+    "trace",
+    "detect",
+    "report/src",
+    "explore",
+    "run",
+    "search",
+    "../trace-macros/format/src",
+];
+
+fn main() {
     if env::var_os("CARGO_FEATURE_CLI").is_none() {
         println!("cargo::rerun-if-changed=build.rs");
-        return Ok(());
+        return;
+    }
+    for input in INPUTS.iter().filter(|input| Path::new(input).exists()) {
+        println!("cargo::rerun-if-changed={input}");
     }
     println!("cargo::rustc-env=PEERSCOPE_VERSION={}", version());
-    let out = PathBuf::from(env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("OUT_DIR is not set"))?);
-    for root in ["go", "lab", "scheduler"] {
-        println!("cargo::rerun-if-changed={root}");
-        let mut entries = Vec::new();
-        list(root, "", &mut entries)?;
-        entries.sort();
-        fs::write(out.join(format!("{root}_sources.rs")), format!("&[{}]", entries.join(",\n")))?;
-    }
-    Ok(())
 }
 
 /// The version for `--version`, with the commit at which the source was last compiled, if it is in a clone.
@@ -31,33 +38,5 @@ fn version() -> String {
     // A published or vendored copy may be inside some other repository.
     let is_clone = git(&["ls-files", "--full-name", "build.rs"]).is_some_and(|path| path == "analyzer/build.rs");
     let commit = git(&["rev-parse", "--short=7", "HEAD"]).filter(|_| is_clone);
-    // Watching git itself would compile the library again after every commit. These changes do that anyway.
-    for input in
-        ["Cargo.toml", "src", "import/src", "trace/src", "detect/src", "report/src", "../trace-macros/format/src"]
-    {
-        if Path::new(input).exists() {
-            println!("cargo::rerun-if-changed={input}");
-        }
-    }
     env::var("CARGO_PKG_VERSION").unwrap_or_default() + &commit.map(|it| format!(" ({it})")).unwrap_or_default()
-}
-
-/// Appends a `(path, content)` expression for each file under `{root}/{prefix}`.
-fn list(root: &str, prefix: &str, entries: &mut Vec<String>) -> io::Result<()> {
-    for entry in fs::read_dir(Path::new(root).join(prefix))? {
-        let entry = entry?;
-        let name = entry.file_name().to_string_lossy().into_owned();
-        if name.starts_with('.') || name == "testdata" || name.ends_with("_test.go") {
-            continue;
-        }
-        let path = format!("{prefix}{name}");
-        if entry.file_type()?.is_dir() {
-            list(root, &format!("{path}/"), entries)?;
-        } else {
-            entries.push(format!(
-                r#"({path:?}, include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/{root}/", {path:?})))"#
-            ));
-        }
-    }
-    Ok(())
 }

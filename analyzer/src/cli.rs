@@ -33,10 +33,10 @@ use std::path::Path;
 use clap::builder::Resettable;
 use clap::{Arg, ColorChoice, CommandFactory, FromArgMatches, ValueEnum};
 use peerscope_analyzer::report::escape::Escaped;
+use peerscope_run::captured::Tail;
+use peerscope_run::os;
 
 use self::companion::{mcp, view};
-use crate::runner::captured::Tail;
-use crate::runner::{self, os};
 
 /// The outcome of a command, which determines the exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,10 +89,10 @@ impl Failure {
     }
 }
 
-impl From<runner::Error> for Failure {
-    fn from(error: runner::Error) -> Self {
+impl From<peerscope_run::Error> for Failure {
+    fn from(error: peerscope_run::Error) -> Self {
         match error {
-            runner::Error::Build(messages) => Failure::Build(Tail(messages)),
+            peerscope_run::Error::Build(messages) => Failure::Build(Tail(messages)),
             other => Failure::Input(other.to_string()),
         }
     }

@@ -371,3 +371,60 @@ pub mod words {
         pub use peerscope_report::words::story::{Arrow, ArrowKind, Bar, BarKind, Step, StepKind, Stories, Story};
     }
 }
+
+#[doc(hidden)]
+pub mod explore {
+    pub mod aim {
+        pub use peerscope_explore::aim::{Aim, Seen};
+    }
+
+    pub mod change {
+        pub use peerscope_explore::change::{Change, with_new_tests};
+    }
+
+    pub mod choices {
+        pub use peerscope_explore::choices::Choice;
+    }
+
+    pub mod evidence {
+        pub use peerscope_explore::evidence::{Count, highest_rate};
+    }
+
+    pub mod fairness {
+        pub use peerscope_explore::fairness::{Baseline, Doubt, doubt, is_excused};
+    }
+
+    pub mod network {
+        pub use peerscope_explore::network::Fault;
+    }
+
+    pub mod order {
+        pub use peerscope_explore::order::{by_line, describe};
+    }
+
+    pub mod plan {
+        pub use peerscope_explore::plan::{
+            Delay, Effect, Fired, Injection, Point, Rule, VARIABLE, delays, encode, encode_all, fired,
+        };
+    }
+
+    pub mod scenario {
+        pub use peerscope_explore::scenario::Step;
+    }
+
+    pub mod schedule {
+        pub use peerscope_explore::schedule::{Anchor, Failure, Invalid, Schedule, Sources, name};
+    }
+
+    pub mod search {
+        pub use peerscope_explore::search::{Means, Search};
+    }
+
+    pub mod shrink {
+        pub use peerscope_explore::shrink::minimize;
+    }
+
+    pub mod steering {
+        pub use peerscope_explore::steering::{Steering, Strategy};
+    }
+}

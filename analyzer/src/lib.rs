@@ -64,31 +64,21 @@ extern crate self as peerscope_analyzer;
 
 #[cfg(feature = "cli")]
 mod cli;
-#[cfg(feature = "cli")]
-mod engine;
-#[doc(hidden)]
-pub mod explore;
 mod facade;
-#[cfg(feature = "cli")]
-mod runner;
-#[cfg(feature = "cli")]
-mod rust_lab;
-#[cfg(feature = "cli")]
-mod rust_probe;
 pub mod testing;
 
 #[cfg(feature = "cli")]
 use peerscope_detect::diagnose;
+#[cfg(any(feature = "cli", feature = "testing"))]
 use peerscope_detect::{course, nodes};
 #[cfg(test)]
 use peerscope_test_support as test_support;
 #[cfg(feature = "cli")]
 use peerscope_trace::parallel;
-use peerscope_trace::text;
 
 pub use self::facade::{detect, facts, linearizability, model, read, report, settings, tables};
 #[doc(hidden)]
-pub use self::facade::{diff, html, order, statistics, words};
+pub use self::facade::{diff, explore, html, order, statistics, words};
 #[doc(hidden)]
 pub use self::facts::cluster;
 pub use self::report::values;

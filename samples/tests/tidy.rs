@@ -77,7 +77,11 @@ fn imports_run_one_way() {
     assert_eq!(uses("trace-macros/dprintf/src/lib.rs", &[], &["peerscope_format", "peerscope_analyzer"]), NOWHERE);
     assert_eq!(uses("trace-macros/src/", &[], &["peerscope_analyzer", "peerscope_samples"]), NOWHERE);
     // The last two have source code of a user's program in strings.
-    let guard = ["analyzer/src/testing/checked", "analyzer/src/rust_lab/declared.rs", "analyzer/src/rust_lab/tests.rs"];
+    let guard = [
+        "analyzer/src/testing/checked",
+        "analyzer/run/rust/lab/rewrite/declared.rs",
+        "analyzer/run/rust/lab/rewrite/tests.rs",
+    ];
     let mut recorder = analyzer_uses(&guard, &["peerscope::", "peerscope_samples"]);
     // A path in backticks is advice in a message, and one in quotes names a function in a user's binary.
     recorder.retain(|line| !line.contains("`peerscope::") && !line.replace("tokio::", "").contains("\"peerscope::"));
@@ -150,9 +154,9 @@ fn the_files_of_the_command_have_no_import_cycles() {
 #[test]
 fn the_engine_and_the_runner_parse_no_arguments_and_print_nothing() {
     let banned = ["clap", "println!", "io::stdout", "io::stderr", "crate::cli"];
-    for folder in ["analyzer/src/engine", "analyzer/src/runner"] {
+    for folder in ["analyzer/search/src", "analyzer/run/src"] {
         // That file only switches the console to escape sequences.
-        assert_eq!(uses(folder, &["analyzer/src/runner/os/windows.rs"], &banned), NOWHERE);
+        assert_eq!(uses(folder, &["analyzer/run/src/os/windows.rs"], &banned), NOWHERE);
     }
 }
 
@@ -329,7 +333,7 @@ fn every_module_has_a_doc_comment() {
 #[test]
 fn the_judge_takes_only_values() {
     let judge =
-        Vec::from_iter(sources().into_iter().filter(|(name, _)| name.starts_with("analyzer/src/engine/judge/")));
+        Vec::from_iter(sources().into_iter().filter(|(name, _)| name.starts_with("analyzer/search/src/judge/")));
     assert!(!judge.is_empty());
     for (name, text) in judge {
         for (number, line) in code(&text) {

@@ -4,7 +4,7 @@
 //! [`talent_plan_scenarios!`](crate::talent_plan_scenarios) does both. The search generates and shrinks the scenarios.
 //! Without it, the test only commits one command.
 
-// `analyzer/lab` also compiles `cluster`, `delays`, `driver`, `service`, `steps` and `watchdog`, with its own `record`.
+// `analyzer/run/rust/lab/runtime` also compiles `cluster`, `delays`, `driver`, `service`, `steps` and `watchdog`, with its own `record`.
 // They may use only std and each other.
 mod cluster;
 mod delays;

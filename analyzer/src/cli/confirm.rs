@@ -13,15 +13,16 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use peerscope_explore::schedule::Date;
+use peerscope_explore::tuning::confirm as tuning;
+use peerscope_run::{cache, go, wrapper};
+use peerscope_search::compare::Comparison;
+use peerscope_search::saved::Saved;
+
 use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
 use super::versions::Versions;
 use super::{Exit, Failure, output, progress};
-use crate::engine::comparison::Comparison;
-use crate::engine::saved::Saved;
-use crate::explore::schedule::Date;
-use crate::explore::tuning::confirm as tuning;
-use crate::runner::{cache, go, wrapper};
 
 const HELP: &str = "\
 It takes three steps. It replays the open bugs in the new version. It measures how often each of the others happens in the \

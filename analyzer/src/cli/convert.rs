@@ -8,11 +8,11 @@ use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::read;
+use peerscope_run::os::{SIGHUP, SIGINT, SIGTERM, Signals};
 
 use self::export::Exporter;
-use super::output::backup;
-use super::{Exit, Failure, output};
-use crate::runner::os::{SIGHUP, SIGINT, SIGTERM, Signals};
+use super::output::{self, backup};
+use super::{Exit, Failure};
 
 const HELP: &str = "\
 Unreadable parts of IN are reported on stderr and recorded in OUT as `lost` events, or in a .pftrace file as coverage gaps.

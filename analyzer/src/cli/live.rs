@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::read::{self, Writers};
 use peerscope_analyzer::report::stuck::{self, StuckReport};
-
-use crate::runner::os;
+use peerscope_run::os;
 
 /// Returns the files at `path` that are being written now, and the state of the run's writers.
 pub(super) fn running(path: &Path) -> (Vec<PathBuf>, Writers) {

@@ -2,12 +2,14 @@
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal as _, Write};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
+use peerscope_run::Observer;
+
 use crate::report::escape::Escaped;
-use crate::runner::Observer;
 
 /// If this variable is `lines`, the status is printed as a line each second, also if stderr is no terminal.
 const VARIABLE: &str = "PEERSCOPE_PROGRESS";

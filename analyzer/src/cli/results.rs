@@ -17,23 +17,22 @@ use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{GapNote, Options, Report, duration};
 use peerscope_detect::detect::gaps::inferred;
 use peerscope_report::report::digest::Digest;
+use peerscope_run::captured::{OUTPUT, Tail};
+use peerscope_run::launcher::Launcher;
+use peerscope_run::launcher::detailed::Detailed;
+use peerscope_run::outcome::{Outcome, Test};
+use peerscope_run::session::Session;
+use peerscope_run::simulation::replay::Replay;
+use peerscope_run::supervisor::End;
+use peerscope_search::campaign::Done;
+use peerscope_search::suite::rules::RuleGaps;
 
 use self::next::Next;
 use self::repeat::Repeat;
 use super::args::launch::When;
 use crate::cli::{Exit, Failure, output};
-use crate::engine;
-use crate::engine::campaign::Done;
-use crate::engine::suite::rules::RuleGaps;
 use crate::facts::Facts;
 use crate::parallel::lock;
-use crate::runner::captured::{OUTPUT, Tail};
-use crate::runner::launcher::Launcher;
-use crate::runner::launcher::detailed::Detailed;
-use crate::runner::outcome::{Outcome, Test};
-use crate::runner::session::Session;
-use crate::runner::simulation::replay::Replay;
-use crate::runner::supervisor::End;
 use crate::values::Story;
 use crate::words::story::Stories;
 
@@ -131,7 +130,7 @@ impl Results {
         done: Done,
         launcher: &Launcher,
         values: When,
-    ) -> Result<(Results, engine::Verdict), Failure> {
+    ) -> Result<(Results, peerscope_search::Verdict), Failure> {
         let detailed = Repeat::of(&done).in_detail(&done.outcome, launcher, values);
         let Done { mut outcome, verdict, folder, .. } = done;
         launcher.add_doc_tests(&folder, &mut outcome);
@@ -139,14 +138,14 @@ impl Results {
             outcome.reports.iter_mut().for_each(|report| flaky.explain(report));
         }
         for report in &mut outcome.reports {
-            if let Some(trace) = engine::schedules::trace_of(report) {
+            if let Some(trace) = peerscope_search::schedules::trace_of(report) {
                 Stories::new(&Facts::new(&trace, &[])).annotate(report);
             }
         }
         if let Some(replay) = &verdict.replay {
             replay.save(&folder, &outcome, launcher.session())?;
         }
-        engine::causes::add_proved(&mut outcome, &folder, launcher.session().checks());
+        peerscope_search::causes::add_proved(&mut outcome, &folder, launcher.session().checks());
         let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
         Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), launcher.session())?, verdict))
     }
@@ -209,7 +208,7 @@ impl Results {
 
     /// Whether the command has failed, whatever the detectors say. One that was cut off has not.
     pub(crate) fn has_failed_by_itself(&self) -> bool {
-        engine::causes::is_failure(self.outcome.end)
+        peerscope_search::causes::is_failure(self.outcome.end)
     }
 
     pub(crate) fn need_attention(&self) -> bool {
@@ -272,7 +271,7 @@ impl Results {
     }
 
     /// Returns the steps of the finding that `verdict` names, for a caller that has `said` its headline.
-    pub(crate) fn digest<'r>(&'r self, verdict: &engine::Verdict, said: &'r str) -> Option<Digest<'r>> {
+    pub(crate) fn digest<'r>(&'r self, verdict: &peerscope_search::Verdict, said: &'r str) -> Option<Digest<'r>> {
         let (report, finding) = self.finding(verdict.root_cause()?)?;
         let story = self.detailed.as_ref().and_then(|detailed| detailed.story_of(report, finding));
         // The other bugs of its run have their own entries.
@@ -281,7 +280,12 @@ impl Results {
     }
 
     /// Writes only what went wrong in the run in `folder`: the finding that `verdict` names, or the end of the output.
-    pub(crate) fn write_cause(&self, out: &mut dyn Write, folder: &Path, verdict: &engine::Verdict) -> io::Result<()> {
+    pub(crate) fn write_cause(
+        &self,
+        out: &mut dyn Write,
+        folder: &Path,
+        verdict: &peerscope_search::Verdict,
+    ) -> io::Result<()> {
         if let Some(digest) = self.digest(verdict, "") {
             digest.write_title(out, output::style())?;
             digest.write(out, output::style())?;
@@ -291,7 +295,7 @@ impl Results {
 
     /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows. A cause that
     /// an experiment has proved takes its place.
-    pub(crate) fn finding(&self, cause: &engine::causes::Cause) -> Option<(&Report, usize)> {
+    pub(crate) fn finding(&self, cause: &peerscope_search::causes::Cause) -> Option<(&Report, usize)> {
         self.outcome.reports.iter().find_map(|report| {
             let shown = report.groups().into_iter().map(|group| group.shown);
             let is_cause = |index: &usize| {

@@ -11,21 +11,22 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::read;
 use peerscope_analyzer::report::escape::quoted;
 use peerscope_analyzer::settings::Settings;
+use peerscope_explore::schedule::Schedule;
 use peerscope_format::header::StopReason;
+use peerscope_run::os::{self, Signals};
+use peerscope_run::place::Place;
+use peerscope_run::program::Program;
+use peerscope_run::rust::cargo;
+use peerscope_run::supervisor::Supervisor;
+use peerscope_run::{cache, go, simulation};
+use peerscope_search::schedules;
 
 use self::children::{Ended, FETCHED, Family};
 use super::output::backup;
 use super::{Exit, Failure, args, input, live, progress};
-use crate::engine::schedules;
-use crate::runner::os::{self, Signals};
-use crate::runner::place::Place;
-use crate::runner::program::Program;
-use crate::runner::supervisor::Supervisor;
-use crate::runner::{cache, cargo, go, simulation};
 
 const HELP: &str = "\
 Ctrl-\\ (SIGQUIT) prints the wait-for graph to stderr: what each task waits for, where and for how long, and which \
@@ -147,7 +148,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let ended = watch(family, &signals, &place, &args);
     let recorded = place.traces().len();
     if overlay.is_some() {
-        crate::runner::go::stamps::restore(&place);
+        peerscope_run::go::stamps::restore(&place);
         for races in go::races::convert(&place, root.as_deref())? {
             // Without us, Go would have printed the reports.
             let _ = File::open(races.with_extension("txt")).and_then(|mut log| io::copy(&mut log, &mut io::stderr()));
@@ -217,7 +218,7 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> E
 /// Prints the current wait-for graph.
 fn report(place: &Place) {
     let files = place.files_of_running();
-    match crate::runner::live::report(&files) {
+    match peerscope_run::live::report(&files) {
         Ok(Some(report)) => {
             head("running");
             live::print_hang(&report);

@@ -27,16 +27,18 @@ use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use peerscope_explore::schedule::Date;
+use peerscope_explore::tuning::suite as tuning;
+use peerscope_run::recording::NO_MATCH;
+use peerscope_run::{cache, go, scratch, wrapper};
+
 use self::formats::{Files, Format};
 use self::part::Part;
 use self::summary::Summary;
 use super::args::launch::{self, When};
 use super::args::selection::Selection;
-use super::{Exit, Failure, args, output, progress, versions};
-use crate::explore::schedule::Date;
-use crate::explore::tuning::suite as tuning;
-use crate::runner::recording::NO_MATCH;
-use crate::runner::{cache, go, scratch, wrapper};
+use super::args::{self};
+use super::{Exit, Failure, output, progress, versions};
 
 const HELP: &str = "\
 Each test is simulated many times, with other orders, pauses and random values. Your files are not changed. The report \
@@ -173,7 +175,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         summary.is_strict = args.strict;
         // With a seed, a stored report does not depend on earlier searches.
         let uses_numbers = args.seed.is_none() || is_short;
-        let circumstances = crate::engine::bugs::circumstances(&args::launch::without_reports(&args.command));
+        let circumstances = peerscope_search::bugs::circumstances(&args::launch::without_reports(&args.command));
         let listed = open::update(&mut summary, revision.as_ref(), &args.key_of_faults(), &circumstances, uses_numbers);
         if let Err(error) = &listed {
             progress::say(&[format!("the list of bugs was not updated: {error}")]);

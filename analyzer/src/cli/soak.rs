@@ -9,8 +9,13 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use peerscope_analyzer::explore::search::Means;
-use peerscope_analyzer::explore::steering::Strategy;
+use peerscope_explore::schedule::Date;
+use peerscope_explore::search::Means;
+use peerscope_explore::steering::Strategy;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::session::Options;
+use peerscope_search::Provoker;
+use peerscope_search::judge::Policy;
 
 use self::journal::Record;
 use self::runs::Plan;
@@ -18,11 +23,6 @@ use self::summary::Summary;
 use super::args::selection::Selection;
 use super::args::{self, Format};
 use super::{Exit, Failure, output, progress};
-use crate::engine::Provoker;
-use crate::engine::judge::Policy;
-use crate::explore::schedule::Date;
-use crate::runner::launcher::Launcher;
-use crate::runner::session::Options;
 
 const HELP: &str = "\
 Each run's number (1, 2, ...) replaces `{run}` in the program's arguments and is set as PEERSCOPE_SOAK_RUN. \

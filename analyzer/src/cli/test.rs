@@ -10,30 +10,32 @@ use std::fs;
 use std::io::Write;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::{Duration, Instant};
 
-use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::report::escape::{Escaped, clip};
+use peerscope_explore::schedule::Schedule;
+use peerscope_run::captured::Tail;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::outcome::{Outcome, Test};
+use peerscope_run::place::Place;
+use peerscope_run::session::Options;
+use peerscope_run::simulation::recipe::Arguments;
+use peerscope_run::simulation::replay::Replay;
+use peerscope_run::simulation::{digest, earlier};
+use peerscope_run::target::{Run, Sharing, Target};
+use peerscope_run::wrapper::Wrapper;
+use peerscope_run::{Error, cache, go};
+use peerscope_search::causes::independent;
+use peerscope_search::{identity, rerun, saved, schedules};
 
 use self::printed::{Printed, Wanted};
 use self::provoked::Applied;
-use super::args::ReportFormat;
 use super::args::selection::Selection;
+use super::args::{self, ReportFormat};
 use super::results::Results;
-use super::{Exit, Failure, args, output, progress};
-use crate::engine::{identity, independent, rerun, saved, schedules};
-use crate::runner::captured::Tail;
-use crate::runner::launcher::Launcher;
-use crate::runner::outcome::{Outcome, Test};
-use crate::runner::place::Place;
-use crate::runner::session::Options;
-use crate::runner::simulation::recipe::Arguments;
-use crate::runner::simulation::replay::Replay;
-use crate::runner::simulation::{digest, earlier};
-use crate::runner::target::{Run, Sharing, Target};
-use crate::runner::wrapper::Wrapper;
-use crate::runner::{Error, cache, go};
+use super::{Exit, Failure, output, progress};
 
 const HELP: &str = "\
 Go code is instrumented through a build overlay, so your files are not changed. Reports of `go test -race` become \
@@ -179,8 +181,8 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
         if args.command.is_empty() && std::path::Path::new("Cargo.toml").is_file() {
             args.command = vec!["cargo".into(), "test".into()];
         }
-        let lines = match !args.command.is_empty() && crate::runner::cargo::command::is_test(&args.command) {
-            true => crate::runner::cargo::copies::mapping(&args.command, &settings)?,
+        let lines = match !args.command.is_empty() && peerscope_run::rust::cargo::command::is_test(&args.command) {
+            true => peerscope_run::rust::cargo::copies::mapping(&args.command, &settings)?,
             false => go::Project::of(&args.command).mapping(&settings, progress::STDERR)?,
         };
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
@@ -316,7 +318,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     if let Some((path, schedule)) = schedule.as_ref().filter(|_| is_repeated) {
         provoked::write_cause(&mut printed.before, (path, schedule), &mut outcome.reports)?;
         if let Some(folder) = path.parent().filter(|_| path.ends_with(schedules::SCHEDULE)) {
-            crate::engine::causes::add_proved(&mut outcome, folder, launcher.session().checks());
+            peerscope_search::causes::add_proved(&mut outcome, folder, launcher.session().checks());
         }
     }
     let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session())?;

@@ -15,12 +15,12 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use peerscope_analyzer::explore::change::{self, Change};
+use peerscope_explore::change::{self, Change};
+use peerscope_run::cache;
+use peerscope_run::os::paths::relative;
 
 use self::copy::ProjectCopy;
 use crate::cli::Failure;
-use crate::runner::cache;
-use crate::runner::os::paths::relative;
 
 pub(super) use self::base::Base;
 pub(super) use self::copy::Files;

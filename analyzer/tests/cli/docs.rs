@@ -80,7 +80,7 @@ fn links_and_cited_paths_exist() {
 
 #[test]
 fn explained_messages_are_in_the_source() {
-    let mut sources = [files(&["analyzer"], "rs"), files(&["analyzer/go"], "go")].concat();
+    let mut sources = [files(&["analyzer"], "rs"), files(&["analyzer/run/go"], "go")].concat();
     sources.retain(|file| !file.strip_prefix(root()).expect("below the root").to_string_lossy().contains("tests"));
     let source: String = sources.iter().map(read).collect();
     let page = read("docs/messages.md");

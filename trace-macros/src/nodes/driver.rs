@@ -1,4 +1,4 @@
-//! Executes the steps of a plan. It mirrors `analyzer/go/rt/nodes_scenario.go`, so that the same detectors explain both.
+//! Executes the steps of a plan. It mirrors `analyzer/run/go/rt/nodes_scenario.go`, so that the same detectors explain both.
 
 use std::io::{self, ErrorKind, Write};
 use std::path::PathBuf;

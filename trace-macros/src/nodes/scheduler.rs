@@ -1,5 +1,5 @@
 //! Sends requests and events to the scheduler that the `peerscope` command links into a test. It has the machines, links
-//! and disks; `analyzer/scheduler/machines/requests.rs` is the other side.
+//! and disks; `analyzer/run/rust/scheduler/machines/requests.rs` is the other side.
 //!
 //! The events bypass the recorder, because the scheduler records tokio's tasks only while that is off.
 

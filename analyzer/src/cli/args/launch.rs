@@ -5,13 +5,13 @@ use std::hash::{BuildHasher, RandomState};
 use std::time::UNIX_EPOCH;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use peerscope_analyzer::explore::network::Fault;
-use peerscope_analyzer::explore::schedule::{Date, Schedule};
+use peerscope_explore::network::Fault;
+use peerscope_explore::schedule::{Date, Schedule};
+use peerscope_run::go::{Instrument, Project};
+use peerscope_run::launcher::detailed;
+use peerscope_run::simulation;
 
 use crate::cli::{Failure, input};
-use crate::runner::go::{Instrument, Project};
-use crate::runner::launcher::detailed;
-use crate::runner::simulation;
 
 pub(crate) const DATE_HELP: &str =
     "Start the simulated wall clock on this day in UTC, such as 2026-01-31 [default: tomorrow]";
@@ -136,10 +136,10 @@ pub(crate) fn pause(text: &str) -> Result<std::time::Duration, &'static str> {
 
 /// Returns `command` without the flags of `go test` that a search has no use for, and notes those.
 pub(crate) fn without_reports(command: &[OsString]) -> Vec<OsString> {
-    if !crate::runner::go::is_test(command) {
+    if !peerscope_run::go::is_test(command) {
         return command.to_vec();
     }
-    let (command, removed) = crate::runner::go::flags::without_reports(command);
+    let (command, removed) = peerscope_run::go::flags::without_reports(command);
     if !removed.is_empty() {
         input::say(&[format!("ignoring {}, because a search writes its own report", removed.join(" "))]);
     }

@@ -2,10 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use peerscope_report::executions::{self, files::Probe};
+use peerscope_report::executions;
+use peerscope_report::executions::files::Probe;
 use peerscope_report::forwards::output::{Answer, Limit};
 use peerscope_report::forwards::{self, History, Question, Recording, Sought};
 use peerscope_report::report::values::Replay;
+use peerscope_run::launcher::detailed;
+use peerscope_run::place;
 
 use super::lines::find_peers;
 use super::run::{self, Run};
@@ -16,8 +19,6 @@ use crate::facts::Facts;
 use crate::model::{TestId, Trace};
 use crate::read::Problem;
 use crate::report::duration;
-use crate::runner::launcher::detailed;
-use crate::runner::place;
 
 /// How many events after the asked time a replay still records, so that a statement follows the last event that counts.
 const MARGIN: u32 = 100;

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use peerscope_report::executions::files::{Site, Steps};
 use peerscope_report::executions::{Column, Counts, Recording, split};
+use peerscope_run::launcher::probe::Probe;
 use serde::Serialize;
 
 use super::run::{self, Run};
@@ -17,7 +18,6 @@ use crate::cli::{Exit, Failure, output};
 use crate::model::{PeerId, Trace};
 use crate::report::escape::Escaped;
 use crate::report::{self, duration};
-use crate::runner::launcher::probe::Probe;
 use crate::words::names;
 
 const HELP: &str = "\

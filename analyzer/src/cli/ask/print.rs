@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 
 use peerscope_report::answers::{Answers, TOPIC};
 use peerscope_report::executions::{Execution, Executions, Numbering, Recording, Who, split};
+use peerscope_report::report::values::Replay;
+use peerscope_run::launcher::probe::Probe;
+use peerscope_run::private;
 use serde_json::json;
 
 use super::run::{self, Run};
@@ -16,10 +19,7 @@ use crate::cli::{Exit, Failure, input, output};
 use crate::model::Trace;
 use crate::report::escape::{Escaped, quoted};
 use crate::report::{self, duration};
-use crate::runner::launcher::probe::Probe;
-use crate::runner::private;
 use crate::words::names;
-use peerscope_report::report::values::Replay;
 
 const HELP: &str = "\
 Without an expression, a line shows its operands, whether its condition held, and in Go what it assigns. An expression is \

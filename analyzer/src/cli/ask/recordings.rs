@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use peerscope_report::executions::Recording;
+use peerscope_run::launcher::probe::{Original, Probe};
+use peerscope_run::{cache, place, private, shell, target};
 
 use super::run::{ASKED, Run};
 use crate::cli::{Failure, input, progress, test};
 use crate::model::{TestId, Trace};
-use crate::runner::launcher::probe::{Original, Probe};
-use crate::runner::{cache, place, private, shell, target};
 use crate::words::names;
 
 /// How many recordings for questions a run keeps. Each can take a few hundred megabytes.

@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use peerscope_report::executions::files::Site;
 use peerscope_report::executions::{Recording, Sources, split};
 use peerscope_report::report::twin;
+use peerscope_run::launcher::detailed;
+use peerscope_run::simulation::recipe::{Recipe, RecordedTest};
+use peerscope_run::{cache, place};
+use peerscope_search::bugs::List;
 
 use super::Common;
 use crate::cli::{Failure, input, progress};
-use crate::engine::bugs::List;
 use crate::report::escape::quoted;
-use crate::runner::launcher::detailed;
-use crate::runner::simulation::recipe::{Recipe, RecordedTest};
-use crate::runner::{cache, place};
 use crate::words::names;
 
 /// The subdirectory of a run with one recording for each question.

@@ -11,12 +11,12 @@ use peerscope_analyzer::model::EventId;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report;
 use peerscope_analyzer::values::{PLACES, Question, Replay, Story};
+use peerscope_run::go::map_reduce;
+use peerscope_run::launcher::detailed::DIRECTORY;
+use peerscope_run::place;
 
 use crate::cli::args::{self, Format};
 use crate::cli::{Exit, Failure, input, output};
-use crate::runner::go::map_reduce;
-use crate::runner::launcher::detailed::DIRECTORY;
-use crate::runner::place;
 
 const HELP: &str = "\
 `peerscope test --simulate` records the values of a failed Go test, and prints the directory. For a test that passes, add \

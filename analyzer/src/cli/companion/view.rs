@@ -4,9 +4,9 @@ use std::env;
 use std::ffi::OsString;
 
 use peerscope_analyzer::report::escape::quoted;
+use peerscope_run::cache;
 
 use crate::cli::{Exit, Failure, input};
-use crate::runner::cache;
 
 const HELP: &str = "\
 Without arguments, this opens the latest search of this project. All arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \

@@ -7,9 +7,17 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use peerscope_analyzer::explore::evidence::{self, Count};
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::{self, duration, markdown, twin};
+use peerscope_explore::evidence::{self, Count};
+use peerscope_explore::schedule::Schedule;
+use peerscope_run::supervisor::ns;
+use peerscope_search::Provocation;
+use peerscope_search::bugs::Bug;
+use peerscope_search::campaign::Done;
+use peerscope_search::compare::{Evidence, Known, Recurred};
+use peerscope_search::judge::doubt::{self, FixDoubt};
+use peerscope_search::judge::fix::{self, FixVerdict as Verdict, Remaining};
 use serde_json::json;
 
 use super::build::Version;
@@ -17,20 +25,12 @@ use super::reasons;
 use crate::cli::args::launch::When;
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure, output};
-use crate::engine::bugs::Bug;
-use crate::engine::campaign::Done;
-use crate::engine::comparison::{Evidence, Known, Recurred};
-use crate::engine::judge::doubt::{self, FixDoubt};
-use crate::engine::judge::fix::{self, FixVerdict as Verdict, Remaining};
-use crate::engine::{self, Provocation};
-use crate::explore::schedule::Schedule;
-use crate::runner::supervisor::ns;
 
 /// A failure of the new version.
 pub(super) struct NewFailure {
     pub(super) cause: String,
     results: Results,
-    pub(super) verdict: engine::Verdict,
+    pub(super) verdict: peerscope_search::Verdict,
     folder: PathBuf,
     pub(super) saved: Option<Schedule>,
     /// What the list of bugs needs of it, and then its number there.

@@ -5,13 +5,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use peerscope_explore::schedule::Date;
+use peerscope_run::captured::Tail;
+use peerscope_run::go;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::session::Options;
+
 use crate::cli::versions::{Entered, Files, Versions};
 use crate::cli::{Failure, args, progress};
-use crate::explore::schedule::Date;
-use crate::runner::captured::Tail;
-use crate::runner::go;
-use crate::runner::launcher::Launcher;
-use crate::runner::session::Options;
 use crate::settings::Settings;
 
 /// How to build and report both versions.

@@ -4,21 +4,22 @@ use std::path::Path;
 use std::slice;
 use std::time::Duration;
 
+use peerscope_explore::change::Change;
+use peerscope_explore::schedule::Schedule;
+use peerscope_explore::tuning::confirm as tuning;
+use peerscope_run::session::was_any_interrupted;
+use peerscope_run::{cache, go};
+use peerscope_search::bugs::{self, List};
+use peerscope_search::compare::{Comparison, Evidence, FailedRuns, Progress};
+use peerscope_search::judge::fix::{self, Status};
+use peerscope_search::saved::{self, Saved};
+
 use super::answer::{Answer, NewFailure};
 use super::build::{Setup, Version};
 use super::open;
 use crate::cli::args::launch::When;
 use crate::cli::versions::{Files, Versions};
 use crate::cli::{Failure, progress};
-use crate::engine::bugs::{self, List};
-use crate::engine::comparison::{Comparison, Evidence, FailedRuns, Progress};
-use crate::engine::judge::fix::{self, Status};
-use crate::engine::saved::{self, Saved};
-use crate::explore::change::Change;
-use crate::explore::schedule::Schedule;
-use crate::explore::tuning::confirm as tuning;
-use crate::runner::session::was_any_interrupted;
-use crate::runner::{cache, go};
 
 pub(super) fn compare(
     setup: &Setup,

@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
+use peerscope_run::Error;
+use peerscope_run::target::{Presence, Target};
+use peerscope_search::bugs::{self, List, Occurrence};
+use peerscope_search::identity;
+use peerscope_search::saved::Saved;
+
 use super::answer::Answer;
 use crate::cli::progress;
 use crate::cli::versions::{self, Files, Versions};
-use crate::engine::bugs::{self, List, Occurrence};
-use crate::engine::identity;
-use crate::engine::saved::Saved;
-use crate::runner::Error;
-use crate::runner::target::{Presence, Target};
 
 /// Returns the failures of the open bugs in the packages of `new`, whose source root in the working tree is `root`.
 /// Without any, it returns those of the closed bugs of the old version, so that a repeated command has the same answer.

@@ -1,6 +1,6 @@
 //! The words for each reason to answer `not shown`.
 
-use crate::engine::judge::doubt::FixDoubt::{self, *};
+use peerscope_search::judge::doubt::FixDoubt::{self, *};
 
 /// `advice` says how to get more runs.
 pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {

@@ -3,17 +3,18 @@
 use std::path::Path;
 use std::slice;
 
+use peerscope_explore::change::Change;
+use peerscope_run::go;
+use peerscope_run::session::was_any_interrupted;
+use peerscope_search::bugs::List;
+use peerscope_search::compare::{Evidence, Known, Races};
+use peerscope_search::judge::doubt::{self, FixDoubt};
+use peerscope_search::judge::fix::{self, Status};
+
 use super::answer::Answer;
 use super::build::Setup;
 use super::compare::Steps;
 use crate::cli::Failure;
-use crate::engine::bugs::List;
-use crate::engine::comparison::{Evidence, Known, Races};
-use crate::engine::judge::doubt::{self, FixDoubt};
-use crate::engine::judge::fix::{self, Status};
-use crate::explore::change::Change;
-use crate::runner::go;
-use crate::runner::session::was_any_interrupted;
 
 impl Steps<'_> {
     /// A simulation never splits two plain accesses. So if the old version passes, the change may fix a data race.

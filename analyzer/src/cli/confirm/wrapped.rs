@@ -1,15 +1,16 @@
 //! Runs `confirm` for the test commands that a wrapper such as `make` starts.
 
+use peerscope_run::shell;
+use peerscope_run::wrapper::Wrapper;
+use peerscope_search::compare::Comparison;
+use peerscope_search::saved::Saved;
+
 use super::answer::Answer;
 use super::build::Setup;
 use super::compare;
 use crate::cli::args::launch;
 use crate::cli::versions::Versions;
 use crate::cli::{Failure, progress};
-use crate::engine::comparison::Comparison;
-use crate::engine::saved::Saved;
-use crate::runner::shell;
-use crate::runner::wrapper::Wrapper;
 
 /// Compares under each test command of a wrapper such as `make`, until the old version fails under one.
 pub(super) fn compare(

@@ -9,10 +9,10 @@ use peerscope_analyzer::query::Query;
 use peerscope_analyzer::read::{Follow, Writers};
 use peerscope_analyzer::report::log::{self, Filtered, Page};
 use peerscope_analyzer::report::stuck::{self, StuckReport};
+use peerscope_run::os::{self, Signals};
 
 use crate::cli::args::Format;
 use crate::cli::{Exit, Failure, input, live, output};
-use crate::runner::os::{self, Signals};
 
 /// The polling interval for new events. It is short enough to look immediate.
 const EVENT_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -59,7 +59,7 @@ pub(crate) fn stuck(path: &Path, format: Format) -> Result<Exit, Failure> {
     loop {
         let begin = Instant::now();
         let (running, writers) = live::running(path);
-        if let Some(report) = crate::runner::live::report(&running).map_err(Failure::Input)? {
+        if let Some(report) = peerscope_run::live::report(&running).map_err(Failure::Input)? {
             screen.show(&report)?;
         }
         if end.has_come(writers) {

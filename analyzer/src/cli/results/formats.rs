@@ -6,11 +6,11 @@ use std::path::Path;
 use peerscope_analyzer::report::escape::{Escaped, clip};
 use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{Report, Style, markdown};
+use peerscope_run::captured::Tail;
+use peerscope_run::supervisor::End;
 use serde_json::{Value, json};
 
 use super::Results;
-use crate::runner::captured::Tail;
-use crate::runner::supervisor::End;
 
 /// A report to paste should fit on a few pages, even if a whole suite fails.
 const MAX_TESTS: usize = 10;

@@ -5,13 +5,13 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use peerscope_report::report::values::obvious::next::{self, Failure};
+use peerscope_run::shell;
+use peerscope_search::{Verdict, schedules};
 
 use super::Results;
 use crate::detect::finding::Severity;
-use crate::engine::{Verdict, schedules};
 use crate::report::Report;
 use crate::report::escape::quoted;
-use crate::runner::shell;
 
 /// Commands that the user can paste into a shell.
 #[derive(Default)]

@@ -2,16 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
+use peerscope_run::Error;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::launcher::detailed::Detailed;
+use peerscope_run::outcome::Outcome;
+use peerscope_run::place::Place;
+use peerscope_run::simulation::replay::Replay;
+use peerscope_run::target::Run;
+use peerscope_search::campaign::Done;
+use peerscope_search::schedules;
+
 use crate::cli::args::launch::When;
-use crate::engine::campaign::Done;
-use crate::engine::schedules;
-use crate::runner::Error;
-use crate::runner::launcher::Launcher;
-use crate::runner::launcher::detailed::Detailed;
-use crate::runner::outcome::Outcome;
-use crate::runner::place::Place;
-use crate::runner::simulation::replay::Replay;
-use crate::runner::target::Run;
 
 /// What it takes to repeat a finished run.
 pub(crate) struct Repeat {

@@ -9,7 +9,7 @@ use std::io;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use crate::runner::os::{self, Caught, Job, ProcessId, Signals};
+use peerscope_run::os::{self, Caught, Job, ProcessId, Signals};
 
 /// The signals that we block and handle synchronously.
 pub(super) const FETCHED: &[i32] =

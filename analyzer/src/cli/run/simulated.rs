@@ -5,19 +5,19 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use peerscope_analyzer::report::escape::quoted;
+use peerscope_explore::schedule::Date;
+use peerscope_run::cache;
+use peerscope_run::captured::Tail;
+use peerscope_run::os::{self, Signals};
+use peerscope_run::place::Place;
+use peerscope_run::rust::cargo::process::{Ending, Process};
+use peerscope_run::rust::cargo::suite::Suite;
+use peerscope_run::simulation::{self, refusal};
+use peerscope_run::supervisor::End;
 
 use super::children::{FETCHED, Family};
 use super::{Args, FAILED, STOPPED, move_old_trace, say};
 use crate::cli::{Exit, Failure, live};
-use crate::explore::schedule::Date;
-use crate::runner::cache;
-use crate::runner::captured::Tail;
-use crate::runner::cargo::process::{Ending, Process};
-use crate::runner::cargo::suite::Suite;
-use crate::runner::os::{self, Signals};
-use crate::runner::place::Place;
-use crate::runner::simulation::{self, refusal};
-use crate::runner::supervisor::End;
 
 const DEFAULT_STALL: Duration = Duration::from_secs(2);
 
@@ -69,7 +69,7 @@ pub(super) fn run(suite: &Suite, args: &Args, date: Date, plan: Option<(&str, St
             }
             Err(error) => return Err(unusable(error)),
         };
-        if let (End::Hung(_), Ok(Some(report))) = (end, crate::runner::live::report(&own.files())) {
+        if let (End::Hung(_), Ok(Some(report))) = (end, peerscope_run::live::report(&own.files())) {
             super::head("hung");
             live::print_hang(&report);
         }

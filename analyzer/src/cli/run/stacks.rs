@@ -8,8 +8,8 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use crate::runner::live;
-use crate::runner::os::{self, Job, ProcessId, Signals};
+use peerscope_run::live;
+use peerscope_run::os::{self, Job, ProcessId, Signals};
 
 /// The environment variable that names the process whose descendants may attach to the recorded program. Linux with
 /// Yama requires that permission.

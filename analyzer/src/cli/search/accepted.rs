@@ -1,16 +1,17 @@
 //! Accepts failures, and recognizes them in later searches. A file covers one cause in one test, or in some of its rows.
 
+use peerscope_explore::aim::Aim;
+use peerscope_explore::change::Change;
+use peerscope_explore::schedule::{self, Sources};
+use peerscope_run::go::subtests;
+use peerscope_run::target::{Presence, Target};
+use peerscope_search::identity::{self, Owner};
+use peerscope_search::saved::{self, Saved};
+use peerscope_search::schedules;
+
 use super::causes;
 use super::summary::{Found, Standing, Summary};
 use crate::cli::{Failure, progress};
-use crate::engine::identity::Owner;
-use crate::engine::saved::{self, Saved};
-use crate::engine::{identity, schedules};
-use crate::explore::aim::Aim;
-use crate::explore::change::Change;
-use crate::explore::schedule::{self, Sources};
-use crate::runner::go::subtests;
-use crate::runner::target::{Presence, Target};
 
 struct Accepted {
     file: String,

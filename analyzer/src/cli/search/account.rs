@@ -3,12 +3,13 @@
 #[cfg(test)]
 mod tests;
 
+use peerscope_search::judge::account::{Account, Weight};
+use peerscope_search::judge::search::{self, SearchVerdict};
+use peerscope_search::judge::test::TestResult;
+
 use super::headline::plural;
 use super::summary::{Summary, Test};
 use crate::cli::Exit;
-use crate::engine::account::{Account, Weight};
-use crate::engine::judge::search::{self, SearchVerdict};
-use crate::engine::judge::test::TestResult;
 use crate::report::escape::{Escaped, clip};
 
 /// The last line names this many of the things that could not be checked.

@@ -3,15 +3,16 @@
 use std::ffi::OsString;
 use std::time::Duration;
 
+use peerscope_explore::evidence::Count;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::target::{Target, TestId};
+use peerscope_search::compare::Comparison;
+use peerscope_search::judge::gate::{self, GateVerdict, Observations, Obstacle, Rates, Sighting};
+use peerscope_search::judge::test::TestResult;
+
 use super::summary::{Found, Standing, Summary};
 use crate::cli::versions::{Base, Entered};
 use crate::cli::{Failure, progress};
-use crate::engine::comparison::Comparison;
-use crate::engine::judge::gate::{self, GateVerdict, Observations, Obstacle, Rates, Sighting};
-use crate::engine::judge::test::TestResult;
-use crate::explore::evidence::Count;
-use crate::runner::launcher::Launcher;
-use crate::runner::target::{Target, TestId};
 
 pub(super) struct Gate<'a> {
     pub(super) base: &'a Base,

@@ -3,11 +3,12 @@
 use std::io::{self, Write};
 use std::path::PathBuf;
 
+use peerscope_run::cache;
+use peerscope_search::bugs::{Bug, List};
+
 use super::headline::plural;
 use crate::cli::{Exit, Failure, output, progress};
-use crate::engine::bugs::{Bug, List};
 use crate::report::escape::{Escaped, clip};
-use crate::runner::cache;
 
 const HELP: &str = "\
 A search adds the bugs that it finds to this list, and tries them first the next time. `peerscope confirm` closes those that \

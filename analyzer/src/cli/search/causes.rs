@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use peerscope_explore::schedule::Sources;
+use peerscope_explore::{code_at, is_test_code};
+use peerscope_run::cache;
+use peerscope_run::target::TestId;
+use peerscope_search::bugs::Group;
+use peerscope_search::{Verdict, identity, schedules};
+
 use super::impact::Impact;
 use super::summary::{Found, Summary, Test};
 use crate::detect::registry;
 use crate::diagnose::finding::TEST_FAILED;
 use crate::diagnose::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
-use crate::engine::bugs::Group;
-use crate::engine::{Verdict, identity, schedules};
-use crate::explore::schedule::Sources;
-use crate::explore::{code_at, is_test_code};
 use crate::report::twin::{CauseKind, Operation};
-use crate::runner::cache;
-use crate::runner::target::TestId;
 use crate::vocabulary::Kind;
 
 /// The failures that have one cause.
@@ -251,7 +252,7 @@ pub(super) fn choice(verdict: &Verdict, sources: Sources<'_>) -> Option<(String,
 #[cfg(test)]
 mod tests {
     use super::{TestId, Verdict, names};
-    use crate::engine::causes::Cause;
+    use peerscope_search::causes::Cause;
 
     #[test]
     fn a_later_failure_joins_the_groups_that_it_shares_keys_with() {

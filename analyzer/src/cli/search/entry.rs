@@ -3,6 +3,8 @@
 use std::io::{self, Write};
 
 use peerscope_report::report::digest::{Digest, LeftOut};
+use peerscope_run::captured::OUTPUT;
+use peerscope_search::Verdict;
 
 use super::causes::Bug;
 use super::headline::{counts, is_named_by_finding, is_named_by_request, plural, title, with_cause};
@@ -12,10 +14,8 @@ use crate::cli::output;
 use crate::cli::results::next::Next;
 use crate::detect::registry;
 use crate::diagnose::finding::{TASK_PANICKED, TEST_FAILED};
-use crate::engine::Verdict;
 use crate::report::escape::{Escaped, clip, quoted};
 use crate::report::twin::Cause;
-use crate::runner::captured::OUTPUT;
 
 /// An entry fits on a small screen, unless what is essential needs more.
 const MAX_LINES: usize = 30;

@@ -5,16 +5,16 @@ use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 
 use clap::ValueEnum;
+use peerscope_run::cache;
+use peerscope_search::judge::account::Weight;
+use peerscope_search::judge::test::TestResult;
 
 use super::summary::{Found, Standing, Summary, Test};
 use super::{causes, json, page, text};
 use crate::cli::Failure;
-use crate::engine::account::Weight;
-use crate::engine::judge::test::TestResult;
 use crate::report::ci::suite::{self, Case, Outcome, Suite};
 use crate::report::escape::{Escaped, clip};
 use crate::report::markdown;
-use crate::runner::cache;
 
 /// A summary of a job should fit on a few pages.
 const MAX_DETAILS: usize = 10;

@@ -1,9 +1,10 @@
 //! Describes one failure of a search in a line.
 
+use peerscope_search::Verdict;
+use peerscope_search::judge::test::TestResult;
+
 use super::summary::{Found, Kept, Test};
 use crate::course::{self, Symptom};
-use crate::engine::Verdict;
-use crate::engine::judge::test::TestResult;
 use crate::report::escape::{Escaped, clip};
 use crate::report::twin::CauseKind;
 

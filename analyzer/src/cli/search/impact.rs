@@ -1,10 +1,11 @@
 //! Answers a student's question: whether the course's tests fail, and what each bug does to them.
 
+use peerscope_explore::evidence::Count;
+use peerscope_search::bugs::Group;
+use peerscope_search::suite::sightings::Sighted;
+
 use super::headline::plural;
 use super::summary::{Found, Summary, Test};
-use crate::engine::bugs::Group;
-use crate::engine::suite::sightings::Sighted;
-use crate::explore::evidence::Count;
 
 /// How many tests a line names.
 const MAX_NAMES: usize = 3;

@@ -2,14 +2,15 @@
 
 use std::io::{self, Write};
 
-use peerscope_analyzer::report::{self, twin::PASSING};
+use peerscope_analyzer::report;
+use peerscope_analyzer::report::twin::PASSING;
+use peerscope_search::bugs;
+use peerscope_search::judge::test::TestResult;
+use peerscope_search::schedules::SCHEDULE;
 use serde_json::{Value, json};
 
 use super::causes::{self, Bug};
 use super::summary::{Found, Kept, Standing, Stopped, Summary, Test};
-use crate::engine::bugs;
-use crate::engine::judge::test::TestResult;
-use crate::engine::schedules::SCHEDULE;
 
 pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let mut text = Vec::new();

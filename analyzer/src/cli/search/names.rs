@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use peerscope_run::target::TestId;
+
 use super::summary::Summary;
 use crate::report::escape::{Escaped, clip};
-use crate::runner::target::TestId;
 
 #[derive(Clone, Copy)]
 pub(super) struct Names<'s> {

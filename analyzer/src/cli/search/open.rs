@@ -5,18 +5,19 @@ use std::iter;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
+use peerscope_run::Error;
+use peerscope_run::session::Session;
+use peerscope_run::target::{Target, TestId};
+use peerscope_search::bugs::{self, List, Occurrence, Revision};
+use peerscope_search::saved::{self, Saved};
+use peerscope_search::suite::OnFailure;
+use peerscope_search::{identity, schedules};
+
 use super::summary::{Found, Standing, Summary, Test};
 use super::{causes, text};
 use crate::cli::{output, progress};
-use crate::engine::bugs::{self, List, Occurrence, Revision};
-use crate::engine::saved::{self, Saved};
-use crate::engine::suite::OnFailure;
-use crate::engine::{identity, schedules};
 use crate::parallel::lock;
 use crate::report::escape::clip;
-use crate::runner::Error;
-use crate::runner::session::Session;
-use crate::runner::target::{Target, TestId};
 
 /// Returns the failures of the open bugs in these `tests`. `options` is a key of what decides whether a failure counts.
 pub(super) fn failures(target: &dyn Target, tests: &[TestId], options: &str) -> Result<Vec<Saved>, Error> {

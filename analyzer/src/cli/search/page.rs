@@ -2,9 +2,10 @@
 
 use std::io::{self, Write};
 
+use peerscope_search::schedules;
+
 use super::summary::Summary;
 use super::{causes, text};
-use crate::engine::schedules;
 use crate::html::search::{self, Section};
 use crate::report::search::{Entry, Index};
 

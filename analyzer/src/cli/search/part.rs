@@ -6,23 +6,24 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use peerscope_explore::schedule::Date;
+use peerscope_explore::tuning::suite as tuning;
+use peerscope_run::go;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::session::Options;
+use peerscope_run::target::{Target, TestId};
+use peerscope_search::compare::Comparison;
+use peerscope_search::judge::account::{Account, Weight};
+use peerscope_search::saved;
+use peerscope_search::suite::focus::Focus;
+use peerscope_search::suite::memory::Memory;
+use peerscope_search::suite::{self, Suite};
+
 use super::baseline::Gate;
 use super::summary::Summary;
 use super::{Args, Scenarios, accepted, open};
 use crate::cli::versions::Base;
 use crate::cli::{self, Exit, Failure, args, progress};
-use crate::engine::account::{Account, Weight};
-use crate::engine::comparison::Comparison;
-use crate::engine::saved;
-use crate::engine::suite::focus::Focus;
-use crate::engine::suite::memory::Memory;
-use crate::engine::suite::{self, Suite};
-use crate::explore::schedule::Date;
-use crate::explore::tuning::suite as tuning;
-use crate::runner::go;
-use crate::runner::launcher::Launcher;
-use crate::runner::session::Options;
-use crate::runner::target::{Target, TestId};
 
 /// The default of `peerscope test`, so that a replay needs no option for it.
 const STALL: Duration = Duration::from_secs(2);

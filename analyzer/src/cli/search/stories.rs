@@ -1,15 +1,16 @@
 //! Chooses the runs of a search that are repeated with their values recorded.
 
+use peerscope_report::report::values::obvious;
+use peerscope_run::launcher::Launcher;
+use peerscope_search::judge::test::TestResult;
+
 use super::causes;
 use super::summary::{Found, Summary, Test};
 use super::text::MAX_STORIES;
 use crate::cli::args::launch::When;
 use crate::cli::progress;
 use crate::cli::results::repeat::Repeat;
-use crate::engine::judge::test::TestResult;
 use crate::nodes;
-use crate::runner::launcher::Launcher;
-use peerscope_report::report::values::obvious;
 
 /// Adds a story to each bug that the report describes in full and that needs one, and to a test that never ends. With
 /// `asked`, the value of `--values`, that applies to every failure.

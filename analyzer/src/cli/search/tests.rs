@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use peerscope_run::captured::Tail;
+use peerscope_run::target::{Meeting, Target};
+use peerscope_search::campaign::Done;
+use peerscope_search::fake::{Fake, FakeTest, Mishap};
+use peerscope_search::suite::{Options, Suite};
 use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::summary::Summary;
 use crate::cli::results::Results;
-use crate::engine::campaign::Done;
-use crate::engine::fake::{Fake, FakeTest, Mishap};
-use crate::engine::suite::{Options, Suite};
-use crate::runner::captured::Tail;
-use crate::runner::target::{Meeting, Target};
 
 /// Returns the exit status and the report of a search in the default mode.
 fn search(target: &Fake, time: Duration) -> (u8, String) {

@@ -6,6 +6,12 @@ use std::path::Path;
 
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::twin::CauseKind;
+use peerscope_explore::fairness::Doubt;
+use peerscope_explore::tuning::suite::FEW_RUNS;
+use peerscope_run::captured::OUTPUT;
+use peerscope_search::bugs::Group;
+use peerscope_search::campaign::Done;
+use peerscope_search::judge::test::TestResult;
 
 use super::causes::{self, Bug};
 use super::entry::{Detail, Entry};
@@ -14,12 +20,6 @@ use super::names::Names;
 use super::summary::{Found, Kept, NO_TURN, Standing, Stopped, Summary, Test};
 use super::{account, impact};
 use crate::cli::output;
-use crate::engine::bugs::Group;
-use crate::engine::campaign::Done;
-use crate::engine::judge::test::TestResult;
-use crate::explore::fairness::Doubt;
-use crate::explore::tuning::suite::FEW_RUNS;
-use crate::runner::captured::OUTPUT;
 
 /// Further failures get their first lines and their replay, which prints the rest.
 pub(super) const MAX_STORIES: usize = 5;

@@ -3,13 +3,14 @@
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
+use peerscope_run::wrapper::{Call, Mark, Reply, Wrapper};
+use peerscope_run::{cache, shell};
+use peerscope_search::judge::test::TestResult;
+
 use super::Scenarios;
 use super::part::Part;
 use super::summary::{Summary, Test};
 use crate::cli::{Exit, Failure, progress};
-use crate::engine::judge::test::TestResult;
-use crate::runner::wrapper::{Call, Mark, Reply, Wrapper};
-use crate::runner::{cache, shell};
 
 /// Only its end shows how many commands a wrapper has. One that was not expected gets this fraction of the time on top.
 const UNEXPECTED: u32 = 5;

@@ -5,17 +5,16 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use peerscope_explore::schedule::Date;
+use peerscope_run::recording::Unrecorded;
+use peerscope_run::session::Options;
+use peerscope_run::simulation::replay::Replay;
+use peerscope_run::{Error, os, private};
+use peerscope_search::Provocation;
+use peerscope_search::causes::Cause;
 use serde::{Deserialize, Serialize};
 
 use crate::cli::Failure;
-use crate::engine::Provocation;
-use crate::engine::causes::Cause;
-use crate::explore::schedule::Date;
-use crate::runner::private;
-use crate::runner::recording::Unrecorded;
-use crate::runner::session::Options;
-use crate::runner::simulation::replay::Replay;
-use crate::runner::{Error, os};
 
 /// Not `.jsonl`, which would be read as a trace.
 pub(super) const JOURNAL: &str = "journal.ndjson";

@@ -1,15 +1,15 @@
 //! A soak's output directory: where each run is kept, and which of its files are traces.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use peerscope_run::outcome::CHILDREN;
+use peerscope_run::place::candidates;
+use peerscope_run::private;
 
 use super::journal::{JOURNAL, Records};
-use crate::runner::outcome::CHILDREN;
-use crate::runner::place::candidates;
-use crate::runner::private;
 
-pub(super) use crate::runner::place::traces;
+pub(super) use peerscope_run::place::traces;
 
 const PASSED: &str = "passed";
 const INTERRUPTED: &str = "interrupted";

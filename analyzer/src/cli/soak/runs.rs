@@ -3,33 +3,31 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use peerscope_analyzer::report::Report;
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::outcome::Outcome;
+use peerscope_run::place::Place;
+use peerscope_run::recording::{NO_MATCH, Unrecorded};
+use peerscope_run::simulation::earlier;
+use peerscope_run::simulation::replay::Replay;
+use peerscope_run::supervisor::End;
+use peerscope_run::target::{Run, Target};
+use peerscope_run::{Error, private};
+use peerscope_search::campaign::{self, Campaign, Done, Job, Next, Strategy};
+use peerscope_search::causes::{self, Cause};
+use peerscope_search::{Provoker, Verdict};
 
 use super::journal::{Journal, Record};
 use super::layout;
 use super::summary::Summary;
 use crate::cli::{Failure, input, progress};
-use crate::engine::campaign::{self, Campaign, Done, Job, Next, Strategy};
-use crate::engine::causes;
-use crate::engine::causes::Cause;
-use crate::engine::{Provoker, Verdict};
 use crate::parallel::lock;
-use crate::runner::Error;
-use crate::runner::launcher::Launcher;
-use crate::runner::outcome::Outcome;
-use crate::runner::place::Place;
-use crate::runner::private;
-use crate::runner::recording::NO_MATCH;
-use crate::runner::recording::Unrecorded;
-use crate::runner::simulation::earlier;
-use crate::runner::simulation::replay::Replay;
-use crate::runner::supervisor::End;
-use crate::runner::target::{Run, Target};
 
 /// How many passing runs are kept for `diff` by default.
 const KEEP_PASSING: usize = 5;

@@ -6,17 +6,17 @@ use std::path::PathBuf;
 
 use peerscope_analyzer::report;
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
+use peerscope_run::captured::OUTPUT;
+use peerscope_run::recording::Unrecorded;
+use peerscope_run::simulation::replay::Replay;
+use peerscope_run::supervisor::End;
+use peerscope_search::Provocation;
+use peerscope_search::causes::Cause;
+use peerscope_search::schedules::SCHEDULE;
 use serde::Serialize;
 
 use super::journal::{Record, Records};
 use super::layout;
-use crate::engine::Provocation;
-use crate::engine::causes::Cause;
-use crate::engine::schedules::SCHEDULE;
-use crate::runner::captured::OUTPUT;
-use crate::runner::recording::Unrecorded;
-use crate::runner::simulation::replay::Replay;
-use crate::runner::supervisor::End;
 
 pub(super) struct Summary {
     pub(super) folder: PathBuf,

@@ -3,16 +3,15 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::report::escape::Escaped;
 use peerscope_analyzer::report::twin::PASSING;
-
-use crate::engine::schedules::SCHEDULE;
-use crate::runner::outcome::Outcome;
-use crate::runner::place::Place;
-use crate::runner::session::Session;
-use crate::runner::simulation::earlier::{ADVICE, Earlier};
-use crate::runner::target::Run;
+use peerscope_explore::schedule::Schedule;
+use peerscope_run::outcome::Outcome;
+use peerscope_run::place::Place;
+use peerscope_run::session::Session;
+use peerscope_run::simulation::earlier::{ADVICE, Earlier};
+use peerscope_run::target::Run;
+use peerscope_search::schedules::SCHEDULE;
 
 /// Writes it for the schedule at `path`.
 pub(super) fn write_for_schedule(

@@ -7,27 +7,26 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
-use peerscope_analyzer::explore::plan::Injection;
-use peerscope_analyzer::explore::schedule;
-use peerscope_analyzer::explore::search::Means;
-use peerscope_analyzer::explore::steering::Strategy;
-use peerscope_analyzer::report::Report;
-use peerscope_analyzer::report::Style;
 use peerscope_analyzer::report::escape::Escaped;
 use peerscope_analyzer::report::twin::{Flaky, remove_unknown_cause};
+use peerscope_analyzer::report::{Report, Style};
+use peerscope_explore::plan::Injection;
+use peerscope_explore::schedule;
+use peerscope_explore::search::Means;
+use peerscope_explore::steering::Strategy;
+use peerscope_run::Error;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::session::Session;
+use peerscope_run::target::{Run, Sharing};
+use peerscope_search::bugs::List;
+use peerscope_search::campaign::Done;
+use peerscope_search::judge::Policy;
+use peerscope_search::series::{Others, Series, Try, retry};
+use peerscope_search::{Provoker, saved, schedules};
 
 use super::printed::{Printed, Wanted};
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure, args, progress};
-use crate::engine::bugs::List;
-use crate::engine::campaign::Done;
-use crate::engine::judge::Policy;
-use crate::engine::series::{Others, Series, Try};
-use crate::engine::{Provoker, retry, saved, schedules};
-use crate::runner::Error;
-use crate::runner::launcher::Launcher;
-use crate::runner::session::Session;
-use crate::runner::target::{Run, Sharing};
 
 /// The search ends after this many runs, or this long after its first, which is plain and includes the build. Simulated
 /// runs of a small test take milliseconds.

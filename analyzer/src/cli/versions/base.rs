@@ -4,13 +4,14 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::{env, slice};
 
+use peerscope_explore::change::Change;
+use peerscope_run::cache;
+use peerscope_run::target::{Target, TestId};
+use peerscope_search::saved;
+
 use super::copy::{Files, ProjectCopy};
 use super::{Entered, Versions, commit_of, git_command, git_paths, is_source, redirect};
 use crate::cli::Failure;
-use crate::engine::saved;
-use crate::explore::change::Change;
-use crate::runner::cache;
-use crate::runner::target::{Target, TestId};
 
 pub(in crate::cli) struct Base {
     versions: Versions,

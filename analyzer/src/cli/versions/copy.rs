@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
+use peerscope_run::cache::{self, CARGO_BOUNDARY};
+use peerscope_run::os::link;
+
 use super::redirect;
 use crate::cli::Failure;
-use crate::runner::cache::{self, CARGO_BOUNDARY};
-use crate::runner::os::link;
 
 /// A larger file is data and not source, so it is linked.
 const MAX_FILE: u64 = 16 << 20;

@@ -4,9 +4,10 @@ use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use peerscope_run::go;
+
 use super::copy::{ProjectCopy, mirrored};
 use crate::cli::Failure;
-use crate::runner::go;
 
 /// A version in whose directory this process is, until it is dropped.
 pub(in crate::cli) struct Entered<'v> {

@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use peerscope_search::bugs::Revision;
+
 use super::{Files, Versions, WORKING_TREE, commit_of, git};
-use crate::engine::bugs::Revision;
 
 /// Uncommitted files that are larger than this in all are not remembered.
 const MAX_BYTES: usize = 2 << 20;

@@ -1,7 +1,8 @@
 //! The `but:` lines about waits and lost runs. They state facts, and do not change the answer.
 
-use crate::engine::comparison::{Evidence, Paused};
-use crate::explore::aim::AddedWait;
+use peerscope_explore::aim::AddedWait;
+use peerscope_search::compare::{Evidence, Paused};
+
 use crate::report::duration::format as time;
 
 /// How many waits get a line.

@@ -2,13 +2,13 @@
 
 use std::fmt;
 
+use peerscope_search::compare::Known;
+use peerscope_search::judge::doubt::FixDoubt;
+use peerscope_search::judge::fix::{self, Status};
 use serde::Serialize;
 
 use super::Answer;
 use crate::cli::confirm::reasons;
-use crate::engine::comparison::Known;
-use crate::engine::judge::doubt::FixDoubt;
-use crate::engine::judge::fix::{self, Status};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]

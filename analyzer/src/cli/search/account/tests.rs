@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use peerscope_run::target::Meeting;
+use peerscope_search::fake::{Fake, FakeTest};
+use peerscope_search::suite::Options;
 use serde_json::{Value, json};
 
+use crate::cli::search::formats::Format;
 use crate::cli::search::summary::Summary;
 use crate::cli::search::tests::summarize;
-use crate::cli::search::{formats::Format, text};
-use crate::engine::fake::{Fake, FakeTest};
-use crate::engine::suite::Options;
-use crate::runner::target::Meeting;
+use crate::cli::search::text;
 
 const RUNS: u64 = 30;
 

@@ -1,0 +1,72 @@
+//! The rule of `confirm` for time: which waits a change has added to the program, and how long a pause may then be.
+//!
+//! A wait makes a race rarer, and does not end it. A pause that is longer than the wait brings the race back.
+
+use std::collections::BTreeMap;
+
+use super::{Aim, Seen};
+use crate::change::Change;
+use crate::scenario::LONGEST_HOLD_NS;
+use crate::schedule::{MAX_PAUSE_NS, Schedule};
+use crate::source::Sources;
+use crate::test_code::is_test_code;
+
+/// A pause may be this many times as long as an added wait. That also outlasts a few retries with such a wait.
+const PAUSE_PER_WAIT: u64 = 10;
+
+/// A sleep or a timer of the program that is new, or longer than before.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AddedWait {
+    pub at: String,
+    pub ns: u64,
+    /// Its length in the old version, if a run of that has waited there.
+    pub before_ns: Option<u64>,
+    /// Whether the change has written its line. Otherwise the change may call it, or edit its constant.
+    pub is_edited: bool,
+}
+
+impl Aim {
+    /// Adds the waits of the old version, as a schedule with a delay of that length at each of their lines.
+    pub fn after_waits(self, waits: &Schedule, has_old_passed: bool, sources: Sources<'_>) -> Aim {
+        let moved = Aim::new(waits, sources, &Change::default()).exact().into_iter();
+        let waits = BTreeMap::from_iter(moved.filter_map(|it| Some((it.rule.at?, it.rule.duration_ns))));
+        Aim { old_waits: Some(waits), has_old_passed, ..self }
+    }
+
+    /// Returns the waits that the runs have `seen`, and that the change has added to the program or made longer.
+    pub fn waits_of_change(&self, seen: &Seen, sources: Sources<'_>) -> Vec<AddedWait> {
+        let mut waits = Vec::new();
+        for (at, ns) in self.added_waits(seen) {
+            if *ns > 0 && !is_test_code(at, sources) {
+                let before_ns = self.old_waits.as_ref().and_then(|old| old.get(at)).copied();
+                waits.push(AddedWait { at: at.clone(), ns: *ns, before_ns, is_edited: self.added.contains(at) });
+            }
+        }
+        waits
+    }
+
+    /// Returns the longest pause that the new version must survive because of these `waits`. It is 0 without any.
+    pub fn longest_pause_ns(&self, waits: &[AddedWait]) -> u64 {
+        // If the old version failed only after a pause, a longer wait is the fix. `--pause` says how long is enough.
+        if self.entries.iter().any(|entry| entry.injection.is_pause()) {
+            return 0;
+        }
+        // An old version that always fails may only have ended before it got to a wait.
+        let is_surely_added = |wait: &&AddedWait| wait.is_edited || wait.before_ns.is_some() || self.has_old_passed;
+        let longest_ns = waits.iter().filter(is_surely_added).map(|wait| wait.ns).max().unwrap_or(0);
+        // A scenario goes on while a task is paused, and would end without it.
+        let is_scenario = self.entries.iter().any(|entry| entry.injection.is_step());
+        let limit_ns = if is_scenario { LONGEST_HOLD_NS } else { MAX_PAUSE_NS };
+        longest_ns.saturating_mul(PAUSE_PER_WAIT).min(limit_ns)
+    }
+
+    /// Returns the lengths of the pauses to try: twice each wait, which no more than undoes it, and the longest.
+    pub fn lengths_of_pauses(&self, waits: &[AddedWait]) -> Vec<u64> {
+        let longest_ns = self.longest_pause_ns(waits);
+        let doubled = waits.iter().map(|wait| wait.ns.saturating_mul(2).min(longest_ns));
+        let mut lengths = Vec::from_iter(doubled.chain([longest_ns]).filter(|ns| *ns > 0));
+        lengths.sort();
+        lengths.dedup();
+        lengths
+    }
+}

@@ -1,0 +1,248 @@
+//! Scenarios for a cluster: lists of faults and commands, which a driver in the program executes.
+//!
+//! A step is an injection like any other, so it is shrunk, saved and replayed in the same way.
+
+pub mod generate;
+pub mod kinds;
+pub mod shrink;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::plan::{Effect, Fired, Injection};
+pub use crate::course::SCENARIO_TEST as TEST;
+use crate::model::{Event, Trace};
+
+/// This outlasts an election. A much longer hold would itself break the drivers' deadlines for progress.
+pub(super) const LONGEST_HOLD_NS: u64 = 4_000_000_000;
+
+/// What a step does. `docs/topics/scenarios.md` and `docs/reference/nodes.md` describe each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Action {
+    FivePeers,
+    Commands,
+    Isolate,
+    Split,
+    OneWay,
+    Heal,
+    Lose,
+    LateRequests,
+    LateReplies,
+    Crash,
+    CrashOnPersist,
+    Restart,
+    Snapshot,
+    Snapshots,
+    SlowService,
+    SteadyCommands,
+    AwaitLeader,
+    LateVotes,
+    LateSnapshots,
+    StaleReplies,
+    SlowLink,
+    SlowNetwork,
+    CrashOnWrite,
+    Join,
+    Leave,
+    SelectGroup,
+    Reset,
+    SlowDisk,
+    RestartAll,
+    CrashOnNewFile,
+    Admin,
+    KeepWrites,
+    PowerLoss,
+}
+
+impl Action {
+    pub(super) const ALL: [(Action, &str); 33] = [
+        (Action::FivePeers, "five-peers"),
+        (Action::Commands, "commands"),
+        (Action::Isolate, "isolate"),
+        (Action::Split, "split"),
+        (Action::OneWay, "one-way"),
+        (Action::Heal, "heal"),
+        (Action::Lose, "lose"),
+        (Action::LateRequests, "late-requests"),
+        (Action::LateReplies, "late-replies"),
+        (Action::Crash, "crash"),
+        (Action::CrashOnPersist, "crash-on-persist"),
+        (Action::Restart, "restart"),
+        (Action::Snapshot, "snapshot"),
+        (Action::Snapshots, "snapshots"),
+        (Action::SlowService, "slow-service"),
+        (Action::SteadyCommands, "steady-commands"),
+        (Action::AwaitLeader, "await-leader"),
+        (Action::LateVotes, "late-votes"),
+        (Action::LateSnapshots, "late-snapshots"),
+        (Action::StaleReplies, "stale-replies"),
+        (Action::SlowLink, "slow-link"),
+        (Action::SlowNetwork, "slow-network"),
+        (Action::CrashOnWrite, "crash-on-write"),
+        (Action::Join, "join"),
+        (Action::Leave, "leave"),
+        (Action::SelectGroup, "select-group"),
+        (Action::Reset, "reset"),
+        (Action::SlowDisk, "slow-disk"),
+        (Action::RestartAll, "restart-all"),
+        (Action::CrashOnNewFile, "crash-on-new-file"),
+        (Action::Admin, "admin"),
+        (Action::KeepWrites, "keep-writes"),
+        (Action::PowerLoss, "power-loss"),
+    ];
+
+    pub(super) fn name(self) -> &'static str {
+        Action::ALL[self as usize].1
+    }
+
+    pub(super) fn from_name(name: &str) -> Option<Action> {
+        Action::ALL.iter().find(|it| it.1 == name).map(|it| it.0)
+    }
+}
+
+/// One step of a scenario.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Step {
+    pub(super) action: Action,
+    /// The peer, counted from the latest leader, or one of the three groups of a sharded service.
+    pub(super) who: u64,
+    /// A number of commands or entries, a percentage, or a time in ms.
+    pub(super) amount: u64,
+    /// The time until the next step.
+    pub(super) wait_ms: u64,
+}
+
+/// Returns the steps that had an effect in `trace`.
+pub(super) fn fired(trace: &Trace) -> impl Iterator<Item = Fired> {
+    let fired = |event: Event<'_>| {
+        let action = Action::from_name(event.field("action")?)?;
+        let step = Step {
+            action,
+            who: event.field("who")?,
+            amount: event.field("amount")?,
+            wait_ms: event.field::<u64>("for")? / 1_000_000,
+        };
+        let rule = event.field::<u64>("rule")?.try_into().ok()?;
+        Some(Fired { rule, exact: Injection::everywhere(Effect::Step(step)), event: event.id() })
+    };
+    trace.events_of(&[Kind::TestPhase]).filter_map(fired)
+}
+
+/// What has happened in a scenario, in words.
+#[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
+pub struct Story {
+    pub steps: Vec<String>,
+    /// The faults among them that the course's tester does not produce.
+    pub beyond_course: Vec<String>,
+    /// Whether it is about the user's own nodes, and not about a lab.
+    #[serde(default)]
+    pub has_nodes: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lost_write: Option<LostWrite>,
+}
+
+/// A change of a file without whose loss a scenario does not fail.
+#[derive(Clone, serde::Serialize, serde::Deserialize)]
+pub struct LostWrite {
+    pub src: String,
+    pub text: String,
+    /// In how many of how many runs of the steps a failure became a pass with that line's changes kept.
+    pub prevented: u64,
+    pub runs: u64,
+}
+
+impl LostWrite {
+    pub fn of(loss: Event<'_>) -> Option<LostWrite> {
+        let text = format!("{}, because it is not synced when the power fails", loss.field::<&str>("detail")?);
+        Some(LostWrite { src: loss.src()?.into(), text, prevented: 0, runs: 0 })
+    }
+}
+
+/// Returns the step that syncs each change of one line at once. Its `origin` is in the event of a lost change.
+pub fn keep_writes(origin: u64) -> Injection {
+    Injection::everywhere(Effect::Step(Step { action: Action::KeepWrites, who: 0, amount: origin, wait_ms: 0 }))
+}
+
+impl Story {
+    /// Returns the phases of `trace` up to the time of its failure.
+    pub fn of(trace: &Trace, until_ns: u64) -> Story {
+        let mut story = Story { has_nodes: crate::nodes::starts(trace).next().is_some(), ..Story::default() };
+        for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
+            let action = phase.field("action").and_then(Action::from_name);
+            let name: &str = phase.field("name").unwrap_or_default();
+            // Later phases name the new leader, the group, or the crash of a node.
+            let is_announcement = match action {
+                Some(Action::AwaitLeader | Action::SelectGroup | Action::PowerLoss | Action::CrashOnNewFile) => true,
+                Some(Action::CrashOnWrite) => story.has_nodes,
+                _ => false,
+            };
+            if !is_announcement {
+                story.add(name);
+            }
+            let Some(fault) = beyond_course(phase).filter(|_| !story.has_nodes) else { continue };
+            if !story.beyond_course.iter().any(|other| other == fault) {
+                story.beyond_course.push(fault.into());
+            }
+        }
+        story
+    }
+
+    /// Adds a step, unless it only lets time pass or continues the one before.
+    fn add(&mut self, step: &str) {
+        let is_election = |step: &str| step.contains(" leads term ");
+        let last = self.steps.last().map_or("", String::as_str);
+        if let Some(((earlier, peers), (count, _))) = commands(last).zip(commands(step)).filter(|(a, b)| a.1 == b.1) {
+            let joined = format!("{} commands go {peers}", earlier.saturating_add(count));
+            self.steps.pop();
+            self.steps.push(joined);
+        } else if self.steps.iter().rev().take(2).filter(|it| is_election(it)).count() == 2 && is_election(step) {
+            self.steps.pop();
+            self.steps.push(format!("after more elections, {step}"));
+        } else if step != "no peer leads" && (step != last || step.contains("restarts") || step.starts_with("Admin")) {
+            self.steps.push(step.into());
+        }
+    }
+}
+
+/// Names the fault of a step, if the course's tester has none like it.
+pub fn beyond_course(phase: Event<'_>) -> Option<&'static str> {
+    Some(match Action::from_name(phase.field("action")?)? {
+        Action::SlowLink | Action::SlowNetwork if phase.field::<u64>("amount") <= Some(27) => return None,
+        Action::LateRequests | Action::LateVotes | Action::LateSnapshots | Action::SlowLink | Action::SlowNetwork => {
+            "requests that are more than 27 ms late"
+        }
+        Action::StaleReplies => "replies that are more than 2.2 s late",
+        Action::OneWay => "a one-way partition",
+        Action::Isolate if phase.field::<&str>("name")?.starts_with("in group ") => {
+            "a partition in a group of a sharded service"
+        }
+        Action::SlowService => "a slow service",
+        _ => return None,
+    })
+}
+
+/// Returns the number of commands in the text of a step, and where they go.
+fn commands(step: &str) -> Option<(u64, &str)> {
+    let (count, peers) =
+        step.split_once(" commands go ").or(step.strip_prefix("a command goes ").map(|it| ("1", it)))?;
+    Some((count.parse().ok()?, peers))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn many_elections_in_a_row_are_two_steps() {
+        let mut story = super::Story::default();
+        (1..=5).for_each(|term| story.add(&format!("peer 0 leads term {term}")));
+        assert_eq!(story.steps, ["peer 0 leads term 1", "after more elections, peer 0 leads term 5"]);
+    }
+
+    #[test]
+    fn commands_in_a_row_are_one_step() {
+        let mut story = super::Story::default();
+        for step in ["a command goes to peer 0", "no peer leads", "2 commands go to peer 0", "a command goes to peer 1"]
+        {
+            story.add(step);
+        }
+        assert_eq!(story.steps, ["3 commands go to peer 0", "a command goes to peer 1"]);
+    }
+}

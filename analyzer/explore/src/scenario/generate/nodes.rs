@@ -1,0 +1,135 @@
+//! Draws the scenarios for nodes, which have real connections and files. Their clients run all the time.
+
+use super::{AT_ONCE, Draft, ELECTION, Episode, HEARTBEAT, LEADER, Part};
+use crate::plan::Injection;
+use crate::scenario::Action::{self, *};
+
+/// The conditions of a whole run, each with its probability in percent.
+const CONDITIONS: [(Action, u64); 6] =
+    [(PowerLoss, 45), (LateRequests, 20), (SlowNetwork, 20), (SlowLink, 15), (SlowDisk, 25), (SteadyCommands, 15)];
+
+/// Each kind of episode, with the percentage of runs that have it and its weight in those.
+const EPISODES: [(Episode, u64, f64); 8] = [
+    (Draft::commands, 100, 0.5),
+    (Draft::depose_leader, 65, 5.0),
+    (Draft::leave_follower_behind, 40, 2.0),
+    (Draft::force_election, 30, 2.0),
+    (Draft::restart_peers, 30, 2.0),
+    (Draft::restart_cluster, 30, 2.0),
+    (Draft::crash_at_disk, 35, 3.0),
+    (Draft::any_faults, 40, 3.0),
+];
+
+/// Returns the steps of the scenario with this seed.
+pub fn steps(seed: u64) -> Vec<Injection> {
+    let mut draft = Draft::new(seed);
+    for (action, percent) in CONDITIONS {
+        if draft.chance(percent) {
+            let node = draft.any_peer();
+            draft.add(action, node, AT_ONCE);
+        }
+    }
+    let conditions = draft.steps.len();
+    let weights = EPISODES.map(|(_, percent, weight)| if draft.chance(percent) { weight } else { 0.0 });
+    for _ in 0..=draft.random.below(6) {
+        if let Some(index) = draft.random.weighted(&weights) {
+            EPISODES[index].0(&mut draft);
+        }
+    }
+    if draft.chance(40) {
+        draft.add_admin(conditions);
+    }
+    // Only a lab has a service that we can ask for a snapshot. A loss of power needs a crash.
+    let has_crash =
+        draft.steps.iter().any(|it| [Crash, Restart, RestartAll, CrashOnWrite, CrashOnNewFile].contains(&it.action));
+    draft.steps.retain(|step| step.action != Snapshot && (has_crash || step.action != PowerLoss));
+    draft.finish(Part::Snapshots)
+}
+
+impl Draft {
+    /// The old leader keeps its clients for a while after the others have moved on.
+    fn depose_leader(&mut self) {
+        self.maybe(Commands, HEARTBEAT);
+        let fault = self.pick(&[Isolate, Isolate, Isolate, OneWay, Split]);
+        self.add_fault(fault, LEADER, AT_ONCE);
+        self.maybe(Commands, AT_ONCE);
+        let wait = self.pick(&[AT_ONCE, ELECTION, ELECTION]);
+        self.add(AwaitLeader, LEADER, wait);
+        self.maybe(Commands, ELECTION);
+        self.maybe(Heal, 2 * HEARTBEAT);
+    }
+
+    /// Only what the disks hold remains.
+    fn restart_cluster(&mut self) {
+        self.maybe(Commands, HEARTBEAT);
+        self.add(RestartAll, LEADER, HEARTBEAT);
+        self.maybe(AwaitLeader, HEARTBEAT);
+    }
+
+    /// A crash that has not happened by the restart can still hit the recovery.
+    fn crash_at_disk(&mut self) {
+        let (node, fault) = (self.any_peer(), self.pick(&[CrashOnWrite, CrashOnNewFile]));
+        if self.chance(20) {
+            self.add(Crash, node, HEARTBEAT);
+        }
+        self.add(fault, node, AT_ONCE);
+        self.maybe(Heal, AT_ONCE);
+        self.add(Commands, LEADER, ELECTION);
+        if self.chance(60) {
+            self.add(Restart, node, HEARTBEAT);
+        }
+    }
+
+    fn any_faults(&mut self) {
+        for _ in 0..3 {
+            let action = self.pick(&[Commands, Heal, Isolate, Split, OneWay, Restart, Crash, Reset, Reset]);
+            let (node, wait) = (self.any_peer(), self.pick(&[AT_ONCE, HEARTBEAT, ELECTION]));
+            self.add_fault(action, node, wait);
+        }
+    }
+
+    /// A one-way partition of nodes has either direction.
+    fn add_fault(&mut self, action: Action, node: u64, longest_wait_ms: u64) {
+        self.add(action, node, longest_wait_ms);
+        let direction = self.random.below(2);
+        self.steps.last_mut().into_iter().filter(|it| it.action == OneWay).for_each(|it| it.amount = direction);
+    }
+
+    /// Puts the user's action between the steps from `first` on. It most often goes wrong close to a fault, and the
+    /// damage may only show when it is repeated.
+    fn add_admin(&mut self, first: usize) {
+        for step in self.steps.split_off(first) {
+            self.steps.push(step);
+            if self.chance(35) {
+                let wait = self.pick(&[AT_ONCE, HEARTBEAT]);
+                self.add(Admin, LEADER, wait);
+            }
+        }
+        for _ in 0..self.random.below(4) {
+            self.add(Heal, LEADER, ELECTION);
+            self.add(Admin, LEADER, ELECTION);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::plan::Effect;
+    use crate::schedule::Schedule;
+
+    #[test]
+    fn scenarios_have_each_fault_of_nodes_and_survive_their_files() {
+        let mut actions = BTreeSet::new();
+        for drawn in (0..200).map(steps) {
+            actions
+                .extend(drawn.iter().map(|it| if let Effect::Step(step) = it.effect { step.action } else { panic!() }));
+            let schedule = Schedule::of(1, true, &drawn, &|_| None);
+            assert_eq!(Schedule::parse(&schedule.to_text()), Ok(schedule));
+        }
+        assert!(actions.is_superset(&[Reset, SlowDisk, RestartAll, CrashOnNewFile, Admin, PowerLoss, OneWay].into()));
+        assert!(actions.is_disjoint(&[KeepWrites, Snapshot, FivePeers, Lose].into()));
+    }
+}

@@ -1,0 +1,132 @@
+//! What a schedule keeps of the run that it repeats, for replays after an edit: the table `[run]`.
+
+use std::collections::BTreeMap;
+
+use super::{Anchor, Sources, anchor_keys, number, quote, text, write_keys};
+use crate::source::split;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct SavedRun {
+    pub(super) digest: Option<Digest>,
+    pub(super) lines: Vec<DrawingLine>,
+}
+
+/// A summary of the steps of a run, which shows roughly where another run first differs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Digest {
+    /// The ID of the test whose steps these are. Without it, they are those of a whole process.
+    pub test: Option<String>,
+    pub steps: u64,
+    /// The steps are divided into equal parts. Each mark is a hash of all steps up to the end of its part.
+    pub marks: Vec<u16>,
+}
+
+/// A line whose "file:line" has gone into a random draw.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct DrawingLine {
+    pub(super) at: String,
+    pub(super) anchor: Anchor,
+    /// What `at` was when the failure was found.
+    pub(super) drawn_as: String,
+}
+
+/// For each current "file:line", the one that its random draws use.
+#[derive(Clone, Debug, Default)]
+pub struct DrawnAs(BTreeMap<String, String>);
+
+impl DrawnAs {
+    pub fn lines(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
+    /// The rules of a plan for the lines that have moved.
+    pub fn encode(&self) -> String {
+        let one_field = |at: &str| at.replace(['\t', '\n'], " ");
+        let mut rules = String::new();
+        for (at, drawn_as) in self.0.iter().filter(|(at, drawn_as)| at != drawn_as) {
+            rules += &format!("point=sync\tfor=0\teffect=line\tat={}\tas={}\n", one_field(at), one_field(drawn_as));
+        }
+        rules
+    }
+}
+
+impl SavedRun {
+    /// Leaves out the lines of dependencies, which do not move.
+    pub(super) fn set_lines(&mut self, lines: &[&str], drawn_as: &DrawnAs, sources: Sources<'_>) {
+        let mut own = Vec::from_iter(lines.iter().filter(|at| !std::path::Path::new(at).is_absolute()));
+        own.sort_by_key(|at| split(at));
+        own.dedup();
+        let anchored = |at: &&str| {
+            let drawn_as = drawn_as.0.get(*at).map_or(*at, String::as_str).to_owned();
+            Some(DrawingLine { at: (*at).to_owned(), anchor: Anchor::of(at, sources)?, drawn_as })
+        };
+        self.lines = own.into_iter().filter_map(anchored).collect();
+    }
+
+    /// A line that has been edited is left out. It is another place now, so it makes other draws.
+    pub(super) fn drawn_as(&self, sources: Sources<'_>) -> DrawnAs {
+        let located = |line: &DrawingLine| {
+            let (file, _) = split(&line.at)?;
+            let number = line.anchor.exact(&sources(file)?)?;
+            Some((format!("{file}:{number}"), line.drawn_as.clone()))
+        };
+        DrawnAs(self.lines.iter().filter_map(located).collect())
+    }
+}
+
+impl SavedRun {
+    pub(super) fn is_empty(&self) -> bool {
+        self.digest.is_none() && self.lines.is_empty()
+    }
+
+    pub(super) fn write(&self, out: &mut String) {
+        if self.is_empty() {
+            return;
+        }
+        *out += "\n[run]\n";
+        if let Some(Digest { test, steps, marks }) = &self.digest {
+            let marks = quote(&Digest::format_marks(marks));
+            write_keys(out, [("test", text(test.as_ref())), ("steps", number(Some(*steps))), ("digest", Some(marks))]);
+        }
+        if !self.lines.is_empty() {
+            *out += "lines = [\n";
+            out.extend(self.lines.iter().map(|line| format!("  {{ {} }},\n", line.keys().join(", "))));
+            *out += "]\n";
+        }
+    }
+}
+
+impl DrawingLine {
+    fn keys(&self) -> Vec<String> {
+        let mut keys = vec![("at", text(Some(&self.at)))];
+        keys.extend(anchor_keys(Some(&self.anchor)));
+        if self.drawn_as != self.at {
+            keys.push(("drawn_as", text(Some(&self.drawn_as))));
+        }
+        keys.into_iter().filter_map(|(key, value)| Some(format!("{key} = {}", value?))).collect()
+    }
+}
+
+impl Digest {
+    pub(crate) const MAX_MARKS: u64 = 128;
+    const DIGITS: usize = 4;
+
+    /// The number of steps in each part of a run. The last part can be shorter.
+    pub fn part_length(steps: u64) -> u64 {
+        steps.div_ceil(Digest::MAX_MARKS).max(1)
+    }
+
+    pub fn format_marks(marks: &[u16]) -> String {
+        String::from_iter(marks.iter().map(|mark| format!("{mark:04x}")))
+    }
+
+    /// Returns `None` unless `text` has a mark for each part of this many steps.
+    pub fn parse_marks(text: &str, steps: u64) -> Option<Vec<u16>> {
+        let count = steps.div_ceil(Digest::part_length(steps)) as usize;
+        if text.len() != Digest::DIGITS * count {
+            return None;
+        }
+        let mark = |index| u16::from_str_radix(text.get(Digest::DIGITS * index..)?.get(..Digest::DIGITS)?, 16).ok();
+        (0..count).map(mark).collect()
+    }
+}

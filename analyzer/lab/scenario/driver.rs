@@ -1,1 +1,0 @@
-../../../trace-macros/src/scenario/driver.rs

@@ -1,0 +1,28 @@
+//! Simulates Rust programs: builds a Cargo command with the scheduler of `analyzer/run/rust/scheduler`, and runs its binaries.
+//!
+//! Each test gets a process of its own, so it runs alone as it does in its suite, and a hang or a refusal affects no
+//! other. `docs/design/rust-simulator.md` explains the design.
+
+mod build_directory;
+pub mod command;
+pub mod copies;
+pub(super) mod event;
+mod events;
+pub mod executions;
+mod functions;
+mod gaps;
+mod nextest;
+mod output;
+pub mod probe;
+pub mod process;
+#[path = "scheduler/protocol.rs"]
+#[rustfmt::skip]
+mod protocol;
+mod rustflags;
+mod source;
+pub mod suite;
+mod symbols;
+pub mod template;
+mod toolchain;
+mod unused;
+mod workspace;

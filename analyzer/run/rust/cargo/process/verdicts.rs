@@ -1,0 +1,103 @@
+//! Decides the result of each test of a process that has ended.
+
+use super::{Log, Process};
+use crate::outcome::SPINS;
+use crate::rust::cargo::output::{Output, Panic};
+use crate::rust::cargo::protocol::{Hang, Kind};
+use crate::rust::cargo::symbols::Symbols;
+use crate::supervisor::End;
+use crate::text::duration;
+
+/// A message and a line.
+type Failure = (String, Option<String>);
+
+pub(super) enum Verdict {
+    Passed,
+    Ignored,
+    /// The process ended because of another test, before this one could finish.
+    Aborted,
+    Failed(Failure),
+    /// It was stopped, or is blocked.
+    Unknown,
+}
+
+/// The verdict of each of [`Process::tests`].
+pub(super) fn of(process: &Process<'_>, log: &Log, end: End, output: &Output) -> Vec<Verdict> {
+    let (tests, symbols) = (process.tests(), &process.suite.binaries[process.unit.binary].symbols);
+    if tests.len() > 1 {
+        return of_several(&tests, log, end, output, symbols);
+    }
+    let verdict = |_| match failure(log, end, output, process.own_thread(), symbols) {
+        Some(failure) => Verdict::Failed(failure),
+        None if end != End::Status(0) => Verdict::Unknown,
+        None if output.is_ignored || !output.skipped.is_empty() => Verdict::Ignored,
+        None => Verdict::Passed,
+    };
+    tests.iter().map(verdict).collect()
+}
+
+fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Symbols) -> Vec<Verdict> {
+    // If the harness has not ended the process, the test that ran last has.
+    let is_orderly = output.results.is_complete && matches!(end, End::Status(0 | 101));
+    let last = log.hang().map_or(log.running_test, |(_, stop)| stop.test.into());
+    let mut own_panic = tests.get(last).and_then(|name| output.last_panics.get(*name));
+    if !log.records.is_empty() {
+        own_panic = output.aborted.as_ref().or(own_panic);
+    }
+    let fatal = output.error.as_deref().filter(|error| error.starts_with("fatal"));
+    let mut crash = describe(log, end, fatal, own_panic, symbols).filter(|_| !is_orderly);
+    let has_crashed = crash.is_some();
+    let verdict = |(index, (name, leader)): (usize, (&&str, Option<u32>))| {
+        // In real time, only the harness's output says which tests have ended.
+        let is_reported = log.records.is_empty() && output.results.has_failed(name).is_some();
+        let has_ended =
+            is_reported || log.records.iter().rev().any(|it| it.kind == Kind::End && Some(it.thread) == leader);
+        let panic = output.last_panics.get(*name).map(|it| decisive(it, log, output));
+        match crash.take_if(|_| if log.records.is_empty() { !is_reported } else { index == last }) {
+            Some(failure) => Verdict::Failed(failure),
+            None if leader.is_none() && !is_reported || has_crashed && !has_ended => Verdict::Aborted,
+            None if !has_ended && !is_orderly => Verdict::Unknown,
+            None if output.results.has_failed(name).unwrap_or(panic.is_some()) => {
+                Verdict::Failed(reason(output.results.error(name), panic).unwrap_or(("the test failed".into(), None)))
+            }
+            None if output.skipped.iter().any(|skipped| skipped == name) => Verdict::Ignored,
+            None => Verdict::Passed,
+        }
+    };
+    tests.iter().zip(log.leaders(tests.len(), true)).enumerate().map(verdict).collect()
+}
+
+/// Why the only test of a process has failed. One that is blocked has no reason, because its waits are the better report.
+fn failure(log: &Log, end: End, output: &Output, thread: &str, symbols: &Symbols) -> Option<Failure> {
+    let panic = output.aborted.as_ref().or(output.last_panics.get(thread)).or(output.panics.last());
+    describe(log, end, output.error.as_deref(), panic.map(|it| decisive(it, log, output)), symbols)
+}
+
+/// In real time, only the output can lead to the panic that a test has passed on. A simulation has an event for each.
+fn decisive<'o>(own: &'o Panic, log: &Log, output: &'o Output) -> &'o Panic {
+    if log.records.is_empty() { output.origin(own) } else { own }
+}
+
+fn reason(error: Option<&str>, panic: Option<&Panic>) -> Option<Failure> {
+    error.map(|error| (error.into(), None)).or_else(|| panic.map(|it| (it.message.clone(), it.src.clone())))
+}
+
+fn describe(log: &Log, end: End, error: Option<&str>, panic: Option<&Panic>, symbols: &Symbols) -> Option<Failure> {
+    let Some((hang, last)) = log.hang() else {
+        let End::Status(status @ 1..) = end else { return None };
+        let why = match status {
+            129.. => format!("the process was ended by signal {}", status - 128),
+            _ => format!("the process exited with status {status}"),
+        };
+        return reason(error, panic).or(Some((why, None)));
+    };
+    let why = match hang {
+        Hang::Spinning => SPINS.into(),
+        Hang::Reading => {
+            "it was stopped after 30 million atomic reads with no write; a thread spins, or computes for long".into()
+        }
+        Hang::Endless => format!("it did not finish in {} of simulated time", duration::format(last.stamp)),
+        Hang::Blocked | Hang::Deadlock => return None,
+    };
+    Some((why, symbols.src(last.origin).map(|src| src.to_string())))
+}

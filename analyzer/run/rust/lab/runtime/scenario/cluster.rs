@@ -1,0 +1,1 @@
+../../../../../../trace-macros/src/scenario/cluster.rs

@@ -1,0 +1,86 @@
+//! A command's output, captured in a file beside its traces.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
+use std::path::Path;
+
+use serde::Deserialize;
+
+use crate::report::escape::{Escaped, clip};
+
+/// The file's name.
+pub const OUTPUT: &str = "output.txt";
+
+/// The height of a screenful.
+pub(super) const MAX_LINES: usize = 40;
+
+/// A line of output, as it would be without `go test -json`.
+pub(super) struct Line {
+    /// The Go package that printed it; empty unless the output is JSON.
+    pub(super) package: String,
+    pub(super) text: String,
+}
+
+impl Line {
+    /// Returns `None` for an event of `go test -json` that has no text.
+    pub(super) fn decode(line: &str) -> Option<Line> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "PascalCase")]
+        struct Event {
+            #[serde(rename = "Action")]
+            _action: String,
+            #[serde(default)]
+            package: String,
+            output: Option<String>,
+        }
+        match line.starts_with('{').then(|| serde_json::from_str(line).ok()).flatten() {
+            Some(Event { package, output, .. }) => Some(Line { package, text: output?.trim_end_matches('\n').into() }),
+            None => Some(Line { package: String::new(), text: line.into() }),
+        }
+    }
+}
+
+/// The lines of the output in `directory`. Very long ones are split.
+pub(super) fn lines(directory: &Path) -> impl Iterator<Item = Line> {
+    const MAX_BYTES: u64 = 64 << 10;
+    let mut file = File::open(directory.join(OUTPUT)).ok().map(BufReader::new);
+    let lines = std::iter::from_fn(move || {
+        let mut bytes = Vec::new();
+        let length = file.as_mut()?.take(MAX_BYTES).read_until(b'\n', &mut bytes).ok()?;
+        (length > 0).then(|| Line::decode(String::from_utf8_lossy(&bytes).trim_end_matches(['\r', '\n'])))
+    });
+    lines.flatten()
+}
+
+/// The end of the output.
+#[derive(Debug)]
+pub struct Tail(pub String);
+
+impl Tail {
+    /// Reads the output in `directory`; empty if there is none.
+    pub fn read(directory: &Path) -> Tail {
+        const MAX_BYTES: u64 = 64 << 10;
+        let mut bytes = Vec::new();
+        let _ = File::open(directory.join(OUTPUT)).and_then(|mut file| {
+            file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(MAX_BYTES)))?;
+            file.take(MAX_BYTES).read_to_end(&mut bytes)
+        });
+        Tail(String::from_utf8_lossy(&bytes).lines().filter_map(Line::decode).map(|line| line.text + "\n").collect())
+    }
+
+    /// Reads the message of a Go crash or time-out with its first stack; the dump of all other goroutines would bury it.
+    pub fn of_crash(directory: &Path) -> Option<Tail> {
+        let is_start = |line: &str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
+        let lines = lines(directory).map(|line| line.text).skip_while(|line| !is_start(line));
+        let text = Vec::from_iter(lines.take(30)).join("\n");
+        let paragraphs: String = text.split_inclusive("\n\n").take(2).collect();
+        (!paragraphs.is_empty()).then_some(Tail(paragraphs))
+    }
+
+    /// Writes the last screenful.
+    pub fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+        let skipped = self.0.lines().count().saturating_sub(MAX_LINES);
+        let mut lines = (skipped > 0).then_some("...").into_iter().chain(self.0.lines().skip(skipped));
+        lines.try_for_each(|line| writeln!(out, "{}", Escaped(clip(&line.replace('\t', "    "), 400))))
+    }
+}

@@ -1,0 +1,150 @@
+//! What a run's folder knows about how to repeat the run, so that `print` and `lines` need only that folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::hash::{BuildHasher, BuildHasherDefault, RandomState};
+use std::io::{Read, Write};
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use rustc_hash::FxHasher;
+use serde::{Deserialize, Serialize};
+
+use crate::outcome::{Outcome, Test};
+use crate::session::Session;
+use crate::supervisor::End;
+use crate::{Error, cache, place, private};
+
+/// Its extension is not `json`, because it would then be taken for a log.
+const FILE: &str = "run.recipe";
+const MAX_BYTES: u64 = 64 << 20;
+
+/// The arguments of `peerscope test` that repeat a run.
+#[derive(Clone, Default, Deserialize, Serialize)]
+pub struct Arguments {
+    pub options: Vec<OsString>,
+    pub command: Vec<OsString>,
+}
+
+#[derive(Deserialize, Serialize)]
+pub struct Recipe {
+    /// Identifies the cache of the user who made the run.
+    owner: String,
+    /// The working directory of the command, and the one to which the paths in the traces are relative.
+    pub directory: PathBuf,
+    pub source_root: PathBuf,
+    /// They lack `--schedule`, because that file may be gone by the time of a question.
+    pub arguments: Arguments,
+    /// The text of the schedule.
+    pub schedule: Option<String>,
+    /// A digest of each variable of the environment. It is too short to give a secret away.
+    #[serde(default)]
+    environment: BTreeMap<String, u16>,
+    /// Whether real time has ended the run.
+    pub was_stopped: bool,
+    pub has_hung: bool,
+    /// Those that failed come first.
+    pub tests: Vec<RecordedTest>,
+}
+
+#[derive(Clone, Deserialize, Serialize)]
+pub struct RecordedTest {
+    pub name: String,
+    /// Its ID in the trace.
+    pub id: String,
+    pub has_failed: bool,
+    /// Whether it had a process of its own, so that it repeats without the other tests.
+    pub ran_alone: bool,
+    /// Their names in the run's folder.
+    pub traces: Vec<PathBuf>,
+}
+
+impl Recipe {
+    /// Writes the recipe of the simulated run in `folder`.
+    pub fn save(folder: &Path, arguments: &Arguments, outcome: &Outcome, session: &Session) -> Result<(), Error> {
+        let mut arguments = arguments.clone();
+        let mut schedule = None;
+        if let Some(index) = arguments.options.iter().position(|word| word == "--schedule") {
+            let path = PathBuf::from(&arguments.options[index + 1]);
+            schedule = Some(fs::read_to_string(&path).map_err(Error::at(&path))?);
+            arguments.options.drain(index..=index + 1);
+        }
+
+        let failed = Vec::from_iter(outcome.failed_tests(session.checks()));
+        let recorded = |test: &Test| {
+            let traces = &outcome.reports[test.findings.0].traces;
+            RecordedTest {
+                name: test.name.clone(),
+                id: test.id.clone(),
+                has_failed: failed.iter().any(|it| std::ptr::eq(*it, test)),
+                ran_alone: test.ran_alone,
+                traces: traces.iter().filter_map(|it| Some(Path::new(&it.path).file_name()?.into())).collect(),
+            }
+        };
+        let mut tests = Vec::from_iter(outcome.tests.iter().map(recorded));
+        tests.sort_by_key(|test| !test.has_failed);
+
+        let directory = env::current_dir().map_err(Error::at(Path::new(".")))?;
+        let recipe = Recipe {
+            owner: owner()?,
+            source_root: directory.join(session.source_root().unwrap_or(Path::new(""))),
+            directory,
+            arguments,
+            schedule,
+            environment: environment(),
+            was_stopped: matches!(outcome.end, End::Interrupted | End::TookTooLong(_)),
+            has_hung: matches!(outcome.end, End::Hung(_)),
+            tests,
+        };
+        let path = folder.join(FILE);
+        let write = || private::create(&path)?.write_all(&serde_json::to_vec(&recipe)?);
+        write().map_err(Error::at(&path))
+    }
+
+    pub fn is_in(folder: &Path) -> bool {
+        folder.join(FILE).is_file()
+    }
+
+    pub fn load(folder: &Path) -> Result<Recipe, Error> {
+        let path = folder.join(FILE);
+        let mut bytes = Vec::new();
+        fs::File::open(&path)
+            .and_then(|file| file.take(MAX_BYTES).read_to_end(&mut bytes))
+            .map_err(Error::at(&path))?;
+        serde_json::from_slice(&bytes)
+            .map_err(|error| Error::Other(format!("{}: {error}; record the run again", path.display())))
+    }
+
+    /// The names of the variables that have changed since the run.
+    pub fn changed_variables(&self) -> Vec<String> {
+        let now = environment();
+        let names = BTreeSet::from_iter(now.keys().chain(self.environment.keys()));
+        names.into_iter().filter(|name| now.get(*name) != self.environment.get(*name)).cloned().collect()
+    }
+
+    /// Whether this user has made the run. A folder from elsewhere must not decide which command a question runs.
+    pub fn is_own(&self) -> bool {
+        owner().is_ok_and(|owner| owner == self.owner)
+    }
+}
+
+fn environment() -> BTreeMap<String, u16> {
+    // A shell changes these by itself.
+    let is_of_shell = |name: &OsString| ["_", "PWD", "OLDPWD", "SHLVL"].iter().any(|own| name == own);
+    let digest = |value: OsString| BuildHasherDefault::<FxHasher>::default().hash_one(value) as u16;
+    let variables = env::vars_os().filter(|(name, _)| !is_of_shell(name));
+    variables.map(|(name, value)| (name.to_string_lossy().into_owned(), digest(value))).collect()
+}
+
+/// A word that is chosen once for each cache, and that nobody else can read.
+fn owner() -> Result<String, Error> {
+    let directory = cache::directory("owner")?;
+    let _lock = cache::lock(&directory)?;
+    let path = directory.join("token");
+    if let Ok(token) = fs::read_to_string(&path) {
+        return Ok(token);
+    }
+    let token = format!("{:016x}", RandomState::new().hash_one(place::mark()));
+    fs::write(&path, &token).map_err(|error| cache::unwritable(&path, &error))?;
+    Ok(token)
+}

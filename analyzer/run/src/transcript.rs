@@ -1,0 +1,211 @@
+//! Reads from a command's output which tests it ran, in the formats of `go test` and of Rust's test harness.
+
+pub(super) mod compiler;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
+use std::path::Path;
+
+use super::captured::{self, Line, MAX_LINES};
+use crate::report::verdicts::Verdict;
+
+/// One execution of a Go test binary.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct PackageRun {
+    /// The import path; empty if the output ends without it.
+    pub(super) path: String,
+    /// The top-level tests whose results were printed. Without `-v`, these are the failed ones.
+    pub(super) tests: BTreeSet<String>,
+    /// The tests that the launcher did not select, which Go prints as skipped.
+    unselected: BTreeSet<String>,
+    pub(super) is_verbose: bool,
+    /// It warned that it has no tests to run. Without a list of packages, `go test` does not repeat that in the result.
+    is_empty: bool,
+    /// It crashed or exited early, so some selected tests may not have run.
+    pub(super) is_aborted: bool,
+    pub(super) is_cached: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Transcript {
+    pub(super) packages: Vec<PackageRun>,
+    /// Rust's test harness prints its results but does not record them.
+    pub(super) rust_tests: BTreeMap<String, Verdict>,
+    has_unmatched_filter: bool,
+    has_run_rust_tests: bool,
+    pub(super) has_build_failure: bool,
+    /// The first errors of the Go compiler, below the names of their packages.
+    pub(super) compiler_messages: Vec<String>,
+    /// Why a recorder could not start.
+    pub(super) recorder_error: Option<String>,
+    /// The unfinished packages. Only JSON output interleaves them and names them on each line.
+    open: BTreeMap<String, PackageRun>,
+    /// The line that names the package whose messages the compiler is printing.
+    heading: Option<String>,
+    is_in_error: bool,
+}
+
+/// Returns the Go tests that the output in `directory` reports as failed, or as running at its timeout.
+pub fn failed_tests(directory: &Path) -> Vec<String> {
+    let mut has_timed_out = false;
+    let name = |line: Line| {
+        has_timed_out |= line.text == "\trunning tests:";
+        let start = if has_timed_out { "\t\t" } else { "--- FAIL: " };
+        Some(line.text.strip_prefix(start)?.split_once(" (")?.0.split('/').next()?.to_owned())
+    };
+    captured::lines(directory).filter_map(name).collect()
+}
+
+impl Transcript {
+    pub(super) fn read(directory: &Path) -> Transcript {
+        Transcript::of(captured::lines(directory))
+    }
+
+    /// Whether a filter has left out all tests.
+    pub(super) fn matches_nothing(&self) -> bool {
+        self.has_unmatched_filter && self.packages.iter().all(|run| run.is_empty) && !self.has_run_rust_tests
+    }
+
+    fn of(lines: impl Iterator<Item = Line>) -> Transcript {
+        let mut transcript = Transcript::default();
+        for Line { package, text } in lines {
+            transcript.add_build_output(&text);
+            transcript.add_go_output(package, &text);
+            transcript.add_rust_output(&text);
+        }
+        let unfinished = mem::take(&mut transcript.open).into_iter().filter(|(_, run)| !run.tests.is_empty());
+        transcript.packages.extend(unfinished.map(|(path, run)| PackageRun { path, is_aborted: true, ..run }));
+        transcript
+    }
+
+    fn add_build_output(&mut self, line: &str) {
+        self.has_build_failure |= line.starts_with("error: could not compile");
+        if line.starts_with("# ") {
+            (self.heading, self.is_in_error) = (Some(line.into()), false);
+            return;
+        }
+        // An indented line continues a message.
+        if !line.starts_with(['\t', ' ']) {
+            self.is_in_error = compiler::is_go_error(line);
+            if !self.is_in_error && !compiler::is_c_remark(line) {
+                self.heading = None;
+            }
+        }
+        if let Some(heading) = &self.heading
+            && self.is_in_error
+        {
+            if !self.compiler_messages.contains(heading) {
+                self.compiler_messages.push(heading.clone());
+            }
+            self.compiler_messages.push(compiler::without_overlay(line).into());
+            self.compiler_messages.truncate(MAX_LINES);
+        }
+    }
+
+    fn add_go_output(&mut self, package: String, line: &str) {
+        if let Some((_, cause)) = line.strip_prefix("peerscope: cannot record to ").and_then(|it| it.split_once(": ")) {
+            self.recorder_error.get_or_insert_with(|| cause.to_owned());
+        }
+        self.has_unmatched_filter |= line.contains("no tests to run");
+        let result = ["--- PASS: ", "--- SKIP: ", "--- FAIL: "].iter().find_map(|start| line.strip_prefix(start));
+        if let Some((name, _)) = result.and_then(|rest| rest.split_once(" (")) {
+            let run = self.open.entry(package).or_default();
+            run.is_verbose |= !line.starts_with("--- FAIL");
+            // Examples and fuzz seeds are recorded, but not as tests.
+            let is_test = name.starts_with("Test") && !name.contains('/') && !run.unselected.contains(name);
+            run.tests.extend(is_test.then(|| name.to_owned()));
+        } else if let Some(name) = line.strip_prefix("peerscope: not in this run: ") {
+            self.open.entry(package).or_default().unselected.insert(name.to_owned());
+        } else if line.starts_with("panic: ") || line.starts_with("fatal error: ") {
+            self.open.entry(package).or_default().is_aborted = true;
+        } else if line == "testing: warning: no tests to run" {
+            let run = self.open.entry(package).or_default();
+            (run.is_verbose, run.is_empty) = (true, true);
+        } else if let Some(rest) = line.strip_prefix("ok  \t").or_else(|| line.strip_prefix("FAIL\t")) {
+            let mut run = self.open.remove(&package).unwrap_or_default();
+            if rest.ends_with("[build failed]") || rest.ends_with("[setup failed]") {
+                self.has_build_failure = true;
+            } else if let Some((path, details)) = rest.split_once('\t').filter(|_| !rest.contains("[no tests to run]"))
+            {
+                run.is_aborted = line.starts_with("FAIL") && (run.is_aborted || run.tests.is_empty());
+                self.packages.push(PackageRun { path: path.into(), is_cached: details.starts_with("(cached)"), ..run });
+            }
+        }
+    }
+
+    fn add_rust_output(&mut self, line: &str) {
+        if let Some(counts) = line.strip_prefix("test result: ") {
+            self.has_run_rust_tests |= !counts.starts_with("ok. 0 passed;");
+            self.has_unmatched_filter |= !counts.contains("; 0 filtered out");
+        }
+        let Some((name, result)) = line.strip_prefix("test ").and_then(|rest| rest.split_once(" ... ")) else { return };
+        let verdict = match result {
+            "ok" => Verdict::Passed,
+            "FAILED" => Verdict::Failed,
+            _ => return,
+        };
+        self.rust_tests.insert(name.trim_end_matches(" - should panic").to_owned(), verdict);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn parse(text: &str) -> Transcript {
+        Transcript::of(text.lines().filter_map(Line::decode))
+    }
+
+    #[test]
+    fn interleaved_json_events_are_assigned_to_their_packages() {
+        let transcript = parse(
+            r#"{"Action":"output","Package":"m/a","Output":"--- PASS: TestA (0.00s)\n"}
+{"Action":"output","Package":"m/b","Output":"--- FAIL: TestB (0.00s)\n"}
+{"Action":"output","Package":"m/a","Output":"--- PASS: TestA/sub (0.00s)\n"}
+{"Action":"output","Package":"m/a","Output":"--- PASS: ExampleA (0.00s)\n"}
+{"Action":"pass","Package":"m/a","Test":"TestA"}
+{"Action":"output","Package":"m/a","Output":"ok  \tm/a\t0.1s\n"}
+{"Action":"output","Package":"m/c","Output":"ok  \tm/c\t0.1s [no tests to run]\n"}"#,
+        );
+        let runs = transcript.packages.iter().map(|run| format!("{} {:?} {}", run.path, run.tests, run.is_aborted));
+        assert_eq!(Vec::from_iter(runs), [r#"m/a {"TestA"} false"#, r#"m/b {"TestB"} true"#]);
+    }
+
+    #[test]
+    fn a_filter_matches_nothing_if_no_binary_runs_a_test() {
+        let empty = "testing: warning: no tests to run\nPASS\nok  \tm\t0.1s\n";
+        assert!(parse(empty).matches_nothing());
+        assert!(!parse(&format!("{empty}--- PASS: ExampleA (0.00s)\nok  \tm/a\t0.1s\n")).matches_nothing());
+        let result = |passed, filtered| {
+            format!("test result: ok. {passed} passed; 0 failed; 0 ignored; 0 measured; {filtered} filtered out\n")
+        };
+        assert!(parse(&(result(0, 10) + &result(0, 0))).matches_nothing());
+        assert!(!parse(&(result(0, 10) + &result(1, 2))).matches_nothing());
+        assert!(!parse(&result(0, 0)).matches_nothing());
+    }
+
+    #[test]
+    fn the_warnings_of_cgo_are_not_errors() {
+        let warnings = "a.go: In function 'f':\na.go:4:2: warning: unused\n    4 | int x;\n".repeat(30);
+        assert!(
+            parse(&format!("# m\n{warnings}--- FAIL: TestA (0s)\n    a_test.go:3: no")).compiler_messages.is_empty()
+        );
+        let text = format!("# m/a\n{warnings}# m/b\n{warnings}b.go:9:1: too few values\n\thave ()\n{warnings}");
+        assert_eq!(parse(&text).compiler_messages, ["# m/b", "b.go:9:1: too few values", "\thave ()"]);
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+
+        #[test]
+        fn json_and_text_output_agree(
+            lines in prop::collection::vec("(--- (PASS|FAIL): Test|ok  \t|FAIL\t|panic: |# )?[ab/\t (é]{0,6}", 0..12),
+        ) {
+            let event = |line| serde_json::json!({"Action": "output", "Output": format!("{line}\n")}).to_string();
+            let json: Vec<_> = lines.iter().map(event).collect();
+            prop_assert_eq!(parse(&json.join("\n")).packages, parse(&lines.join("\n")).packages);
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! Compares how two versions of the same tests fail, which is the procedure of `confirm`.
+//!
+//! 1. `recurrence` replays the known failures in the new version. If all recur, that is the answer.
+//! 2. `old` measures how often directed runs repeat each of the other failures in the old version.
+//! 3. `new` gives the new version the same directed runs, and general ones.
+//!
+//! If the new version then has another failure, `ease` looks for that in the old one. All steps share one limit of time.
+
+mod ease;
+mod known;
+mod new;
+mod observations;
+mod old;
+mod pauses;
+mod plain_memory;
+mod progress;
+mod recurrence;
+mod whole;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use peerscope_explore::aim::{AddedWait, Aim};
+use peerscope_explore::change::Change;
+use peerscope_explore::network::Fault;
+use peerscope_explore::schedule::Schedule;
+use peerscope_explore::search::Means;
+use peerscope_explore::steering::Strategy;
+use peerscope_explore::tuning::confirm as tuning;
+use peerscope_explore::tuning::experiment::longest_pause_ns;
+use peerscope_run::Error;
+use peerscope_run::session::Session;
+use peerscope_run::supervisor::ns;
+use peerscope_run::target::{Run, Target, TestId};
+
+use super::campaign::Done;
+use super::judge::Policy;
+use super::judge::test::TestResult;
+use super::provoker::Provoker;
+use super::saved::{Examination, Saved};
+use super::schedules;
+use super::series::{Others, Series, SetAside};
+use super::suite::{self, Suite};
+
+pub use self::known::Known;
+pub use self::observations::Races;
+pub use self::progress::Progress;
+pub use self::recurrence::Recurred;
+
+/// What is the same for both versions.
+#[derive(Clone)]
+pub struct Comparison {
+    /// The limit for all runs, and how much of it they have used.
+    pub time: Duration,
+    pub used: Duration,
+    pub workers: usize,
+    /// The limit of each step.
+    pub most_runs: usize,
+    pub seed: u64,
+    /// The longest pause that a test must survive.
+    pub pause: Duration,
+    pub faults: Vec<Fault>,
+    pub directory: PathBuf,
+}
+
+/// What the steps so far have shown.
+#[derive(Default)]
+pub struct Evidence {
+    pub known: Vec<Known>,
+    pub are_versions_equal: bool,
+    /// Why no test of the old version was recorded.
+    pub unrecorded: Option<String>,
+    /// The runs in which the old version was searched for a failure.
+    pub old_runs: u64,
+    /// The first error of the old program with the new tests, if those do not build together.
+    pub unbuilt_tests: Option<String>,
+    /// The failures that the user has saved or found in a search, and the others of the old version.
+    pub saved: Vec<Saved>,
+    /// Those of them that the new version has too.
+    pub recurred: Vec<Recurred>,
+    /// The open bugs that could not be measured, each with the reason.
+    pub unmeasured: Vec<(u32, String)>,
+    /// Whether the program is the same in both versions.
+    pub has_same_program: bool,
+    /// Whether the old program has passed with the new tests.
+    pub passes_with_new_tests: bool,
+    /// How many runs the general search of the new version had.
+    pub suite_runs: u64,
+    /// Whether the time was over during the one run of all its tests. One of them may hang.
+    pub(crate) is_suite_unfinished: bool,
+    pub notes: Vec<String>,
+    pub others: Others,
+    /// The runs of the old and of the new version that could not finish.
+    pub set_aside: [SetAside; 2],
+    /// The sleeps and timers of the old version, as delays at their lines.
+    old_waits: Option<Schedule>,
+    /// Those that the change has added to the program, and the runs that have outlasted them.
+    pub added_waits: Vec<AddedWait>,
+    pub paused: Option<Paused>,
+}
+
+#[derive(Clone, Copy, Default)]
+pub struct Paused {
+    /// The runs that have passed, and those whose failure does not count. Others have not finished.
+    pub passed: u64,
+    pub excused: u64,
+    /// The longest pause of a run that has passed.
+    pub longest_ns: u64,
+}
+
+impl Paused {
+    fn merge(&mut self, other: Paused) {
+        self.passed += other.passed;
+        self.excused += other.excused;
+        self.longest_ns = self.longest_ns.max(other.longest_ns);
+    }
+}
+
+impl Evidence {
+    /// Whether the change to the tests is what has removed a failure, if that is gone.
+    pub fn is_about_tests(&self, known: &Known) -> bool {
+        self.has_same_program
+            || known.observed.fails_with_old_tests
+            || known.observed.edited_assertion.is_some()
+            || self.passes_with_new_tests && !known.may_be_in_program()
+    }
+}
+
+/// The first run of each failure of the new version, with whether the old version is known to have that.
+pub type FailedRuns = Vec<(Done, bool)>;
+
+/// The results of a search of several tests.
+struct Searched {
+    failures: Vec<(Done, Examination)>,
+    runs: u64,
+    /// The tests that have not finished a run.
+    unfinished: Vec<TestId>,
+}
+
+/// Locates a `failure` in the version of `session`, to which `change` has led.
+fn locate(failure: &Schedule, origin: Option<&Schedule>, session: &Session, change: &Change) -> Aim {
+    let sources = schedules::sources(session.source_root());
+    let follow = |schedule: &Schedule| {
+        let mut moved = schedule.clone();
+        moved.follow_change(change, &sources);
+        moved
+    };
+    Aim::new(&follow(failure), &sources, change).found_by(origin.map(follow).as_ref(), &sources)
+}
+
+/// The end of a step that may use this share of the time before `end`.
+fn share(target: &dyn Target, end: Duration, share: f64) -> Duration {
+    let now = target.now();
+    now + end.saturating_sub(now).mul_f64(share)
+}
+
+impl Comparison {
+    /// Does a `step` with `target`, and charges its time. All runs stop when the whole time is over.
+    pub fn timed<R>(&mut self, target: &dyn Target, step: impl FnOnce(&Comparison) -> R) -> R {
+        let begin = target.now();
+        let result = target.session().within(self.left(), || step(self));
+        self.used += target.now() - begin;
+        result
+    }
+
+    pub fn left(&self) -> Duration {
+        self.time.saturating_sub(self.used)
+    }
+
+    /// The same comparison, with its runs in a directory below this one.
+    pub fn within(&self, name: &str) -> Comparison {
+        Comparison { directory: self.directory.join(name), ..self.clone() }
+    }
+
+    fn provoker(&self, target: &dyn Target, aims: &[Aim]) -> Provoker {
+        let provoker = Provoker::new(
+            target.session(),
+            Policy::Survive(self.pause),
+            Means::Both,
+            Strategy::Steered,
+            self.faults.clone(),
+        );
+        let provoker = provoker.shrinking_for(self.time.mul_f64(tuning::SHRINK_SHARE));
+        provoker.expecting(aims)
+    }
+
+    fn series<'t>(&self, target: &'t dyn Target, name: &str, provoker: Provoker) -> Series<'t> {
+        let seed = target.session().options.simulate.then_some(self.seed);
+        let series = Series::new(target, provoker, self.directory.join(name), Run { seed, ..Run::default() });
+        series.with(self.workers, self.most_runs).setting_aside()
+    }
+
+    fn aim(&self, known: &Known, session: &Session, change: &Change) -> Aim {
+        locate(&known.saved, Some(&known.origin), session, change).pausing(longest_pause_ns(ns(self.pause)))
+    }
+
+    /// Searches each of the `tests` until `end`, or for `runs` runs.
+    fn search(
+        &self,
+        (target, tests): (&dyn Target, Vec<TestId>),
+        (name, seed): (&str, u64),
+        end: Duration,
+        (runs, until_failure): (u64, bool),
+    ) -> Result<Searched, Error> {
+        let options = suite::Options {
+            time: end.saturating_sub(target.now()),
+            workers: self.workers,
+            most_runs: runs.min(self.most_runs as u64),
+            until_failure,
+            // Only the command of a Rust lab has our scenarios among its tests.
+            leaves_out_stubs: tests.iter().any(TestId::is_scenario),
+            seed,
+            pause: self.pause,
+            faults: self.faults.clone(),
+            directory: self.directory.join(name),
+            ..suite::Options::default()
+        };
+        let suite = Suite::new(target, tests, &[], options);
+        suite.search(&|| {})?;
+        let runs = suite.state().tests.iter().map(|test| test.runs()).sum();
+        let note = |text: String| target.session().options.observer.note(&text);
+        for test in &suite.state().tests {
+            if let (TestResult::Undecided, Some(blame)) = (test.result(), test.verdict().blame) {
+                note(format!("{} is undecided: {}", test.id, blame.reason()));
+            } else if let Some(question) = test.verdict().question {
+                note(format!("{} is unfinished: {}", test.id, question.reason()));
+            }
+        }
+        let failures = suite.take_failures();
+        let tests = &suite.state().tests;
+        let unfinished = tests.iter().filter(|test| test.result() == TestResult::Unfinished && test.is_listed(tests));
+        Ok(Searched { failures, runs, unfinished: unfinished.map(|test| test.id.clone()).collect() })
+    }
+
+    /// Estimates how much more time would show that these failures are gone.
+    pub fn time_still_needed(&self, known: &[Known]) -> Option<Duration> {
+        let time_for = |known: &Known| {
+            let runs = known.old.same.runs_still_needed(known.new.same)?;
+            let time_per_run = known.new.time_per_run.max(known.old.time_per_run);
+            let workers = if known.saved.is_simulated { self.workers } else { 1 };
+            Some(time_per_run.mul_f64(runs as f64 / workers as f64))
+        };
+        known.iter().filter_map(time_for).min().filter(|time| !time.is_zero())
+    }
+
+    /// How to get more evidence.
+    pub fn advice(&self) -> &'static str {
+        if self.most_runs == usize::MAX {
+            "allow more time with --for"
+        } else {
+            "allow more runs with -n, and enough time for them"
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Tries whether a wait that the change has added only narrows a race: pauses one task at a time for longer than that.
+//!
+//! A long pause can break a test in many other ways, so only the known failure counts here.
+
+use std::sync::Mutex;
+use std::time::Duration;
+use std::{fs, mem, slice};
+
+use peerscope_explore::aim::Aim;
+use peerscope_explore::search::Search;
+use peerscope_explore::tuning::confirm as tuning;
+use peerscope_run::supervisor::End;
+use peerscope_run::target::Allowance;
+use peerscope_run::{Error, cache};
+
+use super::{Comparison, Paused};
+use crate::campaign::{Campaign, Done, Next, Strategy};
+use crate::parallel::lock;
+use crate::series::{Series, Try};
+
+impl Comparison {
+    /// Adds the failure of `aim` to `series` if a pause of one of these `lengths` in ns brings it back.
+    pub(super) fn try_pauses(
+        &self,
+        series: &Series<'_>,
+        aim: &Aim,
+        lengths: &[u64],
+        until: Duration,
+    ) -> Result<Paused, Error> {
+        let provoker = self.provoker(series.target, slice::from_ref(aim)).ignoring_others().assuming_flaky();
+        let name = format!("pauses-{}", cache::key(format!("{:?}", aim.failure)));
+        // A test that polls during a long pause could take all the time, and fill the disk.
+        let each = until.saturating_sub(series.target.now()).min(tuning::LONGEST_PAUSED_RUN);
+        let paused = self.series(series.target, &name, provoker).allowing(Allowance { each, until: Duration::MAX });
+        // These runs get no second opinion, so they must not overlap if earlier ones have disturbed each other.
+        let have_disturbed = lock(&series.target.session().examined).adaptations > 0;
+        let workers = if have_disturbed { 1 } else { self.workers };
+
+        let search = series.provoker.search();
+        let most_runs = self.most_runs.min(tuning::PAUSES_PER_LINE * search.lines_to_hold());
+        let pauses = Pauses { series: &paused, aim, search: &search, lengths, most_runs, results: Mutex::default() };
+        Campaign::new(series.target).workers(workers).until(until).run(&pauses, &|| {})?;
+        let results = *lock(&pauses.results);
+        drop(search);
+
+        for (_, folder) in &paused.others().excused {
+            let _ = fs::remove_dir_all(folder);
+        }
+        for done in mem::take(&mut *paused.failures()) {
+            series.add(done);
+        }
+        Ok(results)
+    }
+}
+
+/// Ends at the first run with the failure, which is then in the series.
+struct Pauses<'a> {
+    /// Its judge knows only the failure of `aim`.
+    series: &'a Series<'a>,
+    aim: &'a Aim,
+    /// What earlier runs have shown of the test.
+    search: &'a Search,
+    lengths: &'a [u64],
+    most_runs: usize,
+    results: Mutex<Paused>,
+}
+
+impl Strategy for Pauses<'_> {
+    /// The length of the pause.
+    type Key = u64;
+
+    fn next(&self, turn: usize) -> Result<Next<u64>, Error> {
+        let is_due = turn < self.most_runs && self.series.failures().is_empty();
+        let Some(ns) = self.lengths.iter().cycle().nth(turn).filter(|_| is_due) else { return Ok(Next::End) };
+        let plan = self.search.plan_holding(self.aim, self.series.next_seed(), *ns);
+        Ok(Next::Run(*ns, self.series.job(Try::Fresh(self.aim, &plan)).into()))
+    }
+
+    fn finished(&self, ns: u64, done: Result<Done, Error>) -> Result<(), Error> {
+        let done = match done {
+            // The pause has led the test to something that cannot be simulated.
+            Err(Error::Refused(_)) => return Ok(()),
+            done => done?,
+        };
+        let provocation = &done.verdict.provocation;
+        if provocation.excused.is_some() {
+            lock(&self.results).excused += 1;
+        } else if done.outcome.end == End::Status(0) && provocation.injected > 0 {
+            lock(&self.results).merge(Paused { passed: 1, excused: 0, longest_ns: ns });
+        }
+        self.series.add(done);
+        Ok(())
+    }
+}

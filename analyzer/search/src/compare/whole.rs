@@ -1,0 +1,36 @@
+//! Runs all tests of a version once, as its command does.
+
+use std::path::Path;
+
+use peerscope_run::Error;
+use peerscope_run::place::Place;
+use peerscope_run::target::Run;
+
+use crate::campaign::Done;
+use crate::causes;
+use crate::identity::Owner;
+use crate::series::{Series, Try};
+
+/// Runs the command once without injections. That is in real time if none of its tests can be simulated.
+pub(super) fn run_whole(series: &Series<'_>) -> Result<Done, Error> {
+    match series.run(Try::Search) {
+        Err(Error::Refused(_)) => series.run(Try::InRealTime),
+        other => other,
+    }
+}
+
+/// Runs all tests once without injections, including those that cannot be simulated.
+pub(super) fn run_suite(series: &Series<'_>, notes: &mut Vec<String>) -> Result<Done, Error> {
+    let mut done = run_whole(series)?;
+    if !done.verdict.has_failed() && done.run.seed.is_some() {
+        let place = Place::new(Some(&done.folder), Path::new("")).map_err(Error::Other)?;
+        series.target.complete(&place, &Run::default(), &mut done.outcome)?;
+        let Done { outcome, verdict, .. } = &mut done;
+        verdict.failure = causes::of_outcome(outcome, series.target.session().checks());
+        verdict.owner = Owner::in_run(series.target, &Run::default(), outcome, verdict.root_cause());
+        verdict.provocation.shrunk = true;
+        notes.extend(outcome.real_time.iter().map(|tests| format!("run once, in real time: {tests}")));
+        notes.extend(outcome.unrecorded.iter().chain(&outcome.left_out).map(|tests| format!("not checked: {tests}")));
+    }
+    Ok(done)
+}

@@ -1,0 +1,89 @@
+//! Limits the time that a search spends on explaining failures, so that its other tests get theirs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+use std::time::Duration;
+
+use crate::causes::Cause;
+use crate::identity;
+use crate::parallel::lock;
+
+/// After this long, a user is better served by a schedule that is not the smallest. A cause is worth more time.
+pub const LONGEST: Duration = Duration::from_secs(30);
+/// Once the total is spent, a failure gets this fraction of the usual time. That still explains one of a short test.
+const REDUCTION: u32 = 6;
+
+/// A root cause, with the test binary that it belongs to.
+type Bug = (Cause, Option<usize>);
+
+fn bug(cause: &Cause, binary: Option<usize>) -> Bug {
+    let (detector, line) = cause.finding();
+    (cause.clone(), if identity::blames_raft(detector, line) { None } else { binary })
+}
+
+pub struct Effort {
+    each: Duration,
+    left: Mutex<Duration>,
+    /// The bugs that a detector has proved, each with the test in which it was examined.
+    proved: Mutex<BTreeMap<Bug, Option<String>>>,
+    /// The failures of subtests that do not count, each with the parent of its subtest.
+    excused: Mutex<BTreeSet<(Cause, String)>>,
+}
+
+impl Effort {
+    pub fn new(each: Duration, total: Duration) -> Effort {
+        Effort { each, left: total.into(), proved: Mutex::default(), excused: Mutex::default() }
+    }
+
+    /// Returns the time for the next failure.
+    pub fn limit(&self) -> Duration {
+        lock(&self.left).clamp(self.each / REDUCTION, self.each)
+    }
+
+    /// Charges the time of one examination. `cause` is given if the failure counts.
+    pub fn add(&self, time: Duration, cause: Option<&Cause>, binary: Option<usize>, test: Option<&str>) {
+        let mut left = lock(&self.left);
+        *left = left.saturating_sub(time);
+        if let Some(cause) = cause.filter(|it| !it.is_assertion()) {
+            let mut proved = lock(&self.proved);
+            let bug = bug(cause, binary);
+            if proved.get(&bug).is_none_or(|first| is_part_of(test, first.as_deref())) {
+                proved.insert(bug, test.map(str::to_owned));
+            }
+        }
+    }
+
+    /// Notes a failure of `test` that does not count. Returns whether it is new among the subtests of one parent.
+    pub(crate) fn add_excused(&self, cause: &Cause, test: Option<&str>) -> bool {
+        let parent = test.and_then(|test| test.split_once('/')).map(|(parent, _)| parent);
+        parent.is_none_or(|parent| lock(&self.excused).insert((cause.clone(), parent.to_owned())))
+    }
+
+    /// Whether another test has already shown this bug. Its parent does not count: a report leaves the failure to a subtest.
+    pub fn is_explained(&self, cause: &Cause, binary: Option<usize>, test: Option<&str>) -> bool {
+        lock(&self.proved).get(&bug(cause, binary)).is_some_and(|first| !is_part_of(test, first.as_deref()))
+    }
+}
+
+/// Whether `test` is `whole`, or one of its subtests.
+fn is_part_of(test: Option<&str>, whole: Option<&str>) -> bool {
+    let rest = test.zip(whole).and_then(|(test, whole)| test.strip_prefix(whole));
+    test == whole || rest.is_some_and(|rest| rest.starts_with('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proved_bug_is_explained_again_only_in_the_first_subtest_that_shows_it() {
+        let effort = Effort::new(LONGEST, LONGEST);
+        let cause = Cause::Found { detector: "stuck-task".into(), src: None };
+        let explained = |tests: [&str; 3]| tests.map(|test| effort.is_explained(&cause, Some(0), Some(test)));
+        effort.add(Duration::ZERO, Some(&cause), Some(0), Some("T"));
+        assert_eq!(explained(["T", "T/a", "TU"]), [false, false, true]);
+        effort.add(Duration::ZERO, Some(&cause), Some(0), Some("T/a"));
+        assert_eq!(explained(["T", "T/a", "T/b"]), [true, false, true]);
+        assert!(!effort.is_explained(&cause, Some(1), Some("U")), "another package has another bug");
+    }
+}

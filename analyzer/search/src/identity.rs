@@ -1,0 +1,170 @@
+//! Tells tests and bugs apart. A test is identified by its package and name. A bug also has a detector and a line.
+
+use std::fs;
+use std::path::Path;
+
+use peerscope_explore::aim::Aim;
+use peerscope_explore::schedule::{Failure, Package};
+use peerscope_run::os::paths::relative;
+use peerscope_run::outcome::{Outcome, RecordedBinary, Test};
+use peerscope_run::target::{Presence, Run, Target, TestId};
+
+use super::causes::Cause;
+use crate::detect::registry;
+
+/// The test in which a failure has happened, as far as that is known.
+#[derive(Clone, Default)]
+pub struct Owner {
+    pub package: Option<Package>,
+    pub test: Option<String>,
+}
+
+impl Owner {
+    pub fn of(failure: &Failure) -> Owner {
+        Owner { package: failure.package.clone(), test: failure.test.clone() }
+    }
+
+    /// The owner of the failure with this `cause` in a run. That run may have had all tests of all packages.
+    pub(crate) fn in_run(target: &dyn Target, run: &Run<'_>, outcome: &Outcome, cause: Option<&Cause>) -> Owner {
+        let failed = Vec::from_iter(outcome.failed_tests(target.session().checks()));
+        let has_cause = |test: &&&Test| {
+            let findings = outcome.report_of(test).findings;
+            findings.iter().any(|it| Some((Some(it.detector), it.src())) == cause.map(Cause::finding))
+        };
+        Owner::of_failed(target, run, failed.iter().find(has_cause).or(failed.first()).copied())
+    }
+
+    /// The same for one of the tests that have failed in that run, if there are any.
+    pub fn of_failed(target: &dyn Target, run: &Run<'_>, failed: Option<&Test>) -> Owner {
+        let recorded = failed.map(|it| &it.binary);
+        let test = run.test.or(failed.map(|it| it.name.as_str()));
+        let candidates = match run.binary {
+            Some(binary) => vec![binary],
+            None => test.and_then(|name| target.binaries_with(name)).unwrap_or_default(),
+        };
+        let mut packages = Vec::from_iter(candidates.into_iter().map(|binary| target.package(binary)));
+        if packages.len() > 1 {
+            packages.retain(|it| it.as_ref().zip(recorded).is_some_and(|(it, binary)| is_of(binary, it, target)));
+        }
+        let package = match &packages[..] {
+            // A single run leaves it to `go test` to build the binaries.
+            [] => recorded.and_then(|binary| go_package_of(binary, target)),
+            [only] => only.clone(),
+            _ => None,
+        };
+        Owner { package, test: test.map(str::to_owned) }
+    }
+
+    pub fn is_in_other_package(&self, other: &Owner) -> bool {
+        matches!((&self.package, &other.package), (Some(own), Some(other)) if own != other)
+    }
+
+    /// Whether a root cause with this `detector` and `line` is one bug, if both owners have it.
+    pub(crate) fn shares_bug(&self, other: &Owner, detector: Option<&str>, line: Option<&str>) -> bool {
+        if blames_raft(detector, line) {
+            return true;
+        }
+        // Subtests run the code of their parent.
+        let [own_test, other_test] = [self, other].map(|it| it.test.as_deref().and_then(|name| name.split('/').next()));
+        let is_other_test = matches!((own_test, other_test), (Some(own), Some(other)) if own != other);
+        // Without a line, two tests need not fail for the same reason.
+        !self.is_in_other_package(other) && (line.is_some() || !is_other_test)
+    }
+}
+
+/// The bug that a run is about, in case it has several.
+pub enum Sought {
+    Known(Box<Aim>),
+    Cause(Cause),
+}
+
+impl Sought {
+    pub fn is(&self, cause: &Cause) -> bool {
+        let (detector, src) = cause.finding();
+        match self {
+            Sought::Known(aim) => aim.is_same(detector, src),
+            Sought::Cause(own) => own == cause,
+        }
+    }
+}
+
+/// Whether this is a test binary of `package`. One of Go records its directory, and one of Rust its name.
+fn is_of(binary: &RecordedBinary, package: &Package, target: &dyn Target) -> bool {
+    if let Some(name) = &package.target {
+        return binary.programs.iter().any(|program| program.split('-').next() == Some(name));
+    }
+    let root = target.session().source_root().unwrap_or(Path::new("."));
+    let Ok(own) = root.join(&package.directory).canonicalize() else { return false };
+    binary.directories.iter().any(|directory| fs::canonicalize(directory).is_ok_and(|it| it == own))
+}
+
+fn go_package_of(binary: &RecordedBinary, target: &dyn Target) -> Option<Package> {
+    let session = target.session();
+    let directory = fs::canonicalize(binary.directories.first()?).ok()?;
+    // A script can start a test binary in any directory.
+    session.checker.packages.as_ref()?.path_of(&directory)?;
+    let root = session.source_root()?.canonicalize().ok()?;
+    Some(Package::new(relative(&root, &directory), None))
+}
+
+/// Whether a root cause says that a line breaks a rule of Raft. That line is wrong whichever test shows it, so the services
+/// that are built on one Raft share its bugs.
+pub fn blames_raft(detector: Option<&str>, line: Option<&str>) -> bool {
+    line.is_some() && detector.and_then(registry::find).is_some_and(|it| it.matches("raft"))
+}
+
+/// Whether `aim` is a failure of `test`. One that an earlier release has saved names no package, and fits any.
+pub fn is_of_test(aim: &Aim, test: &TestId, target: &dyn Target) -> bool {
+    aim.test() == test.name.as_deref() && is_in_package_of(aim.failure.as_ref(), test, target)
+}
+
+pub fn is_in_package_of(failure: Option<&Failure>, test: &TestId, target: &dyn Target) -> bool {
+    let Some(package) = failure.and_then(|it| it.package.as_ref()) else { return true };
+    test.binary.and_then(|binary| target.package(binary)).is_none_or(|own| own == *package)
+}
+
+/// Returns the test binary in which to look for `failure`, if several have a test of that name.
+pub fn binary_of(failure: &Failure, target: &dyn Target) -> Option<usize> {
+    let package = failure.package.as_ref()?;
+    let candidates = target.binaries_with(failure.test.as_deref()?)?;
+    if candidates.len() < 2 {
+        return None;
+    }
+    candidates.into_iter().find(|binary| target.package(*binary).as_ref() == Some(package))
+}
+
+/// Returns whether the command runs the test of `failure`, if that names one.
+pub fn presence(failure: Option<&Failure>, target: &dyn Target) -> Option<Presence> {
+    let failure = failure?;
+    let test = failure.test.as_deref()?;
+    let by_name = target.presence(test);
+    let (Presence::Selected, Some(package)) = (by_name, &failure.package) else { return Some(by_name) };
+    let may_be_own = |binary: usize| target.package(binary).is_none_or(|it| it == *package);
+    let is_selected = target.binaries_with(test).is_none_or(|all| all.into_iter().any(may_be_own));
+    Some(if is_selected { Presence::Selected } else { Presence::LeftOut })
+}
+
+/// Whether `aim` names a test that the command does not run.
+pub fn lacks_test(aim: &Aim, target: &dyn Target) -> bool {
+    presence(aim.failure.as_ref(), target).is_some_and(|it| it != Presence::Selected)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn owner(directory: Option<&str>, test: &str) -> Owner {
+        Owner { package: directory.map(|it| Package { directory: it.into(), target: None }), test: Some(test.into()) }
+    }
+
+    #[test]
+    fn a_bug_belongs_to_a_package_and_without_a_line_to_a_test() {
+        let own = owner(Some("a"), "TestA");
+        let others = [(Some("a"), "TestA/row"), (Some("a"), "TestB"), (Some("b"), "TestA"), (None, "TestA")]
+            .map(|it| owner(it.0, it.1));
+        let shared = |detector, line| others.each_ref().map(|other| own.shares_bug(other, Some(detector), line));
+        assert_eq!(shared("not-linearizable", None), [true, false, false, true]);
+        assert_eq!(shared("test-failed", Some("check.go:3")), [true, true, false, true]);
+        assert_eq!(shared("double-vote", Some("raft.go:3")), [true; 4]);
+    }
+}

@@ -1,0 +1,149 @@
+//! One run of a campaign: what to execute, and what has come of it.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use peerscope_explore::plan::Injection;
+use peerscope_explore::schedule::Schedule;
+use peerscope_run::Error;
+use peerscope_run::outcome::Outcome;
+use peerscope_run::place::Place;
+use peerscope_run::session::Session;
+use peerscope_run::simulation::digest;
+use peerscope_run::target::{Run, Slice, Target};
+
+use super::bugs::{Bug, Occurrence};
+use super::identity::{Owner, Sought};
+use super::provoker::{Executed, Provoker};
+use super::verdict::Verdict;
+use super::{causes, rerun, saved, schedules};
+
+/// One run to execute.
+pub struct Job {
+    /// A directory for it alone.
+    pub folder: PathBuf,
+    /// Its options, except for the names of the tests.
+    pub run: Run<'static>,
+    pub test: Option<String>,
+    pub others: Vec<String>,
+    /// `None` runs the tests as they are, and leaves a failure as it is.
+    pub plan: Option<Plan>,
+}
+
+pub struct Plan {
+    /// Learns from the run, and shrinks its failure.
+    pub provoker: Arc<Provoker>,
+    /// Decides the random choices of the injections, also in real time.
+    pub seed: u64,
+    pub injections: Vec<Injection>,
+    pub sought: Option<Sought>,
+}
+
+impl Plan {
+    /// A plan for a run that looks for any failure.
+    pub fn new(provoker: Arc<Provoker>, seed: u64, injections: Vec<Injection>) -> Plan {
+        Plan { provoker, seed, injections, sought: None }
+    }
+}
+
+/// A finished run.
+pub struct Done {
+    pub outcome: Outcome,
+    pub verdict: Verdict,
+    pub folder: PathBuf,
+    pub run: Run<'static>,
+    pub test: Option<String>,
+    pub others: Vec<String>,
+    /// Its plan and its seed before shrinking.
+    pub origin: Vec<Injection>,
+    pub(crate) origin_seed: u64,
+    /// How long it took, without the shrinking of a failure.
+    pub took: Duration,
+    /// How long it was suspended, in addition.
+    pub(crate) suspended: Duration,
+}
+
+impl Job {
+    /// Lets a run in real time go on until `limit`, where it fails. Setting it aside would hide a hang.
+    pub(crate) fn fail_after(&mut self, limit: Duration) {
+        self.run.time_limit = Some(limit);
+        self.run.allowance.iter_mut().for_each(|allowance| allowance.each = Duration::MAX);
+    }
+
+    pub fn execute(self, target: &dyn Target, slice: Option<&dyn Slice>) -> Result<Done, Error> {
+        let (Job { folder, mut run, mut test, mut others, plan }, begin) = (self, target.now());
+        let own = Run { test: test.as_deref(), others: &others, slice, ..run };
+        let origin = plan.iter().flat_map(|plan| &plan.injections).filter(|it| !it.is_census()).cloned().collect();
+        let origin_seed = plan.as_ref().map_or(0, |plan| plan.seed);
+        let (outcome, mut verdict, took) = match plan {
+            Some(Plan { provoker, seed, injections, sought }) => {
+                let Executed { outcome, verdict, took, setup } =
+                    provoker.execute(target, &folder, &own, seed, injections, sought.as_ref())?;
+                (run.seed, run.shuffle) = (run.seed.and(Some(setup.seed)), setup.shuffle);
+                if !others.is_empty() {
+                    (test, others) = (setup.test, setup.others);
+                }
+                (outcome, verdict, took)
+            }
+            None => {
+                let place = Place::new(Some(&folder), Path::new("")).map_err(Error::Other)?;
+                let outcome = rerun::until_fair(target, (&place, &own), || target.run(&place, &own))?;
+                let failure = causes::of_outcome(&outcome, target.session().checks());
+                (outcome, Verdict { failure, ..Verdict::default() }, target.now() - begin)
+            }
+        };
+        let last = Run { test: test.as_deref(), ..run };
+        verdict.owner = Owner::in_run(target, &last, &outcome, verdict.root_cause());
+        Ok(Done { outcome, verdict, folder, run, test, others, origin, origin_seed, took, suspended: Duration::ZERO })
+    }
+}
+
+impl Done {
+    /// The options with which it ran.
+    pub fn run(&self) -> Run<'_> {
+        Run { test: self.test.as_deref(), others: &self.others, ..self.run }
+    }
+
+    /// The schedule that the search has written for this run, if it needed one.
+    pub fn schedule(&self) -> Result<Option<(PathBuf, Schedule)>, Error> {
+        let path = self.folder.join(schedules::SCHEDULE);
+        path.is_file().then(|| schedules::load(&path).map(|schedule| (path, schedule))).transpose()
+    }
+
+    /// This run as a saved failure, if it is simulated and has failed.
+    pub fn to_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
+        let Some((failure, seed)) = self.verdict.failure.clone().zip(self.run.seed) else { return Ok(None) };
+        let only_seed = || {
+            let digest = digest::of_failed(&self.outcome, self.verdict.owner.test.as_deref(), session.checks());
+            Schedule::of(seed, true, &[], &|_| None).with_digest(digest)
+        };
+        let schedule = self.schedule()?.map_or_else(only_seed, |(_, it)| it);
+        let saved = saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner);
+        Ok(Some(saved.with_cause(self.verdict.deciding.as_ref().map(|it| it.headline()))))
+    }
+
+    /// The same, also for a run in real time. Its schedule then has at most some delays.
+    pub fn to_any_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
+        let Some(failure) = self.verdict.failure.clone().filter(|_| self.run.seed.is_none()) else {
+            return self.to_saved(session);
+        };
+        let schedule = self.schedule()?.map_or_else(|| Schedule::of(0, false, &[], &|_| None), |(_, it)| it);
+        Ok(Some(saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner)))
+    }
+
+    /// This run as an entry for the list of bugs, if it has failed. `root` is its source root in the working tree.
+    pub fn to_bug(&self, session: &Session, root: &Path) -> Result<Option<Bug>, Error> {
+        let Some(saved) = self.to_any_saved(session)? else { return Ok(None) };
+        let (cause, title) = (self.verdict.cause(), saved.failure().map_or("", |it| &it.title));
+        let replay = self.verdict.replay.as_ref().map(|it| format!("  replay: {}\n", it.command));
+        let details = format!("{cause}\n  {title}\n{}", replay.unwrap_or_default());
+        let failures = vec![Occurrence::new(root, &saved, &self.origin(session))];
+        Ok(Some(Bug { cause, details, failures, ..Bug::default() }))
+    }
+
+    /// The plan that found this run's failure.
+    pub fn origin(&self, session: &Session) -> Schedule {
+        Schedule::of(0, true, &self.origin, &schedules::sources(session.source_root()))
+    }
+}

@@ -1,0 +1,64 @@
+//! Decides whether a change has fixed a failure, from the runs of both versions.
+
+use super::doubt::{self, FixDoubt};
+use crate::compare::{Evidence, Known};
+
+pub enum FixVerdict<'a> {
+    Fixed(&'a Known),
+    StillFails,
+    FailsDifferently,
+    NotShown(FixDoubt<'a>),
+}
+
+/// What has become of one failure of the old version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Status<'a> {
+    Gone,
+    StillThere,
+    NotKnown(FixDoubt<'a>),
+}
+
+impl Status<'_> {
+    pub const TOO_FEW_RUNS: Self = Status::NotKnown(FixDoubt::TooFewRuns);
+}
+
+pub fn status<'e>(known: &'e Known, evidence: &Evidence) -> Status<'e> {
+    let is_symptom = |other: &Known| other.has_recurred && !known.is_other_bug_than(other);
+    match doubt::about(known, evidence) {
+        _ if known.has_recurred => Status::StillThere,
+        Some(doubt) => Status::NotKnown(doubt),
+        None if evidence.known.iter().any(is_symptom) => Status::NotKnown(FixDoubt::OtherSymptom),
+        None if known.is_gone() => Status::Gone,
+        None if 2 * known.new.same.runs < known.new.any.runs => Status::NotKnown(FixDoubt::Hidden),
+        None => Status::NotKnown(FixDoubt::TooFewRuns),
+    }
+}
+
+/// Returns the failures that the change has removed.
+pub fn gone(evidence: &Evidence) -> impl Iterator<Item = &Known> {
+    evidence.known.iter().filter(|known| status(known, evidence) == Status::Gone)
+}
+
+/// What the runs of the new version have failed with.
+#[derive(Clone, Copy)]
+pub enum Remaining {
+    Nothing,
+    /// At least one failure of the old version.
+    Old,
+    /// Only failures that the old version has not shown.
+    OnlyNew,
+}
+
+/// The answer does not depend on the order in which the failures were found.
+pub fn verdict(evidence: &Evidence, remaining: Remaining, is_interrupted: bool) -> FixVerdict<'_> {
+    match remaining {
+        Remaining::Old => return FixVerdict::StillFails,
+        Remaining::OnlyNew => return FixVerdict::FailsDifferently,
+        Remaining::Nothing => {}
+    }
+    let doubt = if is_interrupted { Some(FixDoubt::Interrupted) } else { doubt::of(evidence) };
+    match (doubt, gone(evidence).min_by_key(|known| known.bug)) {
+        (None, Some(gone)) => FixVerdict::Fixed(gone),
+        (doubt, _) => FixVerdict::NotShown(doubt.unwrap_or(FixDoubt::TooFewRuns)),
+    }
+}

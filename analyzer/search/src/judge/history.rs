@@ -1,0 +1,135 @@
+//! The runs of one test, each with its purpose. A history only grows, and the order of its runs does not matter.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Why a test was run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Purpose {
+    /// An independent simulated run.
+    Sample,
+    /// The same, in one process with other short tests.
+    Batch,
+    /// An independent run in real time.
+    RealTime,
+    /// The same for a test that is also simulated. It is counted apart.
+    Plain,
+    /// The replay of a saved failure.
+    Saved,
+    /// Any other replay or experiment.
+    Experiment,
+    Opinion(Opinion),
+}
+
+/// A further run of a test that has only failed. Each undoes one way in which our runs differ from the user's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Opinion {
+    /// The same run, while no other process of ours is running.
+    Alone,
+    /// The same run once more. If that passes, the first has changed what later runs find, such as a cache.
+    Again,
+    /// The same run, among the tests around it.
+    InGroup,
+    /// A simulation in which each task runs until it blocks.
+    Calm,
+    /// Another seed, without injections.
+    OtherSeed,
+    /// The user's own command, without the simulator and the recorder.
+    Plain,
+    /// Recorded, but not simulated.
+    InRealTime,
+}
+
+/// What a run has shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Shown {
+    Pass,
+    Skip,
+    /// A failure that the policy puts down to our injections.
+    Excused,
+    /// A failed assertion or a panic.
+    Failure,
+    /// The same, in a test so busy that the simulator has slowed it down.
+    SlowedFailure,
+    /// A bug that a detector has proved from the events.
+    Proof,
+    /// A failure in a batch, where our injections into other tests may have caused it.
+    Unjudged,
+    /// The run did not finish.
+    Nothing,
+}
+
+/// A circumstance of our own making that may have caused a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Suspect {
+    /// The test wrote files while other tests were running.
+    Neighbors,
+    /// It ran in real time, with a temporary directory of its own.
+    Tmpdir,
+}
+
+/// What a later run has shown about a [`Suspect`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Control {
+    PassesWithout,
+    FailsWithout,
+    PassesWith,
+    /// The failed run turns out not to have had that circumstance.
+    WasAbsent,
+}
+
+impl Shown {
+    pub fn is_failure(self) -> bool {
+        matches!(self, Shown::Failure | Shown::SlowedFailure | Shown::Proof)
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct History {
+    runs: BTreeMap<(Purpose, Shown), u64>,
+    /// Those of the runs whose failure has a suspect.
+    pub(crate) suspected: Vec<(Suspect, Purpose, Shown)>,
+    pub(crate) controls: BTreeSet<(Suspect, Control)>,
+    /// How many of its failures in batches have been repeated alone.
+    repeated_alone: u64,
+    /// Whether a run had taken far too long when the search ended, but not long enough to count as a hang.
+    pub may_hang: bool,
+    /// Whether the report could not wait for the check of a run.
+    pub(crate) has_unchecked_run: bool,
+}
+
+impl History {
+    pub fn add(&mut self, purpose: Purpose, shown: Shown) {
+        *self.runs.entry((purpose, shown)).or_default() += 1;
+    }
+
+    pub fn count(&self, is_wanted: impl Fn(Purpose, Shown) -> bool) -> u64 {
+        self.runs.iter().filter(|((purpose, shown), _)| is_wanted(*purpose, *shown)).map(|(_, count)| count).sum()
+    }
+
+    /// Notes that its failures in batches have been repeated alone.
+    pub(crate) fn add_repeat_alone(&mut self) {
+        self.repeated_alone = self.count(|_, shown| shown == Shown::Unjudged);
+    }
+
+    pub(crate) fn needs_repeat_alone(&self) -> bool {
+        self.count(|_, shown| shown == Shown::Unjudged) > self.repeated_alone
+    }
+
+    /// Returns a copy in which the failures with these suspects are excused.
+    pub(crate) fn excusing(&self, is_guilty: impl Fn(Suspect) -> bool) -> History {
+        let mut copy = self.clone();
+        for (_, purpose, shown) in self.suspected.iter().filter(|it| is_guilty(it.0)) {
+            copy.runs.entry((*purpose, *shown)).and_modify(|count| *count -= 1);
+            copy.add(*purpose, Shown::Excused);
+        }
+        copy
+    }
+
+    pub fn has(&self, purpose: Purpose, shown: Shown) -> bool {
+        self.runs.get(&(purpose, shown)).is_some_and(|count| *count > 0)
+    }
+
+    pub fn has_failed(&self, purpose: Purpose) -> bool {
+        self.count(|own, shown| own == purpose && shown.is_failure()) > 0
+    }
+}

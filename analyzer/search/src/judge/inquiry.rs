@@ -1,0 +1,105 @@
+//! The second opinions that a test needs if it has only failed.
+
+use peerscope_explore::order::calm_seed;
+use peerscope_explore::tuning::inquiry as tuning;
+use peerscope_run::outcome::Outcome;
+use peerscope_run::supervisor::End;
+use peerscope_run::target::Run;
+
+use super::test::{Blame, TestResult, verdict};
+use crate::judge::history::{History, Opinion, Purpose, Shown};
+use crate::profile::Profile;
+use crate::report::Options;
+
+/// Which opinions are possible, and worth their time.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Situation {
+    /// It used files while other processes of ours were running.
+    pub(crate) may_be_disturbed: bool,
+    /// It ran without tests that the user's command runs before it.
+    pub(crate) is_isolated: bool,
+    /// The user's command builds it without our recorder.
+    pub(crate) has_plain_build: bool,
+    pub(crate) can_run_in_real_time: bool,
+    /// Whether there is time for more than one such run.
+    pub(crate) repeats_in_real_time: bool,
+    pub(crate) profile: Profile,
+    /// How many other seeds must fail too.
+    pub(crate) seeds: u64,
+}
+
+impl Situation {
+    /// Returns the opinion that is closest to the user's own command.
+    pub(crate) fn plain_opinion(self) -> Opinion {
+        if self.has_plain_build { Opinion::Plain } else { Opinion::InRealTime }
+    }
+}
+
+/// Returns the opinions that can still change the verdict, in the order in which to ask for them.
+pub fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
+    let verdict = verdict(history);
+    if !matches!(verdict.result, TestResult::Fails | TestResult::Undecided) {
+        return Vec::new();
+    }
+    let is_too_slow =
+        !situation.profile.has_short_tests || history.has(Purpose::Opinion(Opinion::Plain), Shown::Nothing);
+    let needs_real_time = situation.can_run_in_real_time && !verdict.is_confirmed && !is_too_slow;
+    let may_need_group = situation.is_isolated && situation.profile.may_share_state;
+    let wanted = [
+        (Opinion::Alone, u64::from(situation.may_be_disturbed)),
+        (Opinion::Again, u64::from(may_need_group && verdict.failed < 2)),
+        (Opinion::InGroup, u64::from(may_need_group)),
+        (
+            Opinion::Calm,
+            if situation.profile.relies_on_detectors && verdict.is_confirmed { 0 } else { tuning::CALM_RUNS },
+        ),
+        (Opinion::Plain, u64::from(needs_real_time && situation.has_plain_build)),
+        (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
+        (Opinion::InRealTime, u64::from(needs_real_time)),
+    ];
+    wanted.into_iter().filter(|(opinion, runs)| opinion.asked(history) < *runs).map(|(opinion, _)| opinion).collect()
+}
+
+/// Returns the opinion in real time that is worth asking for again. One pass there says little, if the bug is rare.
+pub fn repeated(history: &History, situation: Situation) -> Option<Opinion> {
+    let verdict = verdict(history);
+    let opinion = situation.plain_opinion();
+    let is_open = matches!(verdict.blame, Some(Blame::Simulator | Blame::Recorder));
+    let is_too_slow = history.has(Purpose::Opinion(opinion), Shown::Nothing);
+    let wanted = tuning::REPEATS_PER_RUN * verdict.runs;
+    (situation.repeats_in_real_time && is_open && !is_too_slow && opinion.asked(history) < wanted).then_some(opinion)
+}
+
+impl Opinion {
+    pub(crate) fn is_in_real_time(self) -> bool {
+        matches!(self, Opinion::Plain | Opinion::InRealTime)
+    }
+
+    fn asked(self, history: &History) -> u64 {
+        history.count(|purpose, _| purpose == Purpose::Opinion(self))
+    }
+
+    /// Returns the run that gives this opinion on the `failed` one. The caller selects the tests.
+    pub fn run<'r>(self, failed: &Run<'r>, history: &History) -> Run<'r> {
+        let other = failed.seed.map(|seed| seed.wrapping_add(1 + self.asked(history)));
+        let seed = match self {
+            Opinion::Alone | Opinion::Again | Opinion::InGroup => return *failed,
+            Opinion::Calm => other.map(calm_seed),
+            Opinion::OtherSeed => other,
+            Opinion::Plain | Opinion::InRealTime => None,
+        };
+        Run { seed, variables: &[], is_plain: self == Opinion::Plain, keeps_tmpdir: seed.is_none(), ..*failed }
+    }
+
+    /// Returns what the `outcome` of that run shows about `test`.
+    pub fn shown(self, outcome: &Outcome, test: Option<&str>, options: &Options) -> Shown {
+        let top = test.and_then(|name| name.split('/').next());
+        let has_failed = match outcome.end {
+            End::Interrupted | End::TookTooLong(_) => return Shown::Nothing,
+            _ if self != Opinion::InGroup => outcome.has_failed(options),
+            _ if outcome.tests.iter().all(|it| Some(&*it.name) != top) => return Shown::Nothing,
+            _ => outcome.failed_tests(options).any(|it| Some(&*it.name) == top),
+        };
+        if has_failed { Shown::Failure } else { Shown::Pass }
+    }
+}

@@ -1,0 +1,61 @@
+//! Recognizes a Rust test that fails because it reaches a stub: `unimplemented!()` or `todo!()`.
+
+use peerscope_explore::fairness;
+use peerscope_format::value::FromValue;
+
+use crate::detect::finding::Severity;
+use crate::experiment::trial::Trial;
+use crate::model::Event;
+use crate::report::FindingNote;
+use crate::vocabulary::{Body, Kind};
+
+/// What the runs of one test have reached so far.
+#[derive(Default)]
+pub(super) enum Stubs {
+    /// A stub is a failure like any other, for example because a run has ended without one.
+    #[default]
+    Count,
+    NoRun,
+    /// Every run has reached a stub, and the first did so at this line.
+    InEveryRun(String),
+}
+
+impl Stubs {
+    /// Adds a run that has ended.
+    pub(super) fn add(&mut self, trial: &Trial) {
+        if matches!(self, Stubs::Count) {
+            return;
+        }
+        match reached(trial) {
+            None => *self = Stubs::Count,
+            Some(line) if self.line().is_none() => *self = Stubs::InEveryRun(line),
+            Some(_) => {}
+        }
+    }
+
+    pub(super) fn line(&self) -> Option<&str> {
+        if let Stubs::InEveryRun(line) = self { Some(line) } else { None }
+    }
+}
+
+/// Returns the line of the first stub that any thread of a failed run has reached, unless the run had failed before.
+fn reached(trial: &Trial) -> Option<String> {
+    trial.failed.as_ref()?;
+    trial.traces().find_map(|(trace, report)| {
+        let stub = trace.events_of(&[Kind::Log]).find(|event| is_stub(*event))?;
+        // A wait for the thread that panics can begin before the panic.
+        let is_earlier =
+            |it: &&FindingNote| !fairness::reports_wait(it) && it.witnesses.iter().all(|it| it.ts < stub.ts());
+        // The other tests of a lab show such a bug as well.
+        if report.findings.iter().filter(is_earlier).any(|it| it.severity == Severity::Error) && !trial.outcome.is_lab {
+            return None;
+        }
+        stub.src().map(str::to_owned)
+    })
+}
+
+fn is_stub(event: Event<'_>) -> bool {
+    let (Some("panic" | "thread"), Body::Log(log)) = (event.topic(), event.body()) else { return false };
+    let message = log.args.and_then(|args| args.get("message")).and_then(<&str>::from_value).unwrap_or_default();
+    matches!(message.split([':', '\n']).next(), Some("not implemented" | "not yet implemented"))
+}

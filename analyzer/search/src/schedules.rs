@@ -1,0 +1,109 @@
+//! Schedule files, and the plans that runs execute.
+
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use peerscope_explore::plan::{self, Fired, Injection};
+use peerscope_explore::schedule::{DrawnAs, Schedule};
+use peerscope_run::os::paths::relative;
+use peerscope_run::{Error, private};
+
+use crate::model::Trace;
+use crate::read::{self, pinned};
+use crate::report::Report;
+
+/// The schedule in the directory of a provoked run that failed.
+pub const SCHEDULE: &str = "schedule.toml";
+const PLAN: &str = "delays.plan";
+const MAX_FILE: u64 = 16 << 20;
+
+fn read_text(path: &Path) -> Result<String, String> {
+    let metadata = fs::metadata(path).map_err(|error| error.to_string())?;
+    if !metadata.is_file() || metadata.len() > MAX_FILE {
+        return Err("expected a regular file of at most 16 MiB".into());
+    }
+    String::from_utf8(fs::read(path).map_err(|error| error.to_string())?).map_err(|_| "expected UTF-8 text".into())
+}
+
+fn write(path: &Path, text: &str) -> Result<(), Error> {
+    let file = private::file_options().truncate(true).open(path);
+    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(Error::at(path))
+}
+
+pub fn sources(root: Option<&Path>) -> impl Fn(&str) -> Option<String> + use<> {
+    let root = root.map(Path::to_owned).unwrap_or_default();
+    move |file| {
+        let path = root.join(file);
+        pinned::text(&path).map_or_else(|| read_text(&path).ok(), Result::ok)
+    }
+}
+
+pub fn load(path: &Path) -> Result<Schedule, Error> {
+    let text = read_text(path).map_err(|why| Error::Other(format!("{}: {why}", path.display())))?;
+    Schedule::parse(&text).map_err(|it| Error::Other(format!("{}:{}: {}", path.display(), it.line, it.why)))
+}
+
+/// A schedule in the current source.
+#[derive(Default)]
+pub struct Fitted {
+    seed: u64,
+    pub rules: Vec<Injection>,
+    pub drawn_as: DrawnAs,
+}
+
+impl Fitted {
+    /// Writes its plan to the directory of a run, and returns the environment variable that names it.
+    pub fn install(&self, folder: &Path) -> Result<(&'static str, String), Error> {
+        install_text(folder, &(plan::encode_all(self.seed, &self.rules) + &self.drawn_as.encode()))
+    }
+}
+
+/// Finds the lines of the schedule from `path` in the source below `root`.
+pub fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Result<Fitted, Error> {
+    let sources = sources(root);
+    let mut schedule = schedule.clone();
+    if let Some(root) = root {
+        schedule.follow_renames(&sources, |gone| files_like(root, gone));
+    }
+    let rules = schedule.injections(&sources).map_err(|why| Error::Other(format!("{}: {why}", path.display())))?;
+    Ok(Fitted { seed: schedule.seed, rules, drawn_as: schedule.drawn_as(&sources) })
+}
+
+/// Returns the project's source files in the language of `file`.
+pub(crate) fn files_like(root: &Path, file: &str) -> Vec<String> {
+    let (mut found, mut pending) = (Vec::new(), vec![root.to_owned()]);
+    while let Some(directory) = pending.pop() {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            let path = entry.path();
+            if entry.file_type().is_ok_and(|it| it.is_dir()) {
+                let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+                pending.extend((!is_hidden && !path.join("CACHEDIR.TAG").exists()).then_some(path));
+            } else if path.extension() == Path::new(file).extension() {
+                found.push(relative(root, &path));
+            }
+        }
+    }
+    found
+}
+
+pub fn save(folder: &Path, schedule: &Schedule) -> Result<(), Error> {
+    write(&folder.join(SCHEDULE), &schedule.to_text())
+}
+
+pub(crate) fn install_text(folder: &Path, text: &str) -> Result<(&'static str, String), Error> {
+    let path = std::path::absolute(folder.join(PLAN)).map_err(Error::at(folder))?;
+    write(&path, text)?;
+    Ok((plan::VARIABLE, path.to_string_lossy().into_owned()))
+}
+
+/// Reads the trace that `report` is about.
+pub fn trace_of(report: &Report) -> Option<Trace> {
+    let files: Vec<_> = report.traces.iter().map(|trace| PathBuf::from(&trace.path)).collect();
+    Some(read::read(&files).ok()?.0)
+}
+
+/// The delays and preemptions that happened in a run.
+pub fn fired(reports: &[Report]) -> Vec<Fired> {
+    reports.iter().filter_map(trace_of).flat_map(|trace| plan::fired(&trace)).collect()
+}

@@ -1,0 +1,117 @@
+//! Enters the gaps of single runs into the account of a search.
+
+use std::collections::BTreeMap;
+
+use peerscope_detect::detect::gaps::inferred;
+use peerscope_format::value::Value;
+use peerscope_run::outcome::Outcome;
+
+use crate::detect::registry;
+use crate::judge::account::{Account, Weight};
+use crate::report::Report;
+use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS, WITH_DELAYS, WRONG_MAPPING};
+
+/// Enters the gaps that the program, or our edit of it, has recorded in a run.
+pub(super) fn enter_recorded(outcome: &Outcome, asks_for_scenarios: bool, account: &mut Account) {
+    for gap in &outcome.unchecked {
+        let is_asked = asks_for_scenarios || !gap.is_of_lab_scenarios();
+        account.add(if is_asked { Weight::Unchecked(gap.asked.clone()) } else { Weight::Lesser }, &gap.text);
+    }
+    enter_lesser(outcome, account);
+}
+
+/// The same, without the gaps about a whole part of what was asked for.
+pub(super) fn enter_lesser(outcome: &Outcome, account: &mut Account) {
+    let gaps = outcome.reports.iter().flat_map(|report| &report.gaps);
+    for gap in gaps.filter(|gap| gap.detector == INSTRUMENTATION) {
+        // Each run words the failure of the mapping in its own way.
+        let is_mapping = |text: &str| text.starts_with(WRONG_MAPPING);
+        let is_repeated = is_mapping(&gap.why) && account.texts().any(is_mapping);
+        let is_whole = outcome.unchecked.iter().any(|whole| whole.text == gap.why);
+        let is_checked_by_other_runs = gap.why == WITH_DELAYS;
+        if is_repeated || is_whole || is_checked_by_other_runs {
+            continue;
+        }
+        // Only the locks of our crate ask for a check of their order.
+        let weight = if gap.why == inferred::WHY { Weight::NotAsked } else { Weight::Lesser };
+        account.add(weight, &gap.why);
+    }
+    for source in outcome.traces.iter().flat_map(|trace| trace.sources()) {
+        if let Some(Value::Text(which)) = source.header.meta(UNORDERED_TASKS) {
+            account.add(Weight::Lesser, format!("other orders of async tasks {which}; only threads were reordered"));
+        }
+    }
+}
+
+/// How often each of our detectors has had what it needs. A single run often lacks something, such as a peer's last
+/// steps, which the other runs make up for.
+#[derive(Default)]
+pub(super) struct DetectorGaps(BTreeMap<&'static str, Tally>);
+
+#[derive(Default)]
+struct Tally {
+    clean: u64,
+    with_gap: u64,
+    first_gap: String,
+}
+
+impl DetectorGaps {
+    pub(super) fn add(&mut self, report: &Report) {
+        for detector in &report.clean {
+            self.0.entry(detector).or_default().clean += 1;
+        }
+        let mut gaps = BTreeMap::new();
+        for gap in report.gaps.iter().filter(|gap| gap.why != inferred::WHY) {
+            gaps.entry(gap.detector).or_insert(gap);
+        }
+        // The project's own rules have an account of their own.
+        gaps.retain(|detector, _| registry::find(detector).is_some());
+        for (detector, gap) in gaps {
+            let tally = self.0.entry(detector).or_default();
+            if tally.with_gap == 0 {
+                let separator = if gap.advice.is_empty() { "" } else { "; " };
+                tally.first_gap = format!("{}{separator}{}", gap.why, gap.advice);
+            }
+            tally.with_gap += 1;
+        }
+    }
+
+    /// Enters the detectors that have had a gap in most of the runs to which they applied.
+    pub(super) fn enter(&self, account: &mut Account) {
+        let mut by_gap = BTreeMap::<&str, Vec<&str>>::new();
+        for (detector, tally) in &self.0 {
+            if tally.with_gap > tally.clean {
+                by_gap.entry(&tally.first_gap).or_default().push(detector);
+            }
+        }
+        for (gap, detectors) in by_gap {
+            let which = match detectors[..] {
+                [only] => only.to_owned(),
+                _ => format!("{} detectors", detectors.len()),
+            };
+            account.add(Weight::Lesser, format!("{gap} ({which}, in most runs)"));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::GapNote;
+
+    #[test]
+    fn a_detector_is_a_gap_while_most_runs_lack_what_it_needs() {
+        let detector = "not-linearizable";
+        let gap = GapNote { detector, why: "too long".into(), advice: "", peers: Vec::new(), traces: Vec::new() };
+        let with_gap = Report { gaps: vec![gap], ..Report::default() };
+        let clean = Report { clean: vec![detector], ..Report::default() };
+        let mut gaps = DetectorGaps::default();
+        let line = "too long (not-linearizable, in most runs)";
+        for (report, expected) in [(&with_gap, Some(line)), (&clean, None), (&with_gap, Some(line))] {
+            gaps.add(report);
+            let mut account = Account::default();
+            gaps.enter(&mut account);
+            assert_eq!(account.texts().next(), expected);
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! The settings of the search of a suite.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use peerscope_explore::aim::Aim;
+use peerscope_explore::network::Fault;
+use peerscope_explore::tuning::suite as tuning;
+use peerscope_run::target::TestId;
+
+use super::focus::Focus;
+use super::memory::Memory;
+use crate::experiment::effort::Effort;
+use crate::verdict::Verdict;
+
+pub type OnFailure = dyn Fn(&TestId, &Verdict) + Sync;
+
+#[derive(Default)]
+pub struct Options {
+    pub time: Duration,
+    /// How long the first runs may take before that time begins.
+    pub first_runs: Duration,
+    pub memory: Memory,
+    /// The saved failures that need no explanation.
+    pub accepted: Vec<Aim>,
+    /// Gets each failure that counts, when it is found and again after each later run.
+    pub on_failure: Option<Box<OnFailure>>,
+    pub workers: usize,
+    /// The limit for each test.
+    pub most_runs: u64,
+    /// Whether quick tests also run in real time. The result is then not repeatable.
+    pub has_plain_runs: bool,
+    /// Whether only some runs have the race detector that the command asks for.
+    pub separates_race: bool,
+    /// Whether a test is left out if each of its runs reaches a stub, such as Rust's `todo!()`.
+    pub leaves_out_stubs: bool,
+    /// Whether the command asks for Peerscope's own scenarios, if it tests a lab.
+    pub asks_for_scenarios: bool,
+    /// Whether the first failure ends the search.
+    pub until_failure: bool,
+    /// The seed of each test's first run. Its later runs count on from there.
+    pub seed: u64,
+    /// The longest pause that a test must survive.
+    pub pause: Duration,
+    pub faults: Vec<Fault>,
+    /// Prefers the tests that are close to a change.
+    pub focus: Option<Focus>,
+    /// Each run has a numbered directory in this one. Only those of failures are kept.
+    pub directory: PathBuf,
+}
+
+impl Options {
+    /// Returns the time for explaining failures. The fewer the tests, the more each failure gets.
+    pub(super) fn effort(&self, tests: &[TestId]) -> Effort {
+        let mut total = self.time.mul_f64(tuning::EXPLAINING_SHARE).saturating_mul(self.workers as u32);
+        let count = tests.iter().filter(|id| !id.is_doc_tests()).count().max(1) as u32;
+        let mut each = self.time.mul_f64(tuning::SHRINK_SHARE);
+        let for_few = self.time.mul_f64(tuning::FEW_TESTS_SHRINK_SHARE);
+        if for_few / count > each && !tests.iter().any(TestId::is_scenario) {
+            (each, total) = (for_few / count, total.max(self.time.mul_f64(tuning::FEW_TESTS_EXPLAINING_SHARE)));
+        }
+        Effort::new(each, total)
+    }
+}

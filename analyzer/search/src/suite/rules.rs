@@ -1,0 +1,140 @@
+//! Sums up what a project's own rules could not check in the runs of a search.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use peerscope_report::rules::Shortfall;
+
+use crate::report::{GapNote, Options, Report};
+
+#[derive(Default)]
+pub struct RuleGaps {
+    /// The rules that have had something to check. Most tests of a project do not concern a given rule.
+    used: BTreeSet<&'static str>,
+    /// For each rule and test with such events, whether some run has been able to check any of them. Another test does
+    /// not count, because `at_most = 0` holds without any events.
+    is_checked: BTreeMap<(&'static str, usize), bool>,
+    /// For each rule, the text of its first gap of each kind.
+    first: BTreeMap<(&'static str, Shortfall), String>,
+}
+
+impl RuleGaps {
+    /// `test` is any number that tells the tests apart.
+    pub fn add(&mut self, test: usize, report: &Report, options: &Options) {
+        for name in options.thresholds.custom().iter().map(|rule| rule.name()) {
+            let mut shortfalls = BTreeSet::new();
+            for gap in report.gaps.iter().filter(|gap| gap.detector == name) {
+                let Some(shortfall) = Shortfall::of(gap) else { continue };
+                shortfalls.insert(shortfall);
+                let separator = if gap.advice.is_empty() { "" } else { "; " };
+                self.first.entry((name, shortfall)).or_insert_with(|| format!("{}{separator}{}", gap.why, gap.advice));
+            }
+            if shortfalls.iter().any(|it| it.matches_nothing()) {
+                continue;
+            }
+            self.used.insert(name);
+            *self.is_checked.entry((name, test)).or_default() |= !shortfalls.contains(&Shortfall::Total);
+        }
+    }
+
+    fn is_checked(&self, rule: &'static str) -> bool {
+        self.is_checked.range((rule, 0)..=(rule, usize::MAX)).all(|(_, is_checked)| *is_checked)
+    }
+
+    /// Whether `gap` says that a rule matches nothing, although it has had events in another trace.
+    pub fn is_outdated(&self, gap: &GapNote) -> bool {
+        Shortfall::of(gap).is_some_and(Shortfall::matches_nothing) && self.used.contains(gap.detector)
+    }
+
+    /// Returns the lesser gaps, which are not those of [`Self::unchecked`].
+    pub(super) fn gaps(&self) -> impl Iterator<Item = String> {
+        let is_lesser = |name, shortfall| match shortfall {
+            Shortfall::Total => self.is_checked(name),
+            Shortfall::Partial => true,
+            // Such a rule is unchecked, or has had events in another run.
+            Shortfall::Hidden => false,
+            Shortfall::NoEvents => !self.used.contains(name) && !self.first.contains_key(&(name, Shortfall::Hidden)),
+        };
+        let lesser = self.first.iter().filter(move |((name, shortfall), _)| is_lesser(name, *shortfall));
+        lesser.map(|(_, text)| text.clone())
+    }
+
+    /// Returns each rule that the recorder's limits have kept from checking any event, in all runs of a test or in all tests.
+    /// Its text follows "not checked: ", and has the reason and a remedy.
+    pub fn unchecked(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let is_unchecked = |name, shortfall| match shortfall {
+            Shortfall::Total => !self.is_checked(name),
+            Shortfall::Hidden => !self.used.contains(name),
+            Shortfall::Partial | Shortfall::NoEvents => false,
+        };
+        let unchecked = self.first.iter().filter(move |((name, shortfall), _)| is_unchecked(name, *shortfall));
+        unchecked.map(|((name, _), text)| (*name, text.clone()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::check;
+    use crate::settings::{FILE, Settings};
+    use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn a_rule_is_a_gap_until_some_run_has_its_events() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'kind:my.own', at_most = 1 }]").unwrap();
+        let (options, mut gaps) = (Settings::nearest(folder.path()).unwrap().options, RuleGaps::default());
+        for (kind, expected) in [("log", 1), ("my.own", 0), ("log", 0)] {
+            let report = check(&trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}"}}"#)), &[], &options);
+            gaps.add(0, &report, &options);
+            assert_eq!(gaps.gaps().count(), expected);
+            let unmatched = report.gaps.iter().filter(|gap| Shortfall::of(gap) == Some(Shortfall::NoEvents));
+            assert_eq!(unmatched.filter(|gap| !gaps.is_outdated(gap)).count(), expected);
+        }
+    }
+
+    #[test]
+    fn a_rule_is_unchecked_until_some_run_has_a_whole_value() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'kind:my.own', same = 'v' }]").unwrap();
+        let options = Settings::nearest(folder.path()).unwrap().options;
+        let mut gaps = RuleGaps::default();
+        for (kind, value, unchecked, lesser) in
+            [("log", "x", 0, 1), ("my.own", "x[... cut]", 1, 0), ("log", "x", 1, 0), ("my.own", "x", 0, 1)]
+        {
+            let trace = trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}","v":"{value}"}}"#));
+            gaps.add(0, &check(&trace, &[], &options), &options);
+            assert_eq!((gaps.unchecked().count(), gaps.gaps().count()), (unchecked, lesser), "{kind} {value}");
+            assert!(gaps.unchecked().all(|(name, text)| name == "a" && text.ends_with("an id or a hash")));
+        }
+    }
+
+    #[test]
+    fn a_rule_whose_lines_may_all_be_hidden_is_unchecked_until_some_test_has_them() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'topic:my', at_most = 1 }]").unwrap();
+        let options = Settings::nearest(folder.path()).unwrap().options;
+        let mut gaps = RuleGaps::default();
+        let hidden = r#"{"peerscope":1,"meta":{"unseen_lines":"the lines at a level that is disabled"}}
+            {"ts":1,"kind":"log"}"#;
+        let other = r#"{"ts":1,"kind":"log"}"#;
+        let matching = r#"{"ts":1,"kind":"log","topic":"my"}"#;
+        let runs = [(hidden, 1), (other, 1), (matching, 0), (hidden, 0)];
+        for (test, (lines, unchecked)) in runs.into_iter().enumerate() {
+            gaps.add(test, &check(&trace_from_jsonl(lines), &[], &options), &options);
+            assert_eq!((gaps.unchecked().count(), gaps.gaps().count()), (unchecked, 0), "{test}");
+        }
+    }
+
+    #[test]
+    fn a_test_without_events_does_not_check_a_prohibition_for_another() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join(FILE), "rule = [{ name = 'a', each = 'v!=a', at_most = 0 }]").unwrap();
+        let options = Settings::nearest(folder.path()).unwrap().options;
+        let mut gaps = RuleGaps::default();
+        let events = [r#"{"ts":1,"kind":"my.own","v":"x[... cut]"}"#, r#"{"ts":1,"kind":"my.own"}"#];
+        for (test, event) in events.into_iter().enumerate() {
+            gaps.add(test, &check(&trace_from_jsonl(event), &[], &options), &options);
+            assert_eq!(gaps.unchecked().count(), 1);
+        }
+    }
+}
