@@ -2,6 +2,7 @@
 
 mod args;
 mod ask;
+mod bugs;
 mod check;
 mod companion;
 mod confirm;
@@ -16,7 +17,6 @@ mod live;
 mod log;
 mod output;
 mod progress;
-mod results;
 mod run;
 mod search;
 mod soak;
@@ -24,7 +24,6 @@ mod state;
 mod stats;
 mod stuck;
 mod test;
-mod versions;
 
 use std::ffi::OsString;
 use std::io;
@@ -35,39 +34,9 @@ use clap::{Arg, ColorChoice, CommandFactory, FromArgMatches, ValueEnum};
 use peerscope_analyzer::report::escape::Escaped;
 use peerscope_run::captured::Tail;
 use peerscope_run::os;
+use peerscope_search::results::Exit;
 
 use self::companion::{mcp, view};
-
-/// The outcome of a command, which determines the exit status.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Exit {
-    /// No finding fails the check.
-    Clean,
-    /// The command found a bug or a failure.
-    Found,
-    /// Arguments or input are unusable.
-    Unusable,
-    /// With `--strict`: no finding fails the check, but there are coverage gaps.
-    Unchecked,
-    /// The exit status of the program that was run.
-    Status(u8),
-}
-
-impl Exit {
-    /// As a shell reports a command that Ctrl-C has ended.
-    pub(crate) const INTERRUPTED: Exit = Exit::Status(128 + os::SIGINT as u8);
-
-    /// The process's exit status.
-    pub(crate) fn status(self) -> u8 {
-        match self {
-            Exit::Clean => 0,
-            Exit::Found => 1,
-            Exit::Unusable => 2,
-            Exit::Unchecked => 3,
-            Exit::Status(status) => status,
-        }
-    }
-}
 
 /// Why a command could not do its work.
 #[derive(Debug)]
@@ -93,7 +62,19 @@ impl From<peerscope_run::Error> for Failure {
     fn from(error: peerscope_run::Error) -> Self {
         match error {
             peerscope_run::Error::Build(messages) => Failure::Build(Tail(messages)),
+            peerscope_run::Error::Usage(message) => Failure::Usage(message),
             other => Failure::Input(other.to_string()),
+        }
+    }
+}
+
+impl From<Failure> for peerscope_run::Error {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::Usage(message) => peerscope_run::Error::Usage(message),
+            Failure::Input(message) => peerscope_run::Error::Other(message),
+            Failure::Build(messages) => peerscope_run::Error::Build(messages.0),
+            Failure::Pipe => peerscope_run::Error::Other("the output was closed".into()),
         }
     }
 }
@@ -137,7 +118,7 @@ struct Cli {
 enum Command {
     Search(search::Args),
     Confirm(confirm::Args),
-    Bugs(search::bugs::Args),
+    Bugs(bugs::Args),
     Test(test::Args),
     Run(run::Args),
     Soak(soak::Args),
@@ -230,7 +211,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     output::set_color(if is_document { ColorChoice::Never } else { cli.color });
     let result = match cli.command {
         Command::Confirm(args) => confirm::run(args),
-        Command::Bugs(args) => search::bugs::run(args),
+        Command::Bugs(args) => bugs::run(args),
         Command::Search(args) => search::run(args),
         Command::Mcp(args) => mcp::run(args),
         Command::Print(args) => ask::print::run(args),

@@ -67,10 +67,6 @@ mod cli;
 mod facade;
 pub mod testing;
 
-#[cfg(feature = "cli")]
-use peerscope_detect::diagnose;
-#[cfg(any(feature = "cli", feature = "testing"))]
-use peerscope_detect::{course, nodes};
 #[cfg(test)]
 use peerscope_test_support as test_support;
 #[cfg(feature = "cli")]

@@ -11,6 +11,8 @@ pub enum Error {
     Refused(String),
     /// The code does not compile. It holds the compiler's messages.
     Build(String),
+    /// An argument is invalid. The message explains what is expected.
+    Usage(String),
     /// A message that names the cause and the remedy.
     Other(String),
 }
@@ -27,7 +29,7 @@ impl fmt::Display for Error {
         match self {
             Error::Refused(cause) => write!(f, "{}{cause}", refusal::PREFIX),
             Error::Build(messages) => write!(f, "the build failed: {messages}"),
-            Error::Other(message) => f.write_str(message),
+            Error::Usage(message) | Error::Other(message) => f.write_str(message),
         }
     }
 }

@@ -14,6 +14,11 @@ pub trait Observer: Sync {
         self.enclose(&status(), work);
     }
 
+    /// The same, if the `status` already says how long the work has taken.
+    fn show(&self, status: &(dyn Fn() -> String + Sync), work: &mut dyn FnMut()) {
+        self.follow(status, work);
+    }
+
     /// Is called when a task of a single run may be hung, but the tests can still continue.
     fn possible_hang(&self);
 
@@ -27,6 +32,13 @@ impl dyn Observer {
         let (mut work, mut result) = (Some(work), None);
         self.follow(&status, &mut || result = work.take().map(|work| work()));
         result.expect("an observer calls the work that it follows")
+    }
+
+    /// The same, if the `status` already says how long the work has taken.
+    pub fn showing<R>(&self, status: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {
+        let (mut work, mut result) = (Some(work), None);
+        self.show(&status, &mut || result = work.take().map(|work| work()));
+        result.expect("an observer calls the work that it shows")
     }
 
     /// Does `work` as a phase with this name.

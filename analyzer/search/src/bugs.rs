@@ -87,9 +87,9 @@ pub struct Occurrence {
     /// The texts of the saved failure, and of the plan that found it.
     pub schedule: String,
     pub origin: String,
-    pub examination: Option<Examination>,
+    pub(crate) examination: Option<Examination>,
     /// A key of the command and the environment in which it was examined.
-    pub circumstances: Option<String>,
+    pub(crate) circumstances: Option<String>,
     pub revision: Option<String>,
 }
 
@@ -130,7 +130,7 @@ impl Occurrence {
     }
 
     /// Whether it may be a failure of `test`.
-    pub fn is_of(&self, test: &TestId) -> bool {
+    pub(crate) fn is_of(&self, test: &TestId) -> bool {
         self.test() == test.name && (self.package.is_empty() || self.package == test.package)
     }
 }
@@ -147,7 +147,7 @@ impl Bug {
 
     /// Closes it for the tests of the `checked` failures, in which it is gone. It stays open for its other tests, because
     /// those may fail at the same line for another reason.
-    pub fn close_in(&mut self, checked: &[Occurrence]) {
+    pub(crate) fn close_in(&mut self, checked: &[Occurrence]) {
         let is_gone = |own: &Occurrence| {
             let is_checked = checked.iter().any(|it| it.is_same_entry(own));
             let blames_raft = |it: Failure| identity::blames_raft(it.detector.as_deref(), it.at.as_deref());
@@ -197,7 +197,7 @@ impl Located {
 }
 
 /// Returns a key of a test `command` and of this process's environment. Counts of runs hold only for one such key.
-pub fn circumstances(command: &[OsString]) -> String {
+pub(crate) fn circumstances(command: &[OsString]) -> String {
     // A shell changes these between commands.
     let is_stable = |name: &OsString| !["_", "OLDPWD", "SHLVL"].iter().any(|it| name == it);
     let environment = BTreeMap::from_iter(env::vars_os().filter(|(name, _)| is_stable(name)));
@@ -205,7 +205,7 @@ pub fn circumstances(command: &[OsString]) -> String {
 }
 
 /// Returns the Go module or Cargo workspace around `directory`, or else its repository.
-pub fn project_of(directory: &Path) -> PathBuf {
+pub(crate) fn project_of(directory: &Path) -> PathBuf {
     let directory = directory.canonicalize().unwrap_or_else(|_| directory.into());
     let is_project = |folder: &&Path| ["go.mod", "Cargo.lock", ".git"].iter().any(|it| folder.join(it).exists());
     directory.ancestors().find(is_project).unwrap_or(&directory).into()
@@ -278,7 +278,7 @@ impl List {
         self.bugs.iter_mut().for_each(|bug| bug.is_closed |= numbers.contains(&bug.number));
     }
 
-    pub fn revision_of(&self, failure: &Occurrence) -> Option<&Revision> {
+    pub(crate) fn revision_of(&self, failure: &Occurrence) -> Option<&Revision> {
         self.revisions.get(failure.revision.as_ref()?)
     }
 
@@ -291,7 +291,7 @@ impl List {
     }
 
     /// Returns the number of the bug that `failure` belongs to.
-    pub fn number_of(&self, failure: &Occurrence) -> Option<u32> {
+    pub(crate) fn number_of(&self, failure: &Occurrence) -> Option<u32> {
         let new = failure.located(&failure.root)?;
         let has_it = |bug: &&Bug| bug.located(&failure.root).iter().any(|old| old.is_repeated_by(&new));
         self.bugs.iter().filter(has_it).map(|bug| bug.number).min()
@@ -332,7 +332,7 @@ impl List {
 }
 
 /// Returns the failures of `bugs` in the packages of `target`. `root` is its source root in the working tree.
-pub fn failures_in<'b>(
+pub(crate) fn failures_in<'b>(
     bugs: &[&'b Bug],
     target: &dyn Target,
     root: &Path,

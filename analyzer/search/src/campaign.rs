@@ -47,7 +47,7 @@ pub enum Next<K> {
     End,
 }
 
-pub struct Campaign<'t> {
+pub(crate) struct Campaign<'t> {
     target: &'t dyn Target,
     workers: usize,
     /// Each suspended run keeps its thread.

@@ -67,7 +67,7 @@ pub fn add_proved(outcome: &mut Outcome, folder: &Path, options: &Options) {
 }
 
 /// Whether the command itself has failed, whatever the detectors say.
-pub fn is_failure(end: End) -> bool {
+pub(crate) fn is_failure(end: End) -> bool {
     !matches!(end, End::Status(0) | End::Interrupted)
 }
 

@@ -36,16 +36,17 @@ use peerscope_run::target::{Run, Target, TestId};
 use super::campaign::Done;
 use super::judge::Policy;
 use super::judge::test::TestResult;
+use super::ledger::SetAside;
 use super::provoker::Provoker;
 use super::saved::{Examination, Saved};
 use super::schedules;
-use super::series::{Others, Series, SetAside};
+use super::series::Series;
 use super::suite::{self, Suite};
 
 pub use self::known::Known;
-pub use self::observations::Races;
+pub(crate) use self::observations::Races;
 pub use self::progress::Progress;
-pub use self::recurrence::Recurred;
+pub(crate) use self::recurrence::Recurred;
 
 /// What is the same for both versions.
 #[derive(Clone)]
@@ -67,45 +68,46 @@ pub struct Comparison {
 #[derive(Default)]
 pub struct Evidence {
     pub known: Vec<Known>,
-    pub are_versions_equal: bool,
+    pub(crate) are_versions_equal: bool,
     /// Why no test of the old version was recorded.
     pub unrecorded: Option<String>,
     /// The runs in which the old version was searched for a failure.
-    pub old_runs: u64,
+    pub(crate) old_runs: u64,
     /// The first error of the old program with the new tests, if those do not build together.
-    pub unbuilt_tests: Option<String>,
+    pub(crate) unbuilt_tests: Option<String>,
     /// The failures that the user has saved or found in a search, and the others of the old version.
     pub saved: Vec<Saved>,
     /// Those of them that the new version has too.
-    pub recurred: Vec<Recurred>,
+    pub(crate) recurred: Vec<Recurred>,
     /// The open bugs that could not be measured, each with the reason.
-    pub unmeasured: Vec<(u32, String)>,
+    pub(crate) unmeasured: Vec<(u32, String)>,
     /// Whether the program is the same in both versions.
-    pub has_same_program: bool,
+    pub(crate) has_same_program: bool,
     /// Whether the old program has passed with the new tests.
-    pub passes_with_new_tests: bool,
+    pub(crate) passes_with_new_tests: bool,
     /// How many runs the general search of the new version had.
-    pub suite_runs: u64,
+    pub(crate) suite_runs: u64,
     /// Whether the time was over during the one run of all its tests. One of them may hang.
     pub(crate) is_suite_unfinished: bool,
     pub notes: Vec<String>,
-    pub others: Others,
+    /// The failures that our delays may have caused.
+    pub excused: Vec<Done>,
     /// The runs of the old and of the new version that could not finish.
-    pub set_aside: [SetAside; 2],
+    pub(crate) set_aside: [SetAside; 2],
     /// The sleeps and timers of the old version, as delays at their lines.
     old_waits: Option<Schedule>,
     /// Those that the change has added to the program, and the runs that have outlasted them.
-    pub added_waits: Vec<AddedWait>,
-    pub paused: Option<Paused>,
+    pub(crate) added_waits: Vec<AddedWait>,
+    pub(crate) paused: Option<Paused>,
 }
 
 #[derive(Clone, Copy, Default)]
-pub struct Paused {
+pub(crate) struct Paused {
     /// The runs that have passed, and those whose failure does not count. Others have not finished.
     pub passed: u64,
     pub excused: u64,
     /// The longest pause of a run that has passed.
-    pub longest_ns: u64,
+    pub(crate) longest_ns: u64,
 }
 
 impl Paused {
@@ -118,7 +120,7 @@ impl Paused {
 
 impl Evidence {
     /// Whether the change to the tests is what has removed a failure, if that is gone.
-    pub fn is_about_tests(&self, known: &Known) -> bool {
+    pub(crate) fn is_about_tests(&self, known: &Known) -> bool {
         self.has_same_program
             || known.observed.fails_with_old_tests
             || known.observed.edited_assertion.is_some()
@@ -127,7 +129,7 @@ impl Evidence {
 }
 
 /// The first run of each failure of the new version, with whether the old version is known to have that.
-pub type FailedRuns = Vec<(Done, bool)>;
+pub(crate) type FailedRuns = Vec<(Done, bool)>;
 
 /// The results of a search of several tests.
 struct Searched {
@@ -233,7 +235,7 @@ impl Comparison {
     }
 
     /// Estimates how much more time would show that these failures are gone.
-    pub fn time_still_needed(&self, known: &[Known]) -> Option<Duration> {
+    pub(crate) fn time_still_needed(&self, known: &[Known]) -> Option<Duration> {
         let time_for = |known: &Known| {
             let runs = known.old.same.runs_still_needed(known.new.same)?;
             let time_per_run = known.new.time_per_run.max(known.old.time_per_run);

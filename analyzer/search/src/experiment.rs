@@ -5,7 +5,7 @@
 
 pub(crate) mod attempts;
 mod clock;
-pub mod effort;
+pub(crate) mod effort;
 mod injections;
 pub mod leftovers;
 mod limits;
@@ -69,7 +69,7 @@ const OF_CHOICES: &[Experiment] = EXPERIMENTS.split_at(1).1;
 
 impl Attempts<'_> {
     /// Shrinks the failure of `best`. Returns its cause, if the policy asks for one and an experiment finds it.
-    pub fn examine(&mut self, best: &mut Trial) -> Result<Option<Claim>, Error> {
+    pub(crate) fn examine(&mut self, best: &mut Trial) -> Result<Option<Claim>, Error> {
         if best.setup.others.is_empty() {
             self.narrow(best)?;
         }

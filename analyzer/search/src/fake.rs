@@ -26,19 +26,19 @@ use crate::settings::Settings;
 const LINES: std::ops::RangeInclusive<u32> = 1..=8;
 
 /// What decides a run of a fake test.
-pub struct Circumstances {
+pub(crate) struct Circumstances {
     /// `None` in real time.
     pub seed: Option<u64>,
     /// The lines at which it was preempted, and delayed.
-    pub preempted: BTreeSet<u32>,
+    pub(crate) preempted: BTreeSet<u32>,
     pub(crate) delayed: BTreeSet<u32>,
     pub is_alone: bool,
     /// Whether the run names further tests for its process.
-    pub is_with_others: bool,
-    pub without_race: bool,
-    pub keeps_tmpdir: bool,
+    pub(crate) is_with_others: bool,
+    pub(crate) without_race: bool,
+    pub(crate) keeps_tmpdir: bool,
     /// How long it was paused at line 4, and what it drew at each line.
-    pub paused: Duration,
+    pub(crate) paused: Duration,
     pub(crate) drawn: BTreeMap<u32, u64>,
     /// The milliseconds from its start to the turn of a second. It reads the clock only if its choices say so.
     pub(crate) until_second_ms: u64,
@@ -47,9 +47,9 @@ pub struct Circumstances {
 }
 
 #[derive(Clone)]
-pub struct FakeTest {
+pub(crate) struct FakeTest {
     pub name: &'static str,
-    pub cost: Duration,
+    pub(crate) cost: Duration,
     /// The cost of a run in real time, if it differs.
     pub(crate) real_cost: Option<Duration>,
     /// Whether it never ends in simulated runs with this seed.
@@ -57,19 +57,19 @@ pub struct FakeTest {
     pub choices: &'static str,
     pub refusal: Option<&'static str>,
     /// Whether the simulator refuses the run with this seed and this plan.
-    pub refuses: fn(u64, &str) -> bool,
+    pub(crate) refuses: fn(u64, &str) -> bool,
     /// Whether the trace of the run with this seed is incomplete.
-    pub loses_events: fn(u64) -> bool,
+    pub(crate) loses_events: fn(u64) -> bool,
     /// What it records at its start, by the seed.
-    pub more_events: fn(Option<u64>) -> Vec<Value>,
+    pub(crate) more_events: fn(Option<u64>) -> Vec<Value>,
     /// What it also records if the run names further tests.
-    pub events_with_others: Vec<Value>,
+    pub(crate) events_with_others: Vec<Value>,
     /// Whether the process with this seed fails after its tests.
-    pub fails_process: fn(Option<u64>) -> bool,
-    pub is_skipped: bool,
+    pub(crate) fails_process: fn(Option<u64>) -> bool,
+    pub(crate) is_skipped: bool,
     pub(crate) is_slowed: bool,
     /// Whether it writes outside its temporary directory.
-    pub writes: bool,
+    pub(crate) writes: bool,
     /// The line of `a_test.go` at which it fails, if it does.
     pub failure: fn(&Circumstances) -> Option<u32>,
 }
@@ -181,24 +181,24 @@ fn draw(key: impl Hash) -> u64 {
 
 /// What goes wrong in the last test of one run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mishap {
+pub(crate) enum Mishap {
     Fails,
     Hangs,
     BreaksRuleAndHangs,
     IsInterrupted,
 }
 
-pub struct Fake {
+pub(crate) struct Fake {
     session: Session,
     tests: Vec<FakeTest>,
     now: Mutex<Duration>,
     /// The tests that have been taken out of the simulation, with the reason.
-    pub refused: Mutex<BTreeMap<String, String>>,
-    pub meeting: Meeting,
+    pub(crate) refused: Mutex<BTreeMap<String, String>>,
+    pub(crate) meeting: Meeting,
     /// With the number of its run.
-    pub mishap: Option<(usize, Mishap)>,
+    pub(crate) mishap: Option<(usize, Mishap)>,
     /// The test that it has hit.
-    pub victim: OnceLock<&'static str>,
+    pub(crate) victim: OnceLock<&'static str>,
     runs: AtomicUsize,
 }
 

@@ -55,7 +55,7 @@ impl Owner {
         Owner { package, test: test.map(str::to_owned) }
     }
 
-    pub fn is_in_other_package(&self, other: &Owner) -> bool {
+    pub(crate) fn is_in_other_package(&self, other: &Owner) -> bool {
         matches!((&self.package, &other.package), (Some(own), Some(other)) if own != other)
     }
 
@@ -109,16 +109,16 @@ fn go_package_of(binary: &RecordedBinary, target: &dyn Target) -> Option<Package
 
 /// Whether a root cause says that a line breaks a rule of Raft. That line is wrong whichever test shows it, so the services
 /// that are built on one Raft share its bugs.
-pub fn blames_raft(detector: Option<&str>, line: Option<&str>) -> bool {
+pub(crate) fn blames_raft(detector: Option<&str>, line: Option<&str>) -> bool {
     line.is_some() && detector.and_then(registry::find).is_some_and(|it| it.matches("raft"))
 }
 
 /// Whether `aim` is a failure of `test`. One that an earlier release has saved names no package, and fits any.
-pub fn is_of_test(aim: &Aim, test: &TestId, target: &dyn Target) -> bool {
+pub(crate) fn is_of_test(aim: &Aim, test: &TestId, target: &dyn Target) -> bool {
     aim.test() == test.name.as_deref() && is_in_package_of(aim.failure.as_ref(), test, target)
 }
 
-pub fn is_in_package_of(failure: Option<&Failure>, test: &TestId, target: &dyn Target) -> bool {
+pub(crate) fn is_in_package_of(failure: Option<&Failure>, test: &TestId, target: &dyn Target) -> bool {
     let Some(package) = failure.and_then(|it| it.package.as_ref()) else { return true };
     test.binary.and_then(|binary| target.package(binary)).is_none_or(|own| own == *package)
 }
@@ -134,7 +134,7 @@ pub fn binary_of(failure: &Failure, target: &dyn Target) -> Option<usize> {
 }
 
 /// Returns whether the command runs the test of `failure`, if that names one.
-pub fn presence(failure: Option<&Failure>, target: &dyn Target) -> Option<Presence> {
+pub(crate) fn presence(failure: Option<&Failure>, target: &dyn Target) -> Option<Presence> {
     let failure = failure?;
     let test = failure.test.as_deref()?;
     let by_name = target.presence(test);
@@ -145,7 +145,7 @@ pub fn presence(failure: Option<&Failure>, target: &dyn Target) -> Option<Presen
 }
 
 /// Whether `aim` names a test that the command does not run.
-pub fn lacks_test(aim: &Aim, target: &dyn Target) -> bool {
+pub(crate) fn lacks_test(aim: &Aim, target: &dyn Target) -> bool {
     presence(aim.failure.as_ref(), target).is_some_and(|it| it != Presence::Selected)
 }
 

@@ -36,7 +36,7 @@ pub struct Plan {
     pub provoker: Arc<Provoker>,
     /// Decides the random choices of the injections, also in real time.
     pub seed: u64,
-    pub injections: Vec<Injection>,
+    pub(crate) injections: Vec<Injection>,
     pub sought: Option<Sought>,
 }
 
@@ -59,7 +59,7 @@ pub struct Done {
     pub origin: Vec<Injection>,
     pub(crate) origin_seed: u64,
     /// How long it took, without the shrinking of a failure.
-    pub took: Duration,
+    pub(crate) took: Duration,
     /// How long it was suspended, in addition.
     pub(crate) suspended: Duration,
 }
@@ -124,7 +124,7 @@ impl Done {
     }
 
     /// The same, also for a run in real time. Its schedule then has at most some delays.
-    pub fn to_any_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
+    pub(crate) fn to_any_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
         let Some(failure) = self.verdict.failure.clone().filter(|_| self.run.seed.is_none()) else {
             return self.to_saved(session);
         };

@@ -4,11 +4,11 @@
 //! further runs, and in which [`excuse`] weighs the control runs. [`fix`] judges a change, and [`doubt`] finds what speaks
 //! against it. [`search`] judges a whole search. `docs/reference/verdicts.md` states the rules.
 
-pub mod account;
+pub(crate) mod account;
 pub mod doubt;
 pub(crate) mod excuse;
 pub mod fix;
-pub mod gate;
+pub(crate) mod gate;
 pub mod history;
 pub(crate) mod inquiry;
 mod policy;

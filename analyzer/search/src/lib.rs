@@ -1,9 +1,12 @@
 //! Searches tests for failures, and compares two versions of them. It parses no command line and prints nothing.
 //!
-//! A [`campaign`] is the only loop that runs tests. It asks a strategy for each run: the search of a [`suite`], a
-//! [`series`] of runs of a whole command, or the runs of a soak. The tests are behind the trait `Target` of the runner,
-//! and the plans come from `explore`. The [`judge`] decides what the runs have shown, and reads in the [`account`]
-//! what they have not checked.
+//! Start with [`search`], which shows a whole search from top to bottom. [`confirm`] and [`soak`] are the other commands.
+//!
+//! - `campaign` is the only loop that runs tests. It asks a strategy for each run: the search of a `suite`, a `series` of
+//!   runs of a whole command, or a soak.
+//! - The `provoker` executes the plan of one run, and examines a new failure with each `experiment` that applies.
+//! - The `ledger` keeps the clearest run of each failure, and `judge` decides what all runs have shown.
+//! - [`results`] writes that in each format.
 //!
 //! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
 
@@ -13,30 +16,37 @@ pub mod bugs;
 pub mod campaign;
 pub mod causes;
 pub mod compare;
+pub mod confirm;
 mod experiment;
-pub mod fake;
+#[cfg(test)]
+mod fake;
 pub mod identity;
 mod job;
 pub mod judge;
+mod ledger;
 mod profile;
 mod provoker;
 pub mod rerun;
+pub mod results;
 pub mod saved;
 pub mod schedules;
+pub mod search;
 pub mod series;
+pub mod soak;
 pub mod suite;
 #[cfg(test)]
 mod tests;
 mod verdict;
+pub mod versions;
 
-use peerscope_detect::{course, detect, nodes};
+use peerscope_detect::{course, detect, diagnose, facts, nodes};
 use peerscope_format::vocabulary;
-use peerscope_report::{report, settings};
+use peerscope_report::{html, report, settings, words};
 #[cfg(test)]
 use peerscope_test_support as test_support;
 #[cfg(test)]
 use peerscope_trace::testing;
-use peerscope_trace::{model, parallel, read};
+use peerscope_trace::{model, parallel, read, text};
 
 pub use self::provoker::Provoker;
 pub use self::verdict::{Provocation, Verdict};

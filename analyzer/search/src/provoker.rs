@@ -93,7 +93,7 @@ pub struct Executed {
     pub outcome: Outcome,
     pub verdict: Verdict,
     /// How long the first execution took.
-    pub took: Duration,
+    pub(crate) took: Duration,
     pub setup: Setup,
 }
 
@@ -151,7 +151,7 @@ impl Provoker {
     }
 
     /// Returns the line of a stub, if it spares those and every run has reached one.
-    pub fn stub(&self) -> Option<String> {
+    pub(crate) fn stub(&self) -> Option<String> {
         lock(&self.stubs).line().map(str::to_owned)
     }
 

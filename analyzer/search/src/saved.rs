@@ -25,7 +25,7 @@ pub const DIRECTORY: &str = "peerscope-failures";
 /// The failures in this one do not fail a search.
 const ACCEPTED: &str = "peerscope-failures/accepted";
 /// The plan that found a failure of a suite's search, beside its schedule.
-pub const ORIGIN: &str = "origin.toml";
+pub(crate) const ORIGIN: &str = "origin.toml";
 
 /// A failure that an earlier command has found.
 #[derive(Clone)]
@@ -37,13 +37,13 @@ pub struct Saved {
     pub origin: Option<Schedule>,
     /// Its number in the project's list of bugs.
     pub bug: Option<u32>,
-    pub examination: Option<Examination>,
+    pub(crate) examination: Option<Examination>,
     /// The directed runs of an earlier comparison of the same two versions.
-    pub counted: Option<Counted>,
+    pub(crate) counted: Option<Counted>,
 }
 
 #[derive(Clone, Copy, Default, Deserialize, Serialize)]
-pub struct Counted {
+pub(crate) struct Counted {
     pub old: Counts,
     pub new: Counts,
 }
@@ -53,12 +53,12 @@ pub struct Counted {
 pub struct Counts {
     pub any: Count,
     pub same: Count,
-    pub skipped: u64,
+    pub(crate) skipped: u64,
 }
 
 /// What a search has learned about a failure. It holds only for the version that was searched.
 #[derive(Clone, Deserialize, Serialize)]
-pub struct Examination {
+pub(crate) struct Examination {
     deciding: Option<twin::Cause>,
     /// The serialized cause lacks this.
     is_race_in_program: bool,
@@ -73,11 +73,11 @@ impl Examination {
     }
 
     /// Forgets how often it has failed, because that depends on the command and its environment.
-    pub fn without_runs(self) -> Examination {
+    pub(crate) fn without_runs(self) -> Examination {
         Examination { certain_runs: 0, ..self }
     }
 
-    pub fn deciding(&self) -> Option<twin::Cause> {
+    pub(crate) fn deciding(&self) -> Option<twin::Cause> {
         let mut cause = self.deciding.clone()?;
         cause.is_race_in_program = self.is_race_in_program;
         Some(cause)
@@ -89,7 +89,7 @@ impl Saved {
         Saved { name, schedule, origin, bug: None, examination: None, counted: None }
     }
 
-    pub fn is_same_bug(&self, other: &Saved) -> bool {
+    pub(crate) fn is_same_bug(&self, other: &Saved) -> bool {
         self.bug.is_some() && self.bug == other.bug || self.schedule == other.schedule
     }
 
@@ -154,7 +154,7 @@ pub fn find(session: &Session) -> Result<Vec<Saved>, Error> {
 }
 
 /// The same for the accepted ones. Their names are their paths.
-pub fn accepted(session: &Session) -> Result<Vec<Saved>, Error> {
+pub(crate) fn accepted(session: &Session) -> Result<Vec<Saved>, Error> {
     find_in(ACCEPTED, session)
 }
 

@@ -98,7 +98,7 @@ pub(crate) fn install_text(folder: &Path, text: &str) -> Result<(&'static str, S
 }
 
 /// Reads the trace that `report` is about.
-pub fn trace_of(report: &Report) -> Option<Trace> {
+pub(crate) fn trace_of(report: &Report) -> Option<Trace> {
     let files: Vec<_> = report.traces.iter().map(|trace| PathBuf::from(&trace.path)).collect();
     Some(read::read(&files).ok()?.0)
 }

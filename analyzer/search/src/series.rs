@@ -5,7 +5,6 @@
 pub mod retry;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -24,12 +23,11 @@ use peerscope_run::target::{Allowance, Run, Target};
 use super::campaign::{Campaign, Done, Job, Next, Plan, Sought, Strategy};
 use super::causes::{self, Cause};
 use super::identity;
+use super::ledger::{Ledger, SetAside};
 use super::provoker::Provoker;
 use super::saved::Counts;
-use super::verdict::Verdict;
 use crate::detect::finding::Severity;
 use crate::parallel::lock;
-use crate::report::escape::quoted;
 use crate::report::{FindingNote, verdicts};
 
 /// How many runs that cannot finish a tally may have for each one that does.
@@ -69,13 +67,13 @@ pub struct Tally {
     /// The number of events in all runs.
     pub events: usize,
     /// The runs in which the test skipped itself.
-    pub skipped: u64,
+    pub(crate) skipped: u64,
     /// By detector and line, the first warning of the runs that passed without delays.
     pub warnings: BTreeMap<(&'static str, Option<String>), FindingNote>,
     /// By detector, the runs in which it has reported an error or a warning.
     pub detectors: BTreeMap<&'static str, u64>,
     /// The runs that could not finish. No count includes them.
-    pub set_aside: u64,
+    pub(crate) set_aside: u64,
     /// How long a run had lasted when the time was over, if that is far longer than the others.
     pub(crate) endless: Option<Duration>,
     /// How long a run has taken, on average. It is zero before the first.
@@ -163,41 +161,6 @@ pub fn shows(done: &Done, aim: &Aim) -> bool {
     done.verdict.is(aim) || proof(done, aim).is_some()
 }
 
-/// What the runs that were discarded have shown.
-#[derive(Default)]
-pub struct Others {
-    pub preemptions: usize,
-    pub delays: usize,
-    /// The first run of each failure that our delays may have caused.
-    pub excused: Vec<(Verdict, PathBuf)>,
-    pub set_aside: SetAside,
-}
-
-/// The runs that could not be simulated to their end.
-#[derive(Default)]
-pub struct SetAside {
-    pub runs: u64,
-    /// The reason of the first.
-    pub first: Option<String>,
-}
-
-impl SetAside {
-    pub fn merge(&mut self, other: SetAside) {
-        self.runs += other.runs;
-        self.first = self.first.take().or(other.first);
-    }
-}
-
-impl Others {
-    pub fn write_excused(&self, out: &mut dyn Write) -> io::Result<()> {
-        for (verdict, folder) in &self.excused {
-            verdict.provocation.write_excused(out, "", verdict.replay.as_ref())?;
-            writeln!(out, "  next: peerscope check {}", quoted(folder))?;
-        }
-        Ok(())
-    }
-}
-
 pub struct Series<'t> {
     pub target: &'t dyn Target,
     pub provoker: Arc<Provoker>,
@@ -212,26 +175,22 @@ pub struct Series<'t> {
     begun: AtomicU64,
     /// How many of the runs belong to the general search.
     searched: AtomicU64,
-    /// The first run of each failure, which the search has shrunk.
-    failures: Mutex<Vec<Done>>,
-    others: Mutex<Others>,
+    ledger: Mutex<Ledger>,
 }
 
 impl<'t> Series<'t> {
     pub fn new(target: &'t dyn Target, provoker: Provoker, directory: PathBuf, first: Run<'static>) -> Series<'t> {
-        let (provoker, (begun, searched, failures, others)) = (Arc::new(provoker), Default::default());
         Series {
             target,
-            provoker,
+            provoker: Arc::new(provoker),
             directory,
             first,
             workers: 1,
             most_runs: usize::MAX,
             sets_aside: false,
-            begun,
-            searched,
-            failures,
-            others,
+            begun: AtomicU64::default(),
+            searched: AtomicU64::default(),
+            ledger: Mutex::default(),
         }
     }
 
@@ -257,31 +216,28 @@ impl<'t> Series<'t> {
         self.searched.load(Relaxed)
     }
 
-    pub fn failures(&self) -> MutexGuard<'_, Vec<Done>> {
-        lock(&self.failures)
-    }
-
-    pub fn others(&self) -> MutexGuard<'_, Others> {
-        lock(&self.others)
+    pub fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        lock(&self.ledger)
     }
 
     /// Whether a run has had this known failure.
     pub(crate) fn has_shown(&self, aim: &Aim) -> bool {
-        self.failures().iter().any(|done| done.verdict.is(aim))
+        self.ledger().failures.iter().any(|done| done.verdict.is(aim))
     }
 
     /// Returns this known failure in words if a run has had it, even beside another root cause.
     pub(crate) fn cause_of(&self, aim: &Aim) -> Option<String> {
         let beside = |done: &Done| proof(done, aim).map(|finding| causes::named(finding).0.to_string());
-        self.failures()
+        self.ledger()
+            .failures
             .iter()
             .find_map(|done| if done.verdict.is(aim) { Some(done.verdict.cause()) } else { beside(done) })
     }
 
     /// The same for the runs whose failure does not count.
     pub(crate) fn has_excused(&self, aim: &Aim) -> bool {
-        let others = self.others();
-        let causes = others.excused.iter().filter_map(|(verdict, _)| verdict.provocation.excused_cause.as_ref());
+        let ledger = self.ledger();
+        let causes = ledger.excused.iter().filter_map(|done| done.verdict.provocation.excused_cause.as_ref());
         causes.map(Cause::finding).any(|(detector, src)| aim.is_same(detector, src))
     }
 
@@ -347,7 +303,7 @@ impl<'t> Series<'t> {
     fn unless_set_aside(&self, result: Result<Done, Error>) -> Result<Option<Done>, Error> {
         match result {
             Err(Error::Refused(why)) if self.sets_aside => {
-                self.others().set_aside.merge(SetAside { runs: 1, first: Some(why) });
+                self.ledger().set_aside.merge(SetAside { runs: 1, first: Some(why) });
                 Ok(None)
             }
             other => other.map(Some),
@@ -374,28 +330,11 @@ impl<'t> Series<'t> {
         Ok(None)
     }
 
-    /// Keeps `done` if it is the first run with its failure. Otherwise counts it, and removes its files unless it is the
-    /// first to fail only with delays.
+    /// Enters a run in the ledger, and removes its files unless the report needs them.
     pub fn add(&self, done: Done) {
-        let mut failures = self.failures();
-        // Each root cause is shrunk in only one test, although it may be another bug in the next.
-        let is_shrunk_elsewhere = failures.iter().any(|other| other.verdict.cause() == done.verdict.cause());
-        // A cause is shrunk a second time if its first run was in doubt at first.
-        let done = match failures.iter_mut().find(|other| other.verdict.is_same_bug(&done.verdict)) {
-            _ if !done.verdict.has_failed() => done,
-            None if done.verdict.provocation.shrunk || is_shrunk_elsewhere => return failures.push(done),
-            Some(other) if done.verdict.improves_on(&other.verdict) => mem::replace(other, done),
-            _ => done,
-        };
-        drop(failures);
-        let (Done { verdict, folder, .. }, mut others) = (done, self.others());
-        others.preemptions += verdict.provocation.preempted;
-        others.delays += verdict.provocation.injected;
-        if verdict.provocation.is_first_excused() {
-            others.excused.push((verdict, folder));
-        } else {
-            drop(others);
-            let _ = fs::remove_dir_all(folder);
+        let unneeded = self.ledger().enter(done);
+        if let Some(done) = unneeded {
+            let _ = fs::remove_dir_all(done.folder);
         }
     }
 
@@ -438,7 +377,7 @@ impl Strategy for Searching<'_> {
 
     fn next(&self, turn: usize) -> Result<Next<()>, Error> {
         let series = self.series;
-        let is_due = turn < series.most_runs && series.searched() < self.most && series.failures().is_empty();
+        let is_due = turn < series.most_runs && series.searched() < self.most && series.ledger().failures.is_empty();
         Ok(if is_due { Next::Run((), series.job(Try::Search).into()) } else { Next::End })
     }
 
@@ -471,7 +410,7 @@ impl Strategy for Directing<'_> {
         let recipe = recipe.filter(|_| turn.is_multiple_of(2));
         let mut job = self.series.job(Try::Around(&self.aims[index], recipe));
         // It can take long to find out that a run cannot finish. And without an allowance, one such run would stand for all.
-        if self.series.others().set_aside.runs > 0 {
+        if self.series.ledger().set_aside.runs > 0 {
             job.run.allowance = Some(Allowance { each: tally.patience(), until: Duration::MAX });
         }
         Ok(Next::Run((index, recipe), job.into()))
@@ -486,7 +425,7 @@ impl Strategy for Directing<'_> {
             let tally = &mut lock(&self.tallies)[index];
             if done.run.allowance.is_some() && self.series.first.allowance.is_none() {
                 tally.set_aside += 1;
-                self.series.others().set_aside.runs += 1;
+                self.series.ledger().set_aside.runs += 1;
             } else if tally.timed_runs > 0 && done.took > ENDLESS_TIME.max(tally.time_per_run * ENDLESS_FACTOR) {
                 tally.endless = Some(done.took);
             }

@@ -4,11 +4,11 @@ mod agenda;
 mod batch;
 mod beside;
 mod failures;
-pub mod focus;
+pub(crate) mod focus;
 mod gaps;
 mod jobs;
 pub mod lost;
-pub mod memory;
+pub(crate) mod memory;
 mod observations;
 mod options;
 mod plain;
@@ -16,7 +16,7 @@ mod race;
 mod results;
 pub mod rules;
 mod scenarios;
-pub mod sightings;
+pub(crate) mod sightings;
 mod step;
 mod stopped;
 mod survey;
@@ -59,7 +59,7 @@ use super::saved::{self, Examination, Saved};
 use crate::parallel::lock;
 use crate::report::escape::quoted;
 
-pub use self::options::{OnFailure, Options};
+pub(crate) use self::options::{OnFailure, Options};
 
 pub struct Suite<'t> {
     target: &'t dyn Target,
@@ -79,7 +79,7 @@ pub struct Suite<'t> {
 pub struct State {
     /// In the order of the target's list, with subtests at the end. `shares` has the same order.
     pub tests: Vec<Searched>,
-    pub shares: Shares,
+    pub(crate) shares: Shares,
     /// What the runs could not check.
     pub gaps: Account,
     detectors: gaps::DetectorGaps,
@@ -197,7 +197,7 @@ impl<'t> Suite<'t> {
     }
 
     /// The same, with a verdict for the tests that needed more runs.
-    pub fn conclude(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
         state.release_held();
         let State { tests, gaps, open, rules, detectors, .. } = &mut *state;
@@ -232,7 +232,7 @@ impl<'t> Suite<'t> {
     pub(crate) fn take_failures(&self) -> Vec<(Done, Examination)> {
         let mut all = Vec::new();
         for test in self.conclude().tests.iter_mut().filter(|it| it.result().is_failure() && it.stub().is_none()) {
-            for done in mem::take(&mut test.failures) {
+            for done in mem::take(&mut test.ledger.failures) {
                 let examination = test.sightings.examination(&done.verdict);
                 all.push((done, examination));
             }
@@ -314,7 +314,8 @@ impl<'t> Suite<'t> {
             _ => return,
         };
         let time = self.options.time.mul_f64(tuning::NEAR_SHARE / self.saved.len() as f64);
-        let has_recurred = state.tests.iter().flat_map(|it| &it.failures).any(|it| it.verdict.is(&self.saved[saved]));
+        let has_recurred =
+            state.tests.iter().flat_map(|it| &it.ledger.failures).any(|it| it.verdict.is(&self.saved[saved]));
         if !has_recurred && u64::from(runs) <= tuning::NEAR_RUNS.min(self.options.most_runs) && took * runs < time {
             state.tests[index].steps.push_back(Step::Near(saved, runs));
         }
@@ -328,8 +329,8 @@ impl<'t> Suite<'t> {
                 && !test.awaits_control()
                 && test.next_opinion().is_none()
         };
-        for test in state.tests.iter().filter(|test| !test.failures.is_empty()).filter(is_certain) {
-            test.failures.iter().for_each(|done| on_failure(&test.id, &done.verdict));
+        for test in state.tests.iter().filter(|test| !test.ledger.failures.is_empty()).filter(is_certain) {
+            test.ledger.failures.iter().for_each(|done| on_failure(&test.id, &done.verdict));
         }
     }
 
@@ -363,7 +364,7 @@ impl<'t> Suite<'t> {
         share.is_urgent = test.runs() > 0 && !test.steps.is_empty() || test.next_opinion().is_some();
         share.is_exclusive |= test.real_time.is_some() || test.steps.front().is_some_and(|step| step.is_in_real_time());
         share.is_settled = test.is_settled(most_runs);
-        share.has_failed = !test.failures.is_empty() && !test.fails_only_in_plain_runs();
+        share.has_failed = !test.ledger.failures.is_empty() && !test.fails_only_in_plain_runs();
     }
 }
 

@@ -61,8 +61,11 @@ fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
     suite.search(&|| {}).unwrap();
     assert!(target.now() <= TIME + TIME / 10, "{:?}", target.now());
     let state = suite.conclude();
-    let kept =
-        state.tests.iter().map(|it| it.failures.len() + it.excused.len() + it.stopped.iter().len()).sum::<usize>();
+    let kept = state
+        .tests
+        .iter()
+        .map(|it| it.ledger.failures.len() + it.ledger.excused.len() + it.stopped.iter().len())
+        .sum::<usize>();
     assert_eq!(directory.path().read_dir().unwrap().count(), kept, "only the runs that a report names are kept");
     check(&Vec::from_iter(state.tests.iter().filter(|test| test.is_listed(&state.tests))), &target);
 }
@@ -82,14 +85,14 @@ fn each_failure_of_each_test_is_found_once() {
     ];
     search(&tests, |tests, _| {
         assert_eq!(results(tests), ["A flaky", "B passed", "C flaky", "D fails"]);
-        assert_eq!(Vec::from_iter(tests.iter().map(|test| test.failures.len())), [1, 0, 2, 1]);
+        assert_eq!(Vec::from_iter(tests.iter().map(|test| test.ledger.failures.len())), [1, 0, 2, 1]);
     });
 }
 
 #[test]
 fn a_failure_is_shrunk_to_the_preemptions_that_it_needs_and_replayed() {
     search(&[FakeTest::new("A", race)], |tests, _| {
-        let verdict = &tests[0].failures[0].verdict;
+        let verdict = &tests[0].ledger.failures[0].verdict;
         let needed = [2, 5].map(|line| format!("other tasks overtake the lock acquisition at a.go:{line} (arrival 1)"));
         assert_eq!(verdict.provocation.delays, needed);
         let replay = verdict.replay.as_ref().unwrap();
@@ -134,7 +137,7 @@ fn runs_with_the_race_detector_join_their_tests() {
     let state = suite.conclude();
     let listed = Vec::from_iter(state.tests.iter().filter(|test| test.is_listed(&state.tests)));
     assert_eq!(results(&listed), ["B passed", "C fails", "A fails"]);
-    assert_eq!(listed[1].failures.len(), 2);
+    assert_eq!(listed[1].ledger.failures.len(), 2);
     assert!(state.gaps.texts().any(|gap| gap.starts_with("data races in B,")));
 }
 
@@ -148,7 +151,7 @@ fn a_test_without_choices_runs_once() {
 #[test]
 fn a_few_runs_reach_the_delays() {
     let slow = FakeTest { cost: TIME / 12, ..FakeTest::new("A", |now| (!now.delayed.is_empty()).then_some(10)) };
-    search(&[slow], |tests, _| assert_eq!(tests[0].failures.len() + tests[0].excused.len(), 1));
+    search(&[slow], |tests, _| assert_eq!(tests[0].ledger.failures.len() + tests[0].ledger.excused.len(), 1));
 }
 
 #[test]
@@ -176,7 +179,7 @@ fn subtests_with_the_same_code_get_different_seeds() {
 fn subtests_list_a_failure_that_does_not_count_once() {
     let slow = |now: &Circumstances| (now.paused > Duration::from_millis(500)).then_some(10);
     search(&["T/a", "T/b", "T/c"].map(|name| FakeTest::new(name, slow)), |tests, _| {
-        assert_eq!(tests.iter().filter(|test| test.is_subtest() && !test.excused.is_empty()).count(), 1);
+        assert_eq!(tests.iter().filter(|test| test.is_subtest() && !test.ledger.excused.is_empty()).count(), 1);
     });
 }
 
@@ -208,10 +211,10 @@ fn a_command_runs_again_without_the_tests_that_fail_only_in_simulation() {
 /// The deciding choice of a test's first failure, which must come with a twin.
 fn deciding(test: &Searched) -> &Cause {
     assert_eq!(test.result(), TestResult::Flaky);
-    assert!(test.failures[0].folder.join("passing/schedule.toml").is_file());
-    let support = test.failures[0].verdict.support.unwrap();
+    assert!(test.ledger.failures[0].folder.join("passing/schedule.toml").is_file());
+    let support = test.ledger.failures[0].verdict.support.unwrap();
     assert!(support.failed > 0 && support.passed > 0, "{}", support.name);
-    test.failures[0].verdict.deciding.as_ref().unwrap()
+    test.ledger.failures[0].verdict.deciding.as_ref().unwrap()
 }
 
 #[test]
@@ -312,7 +315,7 @@ fn a_bug_that_remains_does_not_hide_the_fix_of_another() {
 #[test]
 fn a_failure_that_no_choice_decides_gets_no_cause() {
     search(&[FakeTest::new("A", |now| (now.seed.unwrap() % 3 == 0).then_some(10))], |tests, _| {
-        assert!(tests[0].result() == TestResult::Flaky && tests[0].failures[0].verdict.deciding.is_none());
+        assert!(tests[0].result() == TestResult::Flaky && tests[0].ledger.failures[0].verdict.deciding.is_none());
     });
 }
 
@@ -320,7 +323,7 @@ fn a_failure_that_no_choice_decides_gets_no_cause() {
 fn a_preemption_that_only_changes_which_seeds_fail_is_no_cause() {
     let shifted =
         |now: &Circumstances| (now.seed.unwrap().is_multiple_of(2) != now.preempted.contains(&2)).then_some(10);
-    search(&[FakeTest::new("A", shifted)], |tests, _| assert!(tests[0].failures[0].verdict.deciding.is_none()));
+    search(&[FakeTest::new("A", shifted)], |tests, _| assert!(tests[0].ledger.failures[0].verdict.deciding.is_none()));
 }
 
 #[test]
@@ -329,7 +332,7 @@ fn a_very_short_pause_that_breaks_only_some_seeds_is_no_cause() {
     let shifted = FakeTest::new("A", |now| (!now.paused.is_zero() && now.seed < Some(1_000_000)).then_some(10));
     search(&[shifted], |tests, _| {
         assert_eq!(tests[0].result(), TestResult::Flaky);
-        assert!(tests[0].failures[0].verdict.deciding.is_none());
+        assert!(tests[0].ledger.failures[0].verdict.deciding.is_none());
     });
 }
 
@@ -341,7 +344,7 @@ fn a_pause_has_a_margin_and_counts_only_within_the_limit() {
         let Cause { kind, margin_ms, .. } = deciding(tests[0]);
         assert!(*kind == CauseKind::Pause && (7.0..=7.5).contains(&margin_ms.unwrap()), "{margin_ms:?}");
         assert_eq!(tests[1].result(), TestResult::Passed);
-        let listed = tests[1].excused[0].verdict.deciding.as_ref().unwrap().margin_ms.unwrap();
+        let listed = tests[1].ledger.excused[0].verdict.deciding.as_ref().unwrap().margin_ms.unwrap();
         assert!((100.0..=135.0).contains(&listed), "{listed}");
     });
 }
@@ -363,7 +366,7 @@ fn a_failure_in_a_batch_counts_only_if_it_repeats_alone() {
         tests.iter().map(Searched::result).collect::<Vec<_>>(),
         [TestResult::Passed, TestResult::Flaky, TestResult::Passed]
     );
-    assert!(tests[1].failures[0].others.is_empty(), "its replay needs no other test");
+    assert!(tests[1].ledger.failures[0].others.is_empty(), "its replay needs no other test");
     assert_eq!(tests.iter().map(|test| test.batched()).collect::<Vec<_>>(), [6, 5, 1]);
 }
 
@@ -471,7 +474,7 @@ fn a_failure_that_remains_takes_one_replay() {
 fn the_runs_of_a_search_in_which_a_test_always_failed_are_not_repeated() {
     let (tests, mut saved) = ([FakeTest::new("A", |_| Some(10))], Vec::new());
     search(&tests, |tests, target| {
-        let done = &tests[0].failures[0];
+        let done = &tests[0].ledger.failures[0];
         let failure = Saved::new(String::new(), done.to_saved(target.session()).unwrap().unwrap(), None);
         saved.push(Saved { examination: Some(tests[0].sightings.examination(&done.verdict)), ..failure });
     });
@@ -487,7 +490,7 @@ fn a_comparison_follows_every_failure_of_a_search() {
     let second = FakeTest::new("B", |now| race(now).map(|_| 20));
     let (old, mut saved) = ([FakeTest::new("A", race), second.clone()], Vec::new());
     search(&old, |tests, target| {
-        let schedules = tests.iter().map(|test| test.failures[0].to_saved(target.session()).unwrap().unwrap());
+        let schedules = tests.iter().map(|test| test.ledger.failures[0].to_saved(target.session()).unwrap().unwrap());
         saved.extend(schedules.map(|schedule| Saved::new(String::new(), schedule, None)));
     });
     let (evidence, _) = compare(&old, &[FakeTest::new("A", passes), second], &saved);

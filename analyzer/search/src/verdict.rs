@@ -22,37 +22,37 @@ use crate::report::twin;
 pub struct Provocation {
     /// The numbers of delays and of preemptions, before shrinking.
     pub injected: usize,
-    pub preempted: usize,
+    pub(crate) preempted: usize,
     /// The message of a failure that our delays may have caused. It does not fail the run.
     pub excused: Option<String>,
     /// Why they may have, and what is equal for all runs that fail in that way.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub excused_cause: Option<Cause>,
+    pub(crate) excused_cause: Option<Cause>,
     /// Of either kind of failure: the number of entries in its schedule, and the first of them in words.
-    pub needed: usize,
+    pub(crate) needed: usize,
     pub delays: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub story: Option<Story>,
     /// The wait that nothing can end, in words, if its test has timed out on one.
     #[serde(skip)]
-    pub endless_wait: Option<String>,
-    pub shrunk: bool,
+    pub(crate) endless_wait: Option<String>,
+    pub(crate) shrunk: bool,
     /// Whether the time ran out during the experiments.
     #[serde(skip)]
-    pub lacked_time: bool,
+    pub(crate) lacked_time: bool,
     /// Whether the command itself has failed, before shrinking.
     #[serde(skip)]
     pub(crate) failed_at_first: bool,
     /// Whether the schedule of its failure has a delay or a network fault.
     #[serde(skip)]
-    pub has_faults: bool,
+    pub(crate) has_faults: bool,
     /// The runs of its scenario without the faults that the course's tester lacks.
     #[serde(skip)]
-    pub within_course: Count,
+    pub(crate) within_course: Count,
     /// In real time: in how many of how many runs the schedule caused the failure again.
-    pub reproduced: Option<(usize, usize)>,
+    pub(crate) reproduced: Option<(usize, usize)>,
 }
 
 impl Provocation {
@@ -64,7 +64,7 @@ impl Provocation {
     }
 
     /// The same, if the caller knows whether they are a cause. Otherwise they may only have shifted later events.
-    pub fn write_conditions(&self, out: &mut dyn Write, indent: &str, are_cause: bool) -> io::Result<()> {
+    pub(crate) fn write_conditions(&self, out: &mut dyn Write, indent: &str, are_cause: bool) -> io::Result<()> {
         if let Some(Story { steps, beyond_course, has_nodes, lost_write }) = &self.story {
             let start = if steps.is_empty() { " the cluster starts" } else { "" };
             let whose = if *has_nodes { "" } else { " of Peerscope's own (not a test of the course)" };
@@ -118,7 +118,7 @@ impl Provocation {
     }
 
     /// Whether this is the first run that failed only with delays, and in this way. Its traces are kept.
-    pub fn is_first_excused(&self) -> bool {
+    pub(crate) fn is_first_excused(&self) -> bool {
         self.excused.is_some() && self.shrunk
     }
 }
@@ -162,10 +162,10 @@ pub struct Verdict {
     pub replay: Option<Replay>,
     pub provocation: Provocation,
     /// The choice that decides that failure, if an experiment has found it.
-    pub deciding: Option<twin::Cause>,
+    pub(crate) deciding: Option<twin::Cause>,
     pub support: Option<Support>,
     /// The length of all delays in the schedule of that failure.
-    pub paused_ns: u64,
+    pub(crate) paused_ns: u64,
 }
 
 impl Verdict {
@@ -173,11 +173,11 @@ impl Verdict {
         self.failure.is_some()
     }
 
-    pub fn root_cause(&self) -> Option<&Cause> {
+    pub(crate) fn root_cause(&self) -> Option<&Cause> {
         self.failure.as_ref().map(|(cause, _)| cause)
     }
 
-    pub fn lost_write(&self) -> Option<&LostWrite> {
+    pub(crate) fn lost_write(&self) -> Option<&LostWrite> {
         self.provocation.story.as_ref()?.lost_write.as_ref()
     }
 
@@ -188,7 +188,7 @@ impl Verdict {
     }
 
     /// Whether a detector has proved a bug from the events.
-    pub fn is_proved(&self) -> bool {
+    pub(crate) fn is_proved(&self) -> bool {
         self.failure.as_ref().is_some_and(|(cause, _)| !cause.is_assertion())
     }
 
@@ -222,7 +222,7 @@ impl Verdict {
     }
 
     /// Whether two runs, perhaps of different tests, have failed with one bug.
-    pub fn is_same_bug(&self, other: &Verdict) -> bool {
+    pub(crate) fn is_same_bug(&self, other: &Verdict) -> bool {
         let Some(cause) = self.root_cause() else { return false };
         let (detector, src) = cause.finding();
         other.root_cause() == Some(cause) && self.owner.shares_bug(&other.owner, detector, src)

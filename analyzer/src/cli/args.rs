@@ -7,8 +7,9 @@ pub(super) mod selection;
 use std::num::NonZeroUsize;
 
 use peerscope_analyzer::query::Query;
+use peerscope_search::results;
 
-use super::Failure;
+use super::{Failure, output};
 
 #[derive(clap::Args)]
 pub(crate) struct Where {
@@ -50,6 +51,16 @@ pub(crate) enum ReportFormat {
     Text,
     Json,
     Markdown,
+}
+
+impl From<ReportFormat> for results::Format {
+    fn from(format: ReportFormat) -> results::Format {
+        match format {
+            ReportFormat::Text => results::Format::Text(output::style()),
+            ReportFormat::Json => results::Format::Json,
+            ReportFormat::Markdown => results::Format::Markdown,
+        }
+    }
 }
 
 /// The value of one occurrence of a comma-separated option.

@@ -14,10 +14,11 @@ use peerscope_analyzer::report::{FORMATS, Invocation, Report, Style, check_facts
 use peerscope_analyzer::settings::Settings;
 use peerscope_analyzer::values::{PLACES, Question};
 use peerscope_report::report::custom::kept;
+use peerscope_search::results::Exit;
 
 use super::args::selection::{self, Selection};
 use super::ask::why;
-use super::{Exit, Failure, input, output, progress};
+use super::{Failure, input, output, progress};
 
 const HELP: &str = "\
 Examples:

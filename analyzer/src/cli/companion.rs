@@ -9,7 +9,9 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::{env, process};
 
-use super::{Exit, Failure};
+use peerscope_search::results::Exit;
+
+use super::Failure;
 
 /// The executable of `program` beside our own, or else the first on the PATH.
 pub(super) fn find(program: &str) -> Option<PathBuf> {

@@ -1,13 +1,5 @@
 //! `peerscope confirm`: compares two versions of the code under the same search, to see whether a failure is gone.
 
-mod answer;
-mod build;
-mod compare;
-mod open;
-mod reasons;
-mod thorough;
-mod wrapped;
-
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
@@ -15,14 +7,16 @@ use std::time::Duration;
 
 use peerscope_explore::schedule::Date;
 use peerscope_explore::tuning::confirm as tuning;
-use peerscope_run::{cache, go, wrapper};
+use peerscope_run::{cache, go};
 use peerscope_search::compare::Comparison;
+use peerscope_search::confirm;
+use peerscope_search::results::{Exit, Format, Results};
 use peerscope_search::saved::Saved;
+use peerscope_search::versions::Versions;
 
 use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
-use super::versions::Versions;
-use super::{Exit, Failure, output, progress};
+use super::{Failure, output, progress};
 
 const HELP: &str = "\
 It takes three steps. It replays the open bugs in the new version. It measures how often each of the others happens in the \
@@ -138,9 +132,9 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         faults: args.search.faults,
         directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
     };
-    let setup = build::Setup {
-        command: args::launch::without_reports(&args.command),
-        go: args.go,
+    let setup = confirm::Setup {
+        command: go::without_reports(&args.command, progress::STDERR),
+        go: args.go.instrument(),
         settings,
         repeated,
         date,
@@ -149,20 +143,13 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         uses_list: args.seed.is_none() && given.is_none(),
         has_default_old: args.against.is_none() && args.patch.is_none(),
         is_patch: args.patch.is_some(),
-        values: args.values,
+        values: args.values.map(Into::into),
         save: args.save,
         is_thorough: args.thorough,
+        observer: progress::STDERR,
     };
-    // The MapReduce lab's script is itself the test.
-    let is_wrapper = wrapper::is_wrapper(&setup.command) && !go::map_reduce::is_command(&setup.command);
-    let answer = if is_wrapper {
-        wrapped::compare(&setup, &comparison, versions, given)?
-    } else {
-        compare::compare(&setup, &comparison, &versions, given)?
-    };
-    output::print(answer.exit(), |out| match args.format {
-        ReportFormat::Text => answer.write_text(out, io::stdout().is_terminal()),
-        ReportFormat::Json => answer.write_json(out),
-        ReportFormat::Markdown => answer.write_markdown(out),
-    })
+    let answer = confirm::run(&setup, &comparison, versions, given)?;
+    let is_for_terminal = args.format == ReportFormat::Text && io::stdout().is_terminal();
+    let format = if is_for_terminal { Format::ShortText(output::style()) } else { args.format.into() };
+    output::report(Results::Confirm(&answer), format)
 }

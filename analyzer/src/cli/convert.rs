@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::read;
 use peerscope_run::os::{SIGHUP, SIGINT, SIGTERM, Signals};
+use peerscope_search::results::Exit;
 
 use self::export::Exporter;
+use super::Failure;
 use super::output::{self, backup};
-use super::{Exit, Failure};
 
 const HELP: &str = "\
 Unreadable parts of IN are reported on stderr and recorded in OUT as `lost` events, or in a .pftrace file as coverage gaps.

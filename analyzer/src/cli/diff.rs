@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::{diff, read, report};
+use peerscope_search::results::Exit;
 
 use super::args::Format;
-use super::soak::kept_runs;
-use super::{Exit, Failure, input, output, progress};
+use super::{Failure, input, output, progress};
+use peerscope_search::soak::kept_runs;
 
 const HELP: &str = "\
 Compares the source lines reached, state transitions and RPC outcomes, test by test. \

@@ -6,8 +6,9 @@ use peerscope_analyzer::detect::registry;
 use peerscope_analyzer::report::escape::Escaped;
 use peerscope_analyzer::report::explain;
 use peerscope_detect::detect::custom::Custom;
+use peerscope_search::results::Exit;
 
-use super::{Exit, Failure, input, output};
+use super::{Failure, input, output};
 
 const HELP: &str = "\
 Examples:

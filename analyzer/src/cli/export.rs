@@ -10,10 +10,11 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::read::{self, Reading};
 use peerscope_analyzer::tables::{self, Input, Table};
+use peerscope_search::results::Exit;
 
 use self::rows::{Format, Writer};
 use super::args::{self, Names};
-use super::{Exit, Failure, input, output};
+use super::{Failure, input, output};
 
 const HELP: &str = "\
 With several traces or a directory, the first column is `run`. If a run is unreadable, the others are exported and the exit \

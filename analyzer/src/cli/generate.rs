@@ -7,8 +7,9 @@ use std::path::PathBuf;
 use clap::{Arg, Command};
 use peerscope_analyzer::detect::registry::{DETECTORS, FAMILIES};
 use peerscope_analyzer::report::WARNING;
+use peerscope_search::results::Exit;
 
-use super::{Exit, Failure, output};
+use super::{Failure, output};
 
 /// Print a shell completion script
 #[derive(clap::Args)]

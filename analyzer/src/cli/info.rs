@@ -4,9 +4,10 @@ use std::path::PathBuf;
 
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::info::Info;
+use peerscope_search::results::Exit;
 
 use super::args::Format;
-use super::{Exit, Failure, input, output};
+use super::{Failure, input, output};
 
 const HELP: &str = "\
 Examples:

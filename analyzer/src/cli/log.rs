@@ -9,10 +9,11 @@ use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::log::{self, Filtered, Options};
 use peerscope_analyzer::words::plumbing::Plumbing;
 use peerscope_report::words::filter::{Matcher, hints};
+use peerscope_search::results::Exit;
 
 use super::args::{self, Format, Names, Where};
 use super::live::follow;
-use super::{Exit, Failure, input, output};
+use super::{Failure, input, output};
 
 const HELP: &str = "\
 Event numbers match those in reports on the same trace. JSON output has one object per line. A `~` marks a time from \

@@ -2,22 +2,18 @@
 
 pub(super) mod backup;
 
-use std::cell::Cell;
 use std::io::{self, BufWriter, IsTerminal, StdoutLock, Write};
 use std::sync::OnceLock;
 
 use clap::ColorChoice;
 use peerscope_analyzer::report::Style;
+use peerscope_search::results::{Exit, Format, Results};
 
-use super::{Exit, Failure};
+use super::Failure;
 
 type Output = BufWriter<StdoutLock<'static>>;
 
 static COLOR: OnceLock<ColorChoice> = OnceLock::new();
-
-thread_local! {
-    static IS_PLAIN: Cell<bool> = const { Cell::new(false) };
-}
 
 pub(crate) fn stdout() -> Output {
     BufWriter::with_capacity(64 << 10, io::stdout().lock())
@@ -32,13 +28,9 @@ pub(crate) fn print(exit: Exit, write: impl FnOnce(&mut Output) -> io::Result<()
     }
 }
 
-/// Returns what `write` writes, without colors.
-pub(crate) fn plain(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> String {
-    let (mut text, before) = (Vec::new(), IS_PLAIN.replace(true));
-    // Writing to memory does not fail.
-    let _ = write(&mut text);
-    IS_PLAIN.set(before);
-    String::from_utf8_lossy(&text).into_owned()
+/// Prints the results of a command that has run tests, and returns its exit status.
+pub(crate) fn report(results: Results<'_>, format: Format) -> Result<Exit, Failure> {
+    print(results.exit(), |out| results.write(format, out))
 }
 
 /// Applies `--color` to all later output.
@@ -48,7 +40,7 @@ pub(crate) fn set_color(choice: ColorChoice) {
 
 /// The style for stdout.
 pub(crate) fn style() -> Style {
-    if IS_PLAIN.get() { Style::Plain } else { style_of(&io::stdout()) }
+    style_of(&io::stdout())
 }
 
 pub(crate) fn style_of(stream: &impl IsTerminal) -> Style {

@@ -44,6 +44,10 @@ impl Observer for Stderr {
         shown(|| format!("{}, {} s", status(), begin.elapsed().as_secs()), work);
     }
 
+    fn show(&self, status: &(dyn Fn() -> String + Sync), work: &mut dyn FnMut()) {
+        shown(status, work);
+    }
+
     fn possible_hang(&self) {
         if io::stderr().is_terminal() {
             // It overwrites the status line. A closed stderr does not stop the tests.

@@ -22,11 +22,12 @@ use peerscope_run::program::Program;
 use peerscope_run::rust::cargo;
 use peerscope_run::supervisor::Supervisor;
 use peerscope_run::{cache, go, simulation};
+use peerscope_search::results::Exit;
 use peerscope_search::schedules;
 
 use self::children::{Ended, FETCHED, Family};
 use super::output::backup;
-use super::{Exit, Failure, args, input, live, progress};
+use super::{Failure, args, input, live, progress};
 
 const HELP: &str = "\
 Ctrl-\\ (SIGQUIT) prints the wait-for graph to stderr: what each task waits for, where and for how long, and which \

@@ -1,44 +1,28 @@
 //! `peerscope search`: searches each test of a suite for failures, for a given time.
 
-mod accepted;
-mod account;
-mod baseline;
-pub(super) mod bugs;
-mod causes;
-mod entry;
-mod formats;
-mod headline;
-mod impact;
-mod json;
-mod names;
-mod open;
-mod page;
-mod part;
-mod stories;
-mod summary;
-#[cfg(test)]
-mod tests;
-mod text;
-mod wrapped;
+mod reports;
 
 use std::ffi::OsString;
 use std::fs;
 use std::io::{self, IsTerminal};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use peerscope_explore::schedule::Date;
 use peerscope_explore::tuning::suite as tuning;
 use peerscope_run::recording::NO_MATCH;
-use peerscope_run::{cache, go, scratch, wrapper};
+use peerscope_run::{Error, cache, go, scratch};
+use peerscope_search::results::search::Summary;
+use peerscope_search::results::{self, Exit, Results};
+use peerscope_search::search::{self, Request};
+use peerscope_search::versions;
 
-use self::formats::{Files, Format};
-use self::part::Part;
-use self::summary::Summary;
+use self::reports::{Files, Format};
 use super::args::launch::{self, When};
 use super::args::selection::Selection;
 use super::args::{self};
-use super::{Exit, Failure, output, progress, versions};
+use super::{Failure, output, progress};
+use crate::settings::Settings;
 
 const HELP: &str = "\
 Each test is simulated many times, with other orders, pauses and random values. Your files are not changed. The report \
@@ -127,7 +111,7 @@ pub(super) struct Args {
     #[arg(long, value_enum, default_value_t, help_heading = "Output")]
     format: Format,
     /// Also write a report to a file, such as junit=report.xml; can be repeated
-    #[arg(long = "report", value_name = "FORMAT=FILE", value_parser = formats::report, help_heading = "Output")]
+    #[arg(long = "report", value_name = "FORMAT=FILE", value_parser = reports::parse, help_heading = "Output")]
     reports: Vec<(Format, PathBuf)>,
     /// Replay each Go failure with its values recorded, after the search [default: those of a lab or of a test that always
     /// fails, if no detector has blamed a line]
@@ -147,11 +131,6 @@ enum Scenarios {
 }
 
 impl Args {
-    /// Returns a key of the options that decide which faults a test must survive.
-    fn key_of_faults(&self) -> String {
-        cache::key((self.pause.pause, &self.faults.faults))
-    }
-
     /// Whether a report embeds the text, which must then have no colors.
     pub(super) fn is_document(&self) -> bool {
         self.format != Format::Text || !self.reports.is_empty()
@@ -169,69 +148,86 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let directory = cache::run_directory(args.output.as_deref())?;
     // A report may be inside that directory, which had to be empty.
     let files = Files::create(&args.reports)?;
+    // A CI system reads these files even if the job has failed.
+    let fail = |error: Error| {
+        let _ = files.write(&Summary::of_error(&error));
+        Failure::from(error)
+    };
     let revision = versions::revision();
-    let is_short = args.format == Format::Text && io::stdout().is_terminal();
+    let settings = || Ok(args.selection.clone().settings()?);
+    let request = request(&args, directory, &settings).map_err(|failure| fail(failure.into()))?;
+
     let report = |mut summary: Summary| {
         summary.is_strict = args.strict;
-        // With a seed, a stored report does not depend on earlier searches.
-        let uses_numbers = args.seed.is_none() || is_short;
-        let circumstances = peerscope_search::bugs::circumstances(&args::launch::without_reports(&args.command));
-        let listed = open::update(&mut summary, revision.as_ref(), &args.key_of_faults(), &circumstances, uses_numbers);
-        if let Err(error) = &listed {
-            progress::say(&[format!("the list of bugs was not updated: {error}")]);
-        }
-        let index = page::index(&summary);
-        let has_bugs = !index.causes.is_empty();
-        if !has_bugs {
-            cache::set_latest_search(summary.root(), None);
-        } else {
-            index.write(&directory).map_err(Failure::at(&directory))?;
-            cache::set_latest_search(summary.root(), Some(&directory));
-        }
+        let is_for_terminal = args.format == Format::Text && io::stdout().is_terminal();
+        search::publish(&request, &mut summary, revision.as_ref(), is_for_terminal)?;
         if args.output.is_none() {
             // This fails if it has the files of a failure.
-            let _ = fs::remove_dir(&directory);
+            let _ = fs::remove_dir(&request.directory);
         }
         files.write(&summary)?;
-        let whole = directory.join("report.txt");
-        if is_short && has_bugs && listed.is_ok() {
-            fs::write(&whole, output::plain(|out| text::write(&summary, out))).map_err(Failure::at(&whole))?;
-            return output::print(summary.exit(), |out| text::write_short(&summary, &whole, out));
-        }
-        output::print(summary.exit(), |out| args.format.write(&summary, out))
+        let format = if is_for_terminal { results::Format::ShortText(output::style()) } else { args.format.into() };
+        output::report(Results::Search(&summary), format)
     };
-    match search(&args, &directory, &report) {
-        Ok(summary) => report(summary),
-        Err(failure) => {
-            // A CI system reads these files even if the job has failed.
-            let _ = files.write(&Summary::of_error(&failure));
-            Err(failure)
-        }
+    let give_up = |summary: Result<Summary, Error>| {
+        progress::hide();
+        let exit = summary.map_err(Failure::from).and_then(report);
+        let exit = exit.inspect_err(super::complain).unwrap_or(Exit::Unusable);
+        std::process::exit(exit.status().into())
+    };
+    match search::run(&request, &give_up) {
+        Ok(Some(summary)) => report(summary),
+        Ok(None) => Err(fail(Error::Other(why_no_tests(args.scenarios)))),
+        Err(error) => Err(fail(error)),
     }
 }
 
-fn search(args: &Args, directory: &Path, report: part::Report<'_>) -> Result<Summary, Failure> {
-    let is_map_reduce = go::map_reduce::is_command(&args.command);
-    let whole = Part {
-        args,
+fn request<'a>(
+    args: &Args,
+    directory: PathBuf,
+    settings: &'a (dyn Fn() -> Result<Settings, Error> + Sync),
+) -> Result<Request<'a>, Failure> {
+    // The MapReduce lab runs in real time, so a new seed would only be noise.
+    let seed = args.seed.or(go::map_reduce::is_command(&args.command).then_some(0));
+    let reports = args.reports.iter().map(|(_, file)| file);
+    Ok(Request {
         command: args.command.clone(),
         inside: Vec::new(),
         time: args.time.unwrap_or(tuning::TIME),
-        seed: launch::seed_or_new(args.seed.or(is_map_reduce.then_some(0))),
+        runs_each_test_first: args.time.is_none(),
+        runs: args.runs,
+        until_failure: args.until_failure,
+        workers: args.jobs.unwrap_or_else(args::cores),
+        scenarios: match args.scenarios {
+            Scenarios::Auto => search::Scenarios::Auto,
+            Scenarios::Only => search::Scenarios::Only,
+            Scenarios::Never => search::Scenarios::Never,
+        },
+        changed_since: args.changed_since.clone(),
+        baseline: args.baseline.clone(),
+        shard: args.shard,
+        pause: args.pause.pause,
+        faults: args.faults.faults.clone(),
+        seed: launch::seed_or_new(seed),
+        uses_history: args.seed.is_none(),
         date: launch::date_or_next(args.date)?,
-        directory: directory.to_owned(),
-    };
-    let is_wrapper = wrapper::is_wrapper(&args.command) && !is_map_reduce;
-    let summary = if is_wrapper { wrapped::search(&whole) } else { whole.search(Some(report)) }?;
-    summary.ok_or_else(|| {
-        Failure::Input(match args.scenarios {
-            Scenarios::Only => {
-                "no scenario applies: the command must test a 6.824 / 6.5840 package that has the course's `Make`, \
-                 `StartKVServer` or sharded service, with the same parameters and the package `labrpc`, or have a Rust \
-                 test named `peerscope_scenario`"
-                    .into()
-            }
-            _ => format!("{NO_MATCH}; check the test names in the command"),
-        })
+        go: args.go.instrument(),
+        save: args.save,
+        accept: args.accept,
+        values: args.values.map(Into::into),
+        settings,
+        repeated: args.selection.words(),
+        directory,
+        outputs: reports.chain(&args.output).cloned().collect(),
+        observer: progress::STDERR,
     })
+}
+
+fn why_no_tests(scenarios: Scenarios) -> String {
+    if scenarios != Scenarios::Only {
+        return format!("{NO_MATCH}; check the test names in the command");
+    }
+    "no scenario applies: the command must test a 6.824 / 6.5840 package that has the course's `Make`, `StartKVServer` or \
+     sharded service, with the same parameters and the package `labrpc`, or have a Rust test named `peerscope_scenario`"
+        .into()
 }

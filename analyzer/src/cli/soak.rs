@@ -1,10 +1,5 @@
 //! `peerscope soak`: runs one command many times to find rare failures, and groups the failed runs by root cause.
 
-mod journal;
-mod layout;
-mod runs;
-mod summary;
-
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,13 +11,13 @@ use peerscope_run::launcher::Launcher;
 use peerscope_run::session::Options;
 use peerscope_search::Provoker;
 use peerscope_search::judge::Policy;
+use peerscope_search::results::soak::Summary;
+use peerscope_search::results::{self, Exit, Results};
+use peerscope_search::soak::{self, Plan};
 
-use self::journal::Record;
-use self::runs::Plan;
-use self::summary::Summary;
 use super::args::selection::Selection;
 use super::args::{self, Format};
-use super::{Exit, Failure, output, progress};
+use super::{Failure, output, progress};
 
 const HELP: &str = "\
 Each run's number (1, 2, ...) replaces `{run}` in the program's arguments and is set as PEERSCOPE_SOAK_RUN. \
@@ -124,20 +119,14 @@ pub(super) struct Args {
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let format = args.format;
     let summary = match &args.summary {
-        Some(folder) => Summary::new(folder.clone(), journal::read(folder)?),
+        Some(folder) => soak::results_in(folder)?,
         None => execute(args)?,
     };
-    let exit = match summary.failed() {
-        _ if summary.is_untraced() => Exit::Unusable,
-        0 if summary.is_interrupted => Exit::INTERRUPTED,
-        0 if !summary.unrecorded().is_empty() => Exit::Unusable,
-        0 => Exit::Clean,
-        _ => Exit::Found,
+    let format = match format {
+        Format::Text => results::Format::Text(output::style()),
+        Format::Json => results::Format::Json,
     };
-    output::print(exit, |out| match format {
-        Format::Text => summary.write_text(out),
-        Format::Json => summary.write_json(out),
-    })
+    output::report(Results::Soak(&summary), format)
 }
 
 fn execute(args: Args) -> Result<Summary, Failure> {
@@ -156,7 +145,7 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     };
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(args::cores);
-    let earlier = resume.then(|| journal::date(&folder)).flatten();
+    let earlier = resume.then(|| soak::date(&folder)).flatten();
     let options = Options {
         stall,
         time_limit: Some(time_limit),
@@ -168,7 +157,7 @@ fn execute(args: Args) -> Result<Summary, Failure> {
         observer: progress::STDERR,
     };
     let launcher = Launcher::new(args.command, args.go.instrument(), settings, options)?;
-    runs::all(&Plan {
+    let plan = Plan {
         runs,
         budget,
         provoker: args.provoke.then(|| {
@@ -187,22 +176,8 @@ fn execute(args: Args) -> Result<Summary, Failure> {
         keep_passing,
         verify,
         launcher,
-    })
-}
-
-/// The trace files of each run.
-type Runs = Vec<Vec<PathBuf>>;
-
-/// The passing runs and the failing runs that a soak kept; `None` if `folder` is not the output of a soak.
-pub(super) fn kept_runs(folder: &Path) -> Result<Option<[Runs; 2]>, Failure> {
-    if !folder.join(journal::JOURNAL).exists() {
-        return Ok(None);
-    }
-    let summary = Summary::new(folder.to_owned(), journal::read(folder)?);
-    Ok(Some([summary.kept_passing(), summary.numbers(Record::has_failing_trace)].map(|runs| {
-        let kept = runs.into_iter().filter_map(|run| layout::find(folder, run));
-        kept.map(|run| layout::traces(&run)).filter(|files| !files.is_empty()).collect()
-    })))
+    };
+    Ok(soak::run(&plan)?)
 }
 
 /// A folder that no other soak has.

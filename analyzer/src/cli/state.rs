@@ -8,9 +8,10 @@ use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::moment::{Moment, Position};
 use peerscope_analyzer::report::{self, custom, state};
+use peerscope_search::results::Exit;
 
 use super::args::Format;
-use super::{Exit, Failure, input, output};
+use super::{Failure, input, output};
 
 const HELP: &str = "\
 Examples:

@@ -6,9 +6,10 @@ use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report;
 use peerscope_analyzer::statistics::{Clock, Summary};
+use peerscope_search::results::Exit;
 
 use super::args::{Format, Where};
-use super::{Exit, Failure, input, output};
+use super::{Failure, input, output};
 
 const HELP: &str = "\
 Durations include failed RPCs, but not what is unfinished: its start or end is missing from the trace. Locks with the same \

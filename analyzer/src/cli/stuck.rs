@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::moment::Moment;
 use peerscope_analyzer::report::stuck::{self, StuckReport};
+use peerscope_search::results::Exit;
 
 use super::args::Format;
 use super::live::follow;
-use super::{Exit, Failure, input, output};
+use super::{Failure, input, output};
 
 const HELP: &str = "\
 Examples:

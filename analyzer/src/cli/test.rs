@@ -28,14 +28,15 @@ use peerscope_run::target::{Run, Sharing, Target};
 use peerscope_run::wrapper::Wrapper;
 use peerscope_run::{Error, cache, go};
 use peerscope_search::causes::independent;
+use peerscope_search::results::Exit;
+use peerscope_search::results::run::RunResults;
 use peerscope_search::{identity, rerun, saved, schedules};
 
 use self::printed::{Printed, Wanted};
 use self::provoked::Applied;
 use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
-use super::results::Results;
-use super::{Exit, Failure, output, progress};
+use super::{Failure, output, progress};
 
 const HELP: &str = "\
 Go code is instrumented through a build overlay, so your files are not changed. Reports of `go test -race` become \
@@ -230,15 +231,17 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     let wanted = Wanted { keep: args.keep || args.output.is_some(), verbose, values, save, format };
     let mut printed = Printed::default();
     if args.provoke || !saved.is_empty() {
-        let budget = args.provoke.then_some(args.budget);
-        match provoked::search(
-            &launcher,
-            (args.search, args.jobs),
-            (&directory, seed),
-            (&saved, args.pause),
-            budget,
-            &wanted,
-        )? {
+        let search = provoked::Search {
+            saved: &saved,
+            pause: args.pause,
+            provokes: args.provoke,
+            time: args.budget,
+            faults: args.search.faults,
+            jobs: args.jobs,
+            seed,
+            directory: &directory,
+        };
+        match search.run(&launcher, &wanted)? {
             ControlFlow::Break(exit) => return Ok(exit),
             ControlFlow::Continue(earlier) => printed = earlier,
         }
@@ -321,7 +324,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
             peerscope_search::causes::add_proved(&mut outcome, folder, launcher.session().checks());
         }
     }
-    let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session())?;
+    let results = RunResults::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session())?;
     let keep = wanted.keep || results.need_attention() || printed.has_files;
     if !keep {
         // A later run removes what is left.
@@ -329,7 +332,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     }
     let exit = applied.exit(results.exit());
     applied.write_fired(&mut printed.before)?;
-    printed.print(&results, keep.then_some(&directory), &wanted, exit)
+    printed.print(results, keep.then_some(&directory), &wanted, exit)
 }
 
 /// How to repeat each failure of a simulated run; with `verify`, also a run that passed.

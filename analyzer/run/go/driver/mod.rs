@@ -78,6 +78,18 @@ pub fn is_test(command: &[OsString]) -> bool {
     program_name(command) == "go" && flags::start_of_test_flags(&command[1..]).is_some()
 }
 
+/// Returns `command` without the flags of `go test` that a search has no use for, and notes those.
+pub fn without_reports(command: &[OsString], observer: &dyn Observer) -> Vec<OsString> {
+    if !is_test(command) {
+        return command.to_vec();
+    }
+    let (command, removed) = flags::without_reports(command);
+    if !removed.is_empty() {
+        observer.note(&format!("ignoring {}, because a search writes its own report", removed.join(" ")));
+    }
+    command
+}
+
 /// `command` with the race detector, if it is `go test` without a word on that.
 pub fn with_race_detector(command: &[OsString]) -> Option<Vec<OsString>> {
     let is_open = flags::parse(command.get(1..)?).iter().all(|(name, _)| *name != "race");

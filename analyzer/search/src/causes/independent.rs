@@ -17,7 +17,7 @@ const DATA_RACE: &str = "data-race";
 
 /// One bug of a run. It has the findings whose chain of causes starts with this.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Part {
+pub(crate) enum Part {
     /// One of the project's own rules, at a line.
     Rule(&'static str, Option<String>),
     DataRaces,

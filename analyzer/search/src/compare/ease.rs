@@ -24,7 +24,12 @@ use crate::{identity, schedules};
 impl Comparison {
     /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads. Too few
     /// runs give no answer.
-    pub fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<Option<bool>, Error> {
+    pub(crate) fn has_failure(
+        &self,
+        other: &dyn Target,
+        failure: &Schedule,
+        change: &Change,
+    ) -> Result<Option<bool>, Error> {
         let sighting = self.look_for(other, failure, change)?;
         let observer = other.session().options.observer;
         let test = failure.failure().and_then(|it| it.test.as_deref()).unwrap_or("the tests");
@@ -44,14 +49,14 @@ impl Comparison {
     }
 
     /// Counts how often the version that has shown `failure` has it without delays or preemptions.
-    pub fn rate_in_new(&self, new: &dyn Target, failure: &Schedule) -> Result<Count, Error> {
+    pub(crate) fn rate_in_new(&self, new: &dyn Target, failure: &Schedule) -> Result<Count, Error> {
         let runs = tuning::MEASURED_RUNS.min(self.most_runs as u64);
         self.rate(new, (failure, &Change::default()), runs, tuning::RECHECK_SHARE / 2.0)
     }
 
     /// Counts the same in the old version, to which `back` leads, and then looks for the failure there. The new version
     /// has had it in `new` runs by itself, and has `needed` this pause in the search.
-    pub fn ease_in_old(
+    pub(crate) fn ease_in_old(
         &self,
         old: &dyn Target,
         (failure, back): (&Schedule, &Change),
@@ -94,7 +99,7 @@ impl Comparison {
             };
             let tallies = series.direct(end(), (slice::from_ref(aim), &[]), &is_enough)?;
             is_in_tally = tallies[0].same.failed > 0;
-            if let Some(why) = series.others().set_aside.first.clone().filter(|_| tallies[0].is_hopeless()) {
+            if let Some(why) = series.ledger().set_aside.first.clone().filter(|_| tallies[0].is_hopeless()) {
                 return Err(Error::Refused(why));
             }
             if is_in_tally {
@@ -116,7 +121,7 @@ impl Comparison {
             Ok(())
         };
         let result = observer.phase("trying the failure in another version", attempt);
-        let runs = series.begun() - series.others().set_aside.runs;
+        let runs = series.begun() - series.ledger().set_aside.runs;
         match result {
             Ok(()) | Err(Error::Refused(_)) if is_in_tally || series.has_shown(aim) => Ok(Sighting::Shown),
             Ok(()) if runs < tuning::MEASURED_RUNS.min(self.most_runs as u64) => Ok(Sighting::TooFewRuns(runs)),

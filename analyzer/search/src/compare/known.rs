@@ -34,7 +34,7 @@ pub struct Known {
     pub(super) origin: Schedule,
     pub cause: String,
     pub provocation: Provocation,
-    pub deciding: Option<twin::Cause>,
+    pub(crate) deciding: Option<twin::Cause>,
     /// Whether the runs place it in the program, so that no change to a test can fix it. A detector may have proved it from
     /// events of the program, or two calls of the test may fail only if they overlap inside the program.
     pub(crate) is_in_program: bool,
@@ -47,12 +47,12 @@ pub struct Known {
     /// Whether the runs of the old version are those of a search, in which it always happened.
     pub(super) is_counted_by_search: bool,
     /// Whether any run of the new version had it.
-    pub has_recurred: bool,
+    pub(crate) has_recurred: bool,
     /// Whether that was this very failure, and not another one of its bug.
-    pub has_same_symptom: bool,
+    pub(crate) has_same_symptom: bool,
     /// Its number in the project's list.
     pub bug: Option<u32>,
-    pub observed: Observations,
+    pub(crate) observed: Observations,
 }
 
 /// Returns the lines that have started the tasks in the `text` of a cause. Without an exact pair, only that names them.
@@ -106,7 +106,7 @@ impl Known {
     }
 
     /// Whether its cause suggests that a change to tests alone cannot fix it.
-    pub fn may_be_in_program(&self) -> bool {
+    pub(crate) fn may_be_in_program(&self) -> bool {
         self.is_in_program || self.deciding.as_ref().map_or(!self.is_outside_points(), |it| it.is_race_in_program)
     }
 
@@ -121,7 +121,7 @@ impl Known {
         both.is_some_and(|(own, other)| Owner::of(own).is_in_other_package(&Owner::of(other)))
     }
 
-    pub fn is_in_lab(&self) -> bool {
+    pub(crate) fn is_in_lab(&self) -> bool {
         self.profile == Profile::LAB
     }
 
@@ -132,7 +132,7 @@ impl Known {
     }
 
     /// Whether it was simulated, and may come from the order of tasks, unlike a test that is merely short of time.
-    pub fn is_race(&self) -> bool {
+    pub(crate) fn is_race(&self) -> bool {
         let may_be_order = self.deciding.is_none() || self.is_order();
         let needs_no_order =
             self.is_unconditional() || self.profile.relies_on_detectors && self.provocation.needed == 0;
@@ -144,17 +144,17 @@ impl Known {
     }
 
     /// Whether every run of the old version has had it, and no choice decides it.
-    pub fn is_unconditional(&self) -> bool {
+    pub(crate) fn is_unconditional(&self) -> bool {
         self.deciding.is_none() && self.provocation.needed == 0 && self.old.any.failed == self.old.any.runs
     }
 
     /// Whether its test has failed by itself. Otherwise only a detector has objected, and the test ran to its end.
-    pub fn ends_its_test(&self) -> bool {
+    pub(crate) fn ends_its_test(&self) -> bool {
         self.provocation.failed_at_first
     }
 
     /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
-    pub fn is_gone(&self) -> bool {
+    pub(crate) fn is_gone(&self) -> bool {
         !self.has_recurred && self.old.gone_in(&self.new).is_some()
     }
 
@@ -198,7 +198,7 @@ impl Known {
     }
 
     /// What the change may cost or hide, even if the runs show a fix.
-    pub fn costs(&self, change: &Change) -> Vec<String> {
+    pub(crate) fn costs(&self, change: &Change) -> Vec<String> {
         let edited = self.saved.failure().and_then(|it| it.at.as_deref()).and_then(|at| {
             let what = if change.edits_assertion(at) { "assertion" } else { "test around the assertion" };
             let lines =

@@ -40,7 +40,12 @@ enum Goal {
 impl Comparison {
     /// Returns the failures of the `new` version, each with whether the old version is known to have it. Those that
     /// were measured there come first.
-    pub fn examine_new(&self, new: &dyn Target, change: &Change, evidence: &mut Evidence) -> Result<FailedRuns, Error> {
+    pub(crate) fn examine_new(
+        &self,
+        new: &dyn Target,
+        change: &Change,
+        evidence: &mut Evidence,
+    ) -> Result<FailedRuns, Error> {
         let end = new.now() + self.left();
         let saved = self.aims(&evidence.saved, new, change);
         let runs = Runs::new(self, new, change, evidence, &saved);
@@ -48,7 +53,7 @@ impl Comparison {
         let place = |done: &Done| aims.iter().chain(&saved).position(|aim| shows(done, aim));
         // One failure that the old version lacks already decides the answer.
         let is_open = |evidence: &Evidence| {
-            let has_new_failure = series.failures().iter().any(|done| place(done).is_none());
+            let has_new_failure = series.ledger().failures.iter().any(|done| place(done).is_none());
             !has_new_failure && evidence.known.iter().any(|known| !known.has_recurred)
         };
 
@@ -73,9 +78,9 @@ impl Comparison {
         let mut shown = recurrence::shown_in(series, &evidence.saved, &saved);
         shown.retain(|it| !evidence.recurred.iter().any(|earlier| earlier.saved.is_same_bug(&it.saved)));
         evidence.recurred.extend(shown);
-        evidence.others = mem::take(&mut *series.others());
-        evidence.set_aside[1].merge(mem::take(&mut evidence.others.set_aside));
-        let mut failures = Vec::from_iter(series.failures().drain(..).map(|done| (place(&done), done)));
+        evidence.excused = mem::take(&mut series.ledger().excused);
+        evidence.set_aside[1].merge(mem::take(&mut series.ledger().set_aside));
+        let mut failures = Vec::from_iter(series.ledger().failures.drain(..).map(|done| (place(&done), done)));
         failures.sort_by_key(|(place, _)| place.unwrap_or(usize::MAX));
         Ok(failures.into_iter().map(|(place, done)| (done, place.is_some())).collect())
     }

@@ -2,7 +2,7 @@
 
 /// What a comparison has seen of one failure, besides its counts of runs.
 #[derive(Default)]
-pub struct Observations {
+pub(crate) struct Observations {
     pub(crate) missing_test: Option<String>,
     /// The line of its assertion, if the change edits that.
     pub(crate) edited_assertion: Option<String>,
@@ -12,15 +12,15 @@ pub struct Observations {
     pub(crate) unreached_function: Option<String>,
     pub(crate) unreached_line: Option<String>,
     /// The gap of the new version's runs, if they lack the events of its rule or a kind of fault.
-    pub unchecked: Option<String>,
+    pub(crate) unchecked: Option<String>,
     /// Whether the new program has it with the old tests.
-    pub fails_with_old_tests: bool,
+    pub(crate) fails_with_old_tests: bool,
     pub races: Races,
 }
 
 /// What Go's race detector says about the new version.
 #[derive(Default)]
-pub enum Races {
+pub(crate) enum Races {
     #[default]
     NoneKnown,
     /// It could not be asked, for this reason.

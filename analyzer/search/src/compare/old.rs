@@ -25,7 +25,7 @@ const CERTAIN_RUNS: u64 = 3;
 impl Comparison {
     /// Finds and measures the failures of the old version, which `change` turns into the new one. It starts from the
     /// `saved` ones, and searches for `search_time` only if none of them happens.
-    pub fn examine_old(
+    pub(crate) fn examine_old(
         &self,
         old: &dyn Target,
         saved: &[Saved],
@@ -37,7 +37,7 @@ impl Comparison {
         let may_search = !search_time.is_zero();
         let mut evidence = Evidence { has_same_program: change.has_same_program(), ..Evidence::default() };
         let mut series = self.retry((old, "old"), saved, change, &mut evidence)?;
-        let is_searched = series.failures().is_empty() && may_search;
+        let is_searched = series.ledger().failures.is_empty() && may_search;
         if is_searched {
             series = self.find(old, old.now() + search_time, change, &mut evidence)?;
         }
@@ -69,12 +69,12 @@ impl Comparison {
                 aims.iter().position(|aim| aim.is_same(detector, line) && aim.failure.as_ref().is_some_and(shares_it));
             known.bug = same.and_then(|index| saved[index].bug);
         }
-        for done in series.failures().iter() {
+        for done in series.ledger().failures.iter() {
             evidence.saved.extend(done.to_any_saved(session)?.map(|it| Saved::new(String::new(), it, None)));
         }
-        evidence.set_aside[0].merge(mem::take(&mut series.others().set_aside));
+        evidence.set_aside[0].merge(mem::take(&mut series.ledger().set_aside));
         if evidence.known.is_empty() {
-            evidence.others = mem::take(&mut *series.others());
+            evidence.excused = mem::take(&mut series.ledger().excused);
         }
         let as_delay = |(at, ns): (&String, &u64)| Rule { at: Some(at.clone()), duration_ns: *ns, ..Rule::default() };
         let waits = Vec::from_iter(series.provoker.search().seen().waits().map(as_delay).map(Injection::from));
@@ -113,8 +113,8 @@ impl Comparison {
             let lines =
                 series.showing("repeating a failure in the old version", || self.repeat(&series, saved, aim))?;
             let note = lines.first().map(|it| format!("in the old version, {it}"));
-            let failures = series.failures();
-            let Some(done) = failures.iter().find(|done| done.verdict.is(aim)) else {
+            let ledger = series.ledger();
+            let Some(done) = ledger.failures.iter().find(|done| done.verdict.is(aim)) else {
                 match saved.bug {
                     Some(bug) => evidence.unmeasured.extend(note.map(|note| (bug, note))),
                     None => evidence.notes.extend(note.filter(|_| !saved.name.is_empty())),
@@ -190,7 +190,7 @@ impl Comparison {
         evidence.saved = found;
         // If the search has not finished each test, one run of all would take longer than the search may.
         let is_short = unfinished.is_empty() || runs == 0;
-        if series.failures().is_empty() && is_short && !session.is_interrupted() {
+        if series.ledger().failures.is_empty() && is_short && !session.is_interrupted() {
             // The tests may fail only when all of them run, or may not be recorded.
             let whole = run_whole(&series)?;
             if whole.outcome.reports.is_empty() && whole.outcome.end != End::Interrupted {
@@ -209,7 +209,7 @@ impl Comparison {
     /// Adds the further failures of `series` to the known ones, if there is none yet or the change touches them.
     fn follow_others(&self, series: &Series<'_>, change: &Change, evidence: &mut Evidence) -> Result<(), Error> {
         let (session, all) = (series.target.session(), &mut evidence.known);
-        for done in series.failures().iter() {
+        for done in series.ledger().failures.iter() {
             let is_known = |known: &Known| {
                 known.cause == done.verdict.cause() && known.saved.failure().is_some_and(|it| done.verdict.may_have(it))
             };

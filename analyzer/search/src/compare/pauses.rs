@@ -43,10 +43,11 @@ impl Comparison {
         let results = *lock(&pauses.results);
         drop(search);
 
-        for (_, folder) in &paused.others().excused {
-            let _ = fs::remove_dir_all(folder);
+        let ledger = mem::take(&mut *paused.ledger());
+        for done in ledger.excused {
+            let _ = fs::remove_dir_all(done.folder);
         }
-        for done in mem::take(&mut *paused.failures()) {
+        for done in ledger.failures {
             series.add(done);
         }
         Ok(results)
@@ -70,7 +71,7 @@ impl Strategy for Pauses<'_> {
     type Key = u64;
 
     fn next(&self, turn: usize) -> Result<Next<u64>, Error> {
-        let is_due = turn < self.most_runs && self.series.failures().is_empty();
+        let is_due = turn < self.most_runs && self.series.ledger().failures.is_empty();
         let Some(ns) = self.lengths.iter().cycle().nth(turn).filter(|_| is_due) else { return Ok(Next::End) };
         let plan = self.search.plan_holding(self.aim, self.series.next_seed(), *ns);
         Ok(Next::Run(*ns, self.series.job(Try::Fresh(self.aim, &plan)).into()))

@@ -22,7 +22,7 @@ const MOST_RUNS: usize = 100;
 impl Comparison {
     /// Looks for a data race at a line that `change` has added, or at which `known` was reported.
     /// `new` must be built with the race detector.
-    pub fn data_race(&self, new: &dyn Target, known: &Known, change: &Change) -> Result<Races, Error> {
+    pub(crate) fn data_race(&self, new: &dyn Target, known: &Known, change: &Change) -> Result<Races, Error> {
         let (aim, time) = (self.aim(known, new.session(), change), self.time.mul_f64(tuning::RECHECK_SHARE));
         let series =
             self.series(new, &format!("races-{}", cache::key(&known.cause)), self.provoker(new, &[]).ignoring_others());

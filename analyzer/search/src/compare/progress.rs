@@ -44,7 +44,7 @@ impl Progress {
     /// Adds the earlier runs to the `saved` failures, and the failures that only the earlier comparison has found.
     ///
     /// A file that is missing or damaged only costs those runs again.
-    pub fn add_to(&self, saved: &mut Vec<Saved>) {
+    pub(crate) fn add_to(&self, saved: &mut Vec<Saved>) {
         let Some(stored) = self.read() else { return };
         let mut earlier = Vec::new();
         for Failure { schedule, origin, bug, examination, counted } in stored.failures {

@@ -18,7 +18,7 @@ use crate::{identity, schedules};
 
 /// A known failure that the new version has too.
 #[derive(Clone)]
-pub struct Recurred {
+pub(crate) struct Recurred {
     pub saved: Saved,
     /// Its root cause, with the line that it has now.
     pub cause: String,
@@ -98,7 +98,7 @@ impl Comparison {
             Ok::<_, Error>(())
         })?;
         evidence.recurred = shown_in(&series, saved, &aims);
-        evidence.set_aside[1] = mem::take(&mut series.others().set_aside);
+        evidence.set_aside[1] = mem::take(&mut series.ledger().set_aside);
         if let Some(any) = aims.first() {
             let sources = schedules::sources(new.session().source_root());
             evidence.added_waits = any.waits_of_change(series.provoker.search().seen(), &sources);
@@ -107,6 +107,6 @@ impl Comparison {
             let is_known = aims.iter().any(|aim| shows(&done, aim));
             (done, is_known)
         };
-        Ok(series.failures().drain(..).map(judge).collect())
+        Ok(series.ledger().failures.drain(..).map(judge).collect())
     }
 }

@@ -69,7 +69,7 @@ impl Probed {
 pub(crate) struct Attempts<'a> {
     pub judge: &'a Judge,
     /// Whether any run of the search has passed.
-    pub has_passed: &'a AtomicBool,
+    pub(crate) has_passed: &'a AtomicBool,
     /// The time for the work on one failure.
     pub limit: Duration,
     pub target: &'a dyn Target,

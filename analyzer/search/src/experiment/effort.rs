@@ -60,7 +60,7 @@ impl Effort {
     }
 
     /// Whether another test has already shown this bug. Its parent does not count: a report leaves the failure to a subtest.
-    pub fn is_explained(&self, cause: &Cause, binary: Option<usize>, test: Option<&str>) -> bool {
+    pub(crate) fn is_explained(&self, cause: &Cause, binary: Option<usize>, test: Option<&str>) -> bool {
         lock(&self.proved).get(&bug(cause, binary)).is_some_and(|first| !is_part_of(test, first.as_deref()))
     }
 }

@@ -19,7 +19,7 @@ use crate::profile::Profile;
 use crate::report::Report;
 
 /// How a trial failed.
-pub struct Failed {
+pub(crate) struct Failed {
     pub cause: Cause,
     pub title: String,
     /// The ID of its test.
@@ -35,7 +35,7 @@ pub struct Failed {
 pub struct Setup {
     pub seed: u64,
     /// The rules that stay in the plan: those that make all choices of a kind, and a census.
-    pub base: Vec<Injection>,
+    pub(crate) base: Vec<Injection>,
     /// As in a `Run`.
     pub test: Option<String>,
     pub others: Vec<String>,
@@ -136,11 +136,11 @@ impl Trial {
     }
 
     /// The length of all its delays and pauses.
-    pub fn paused_ns(&self) -> u64 {
+    pub(crate) fn paused_ns(&self) -> u64 {
         self.fired.iter().map(|it| it.exact.rule.duration_ns).fold(0, u64::saturating_add)
     }
 
-    pub fn has_passed(&self) -> bool {
+    pub(crate) fn has_passed(&self) -> bool {
         self.failed.is_none() && self.outcome.end == End::Status(0) && !self.outcome.reports.is_empty()
     }
 
@@ -164,7 +164,7 @@ impl Trial {
         self.by_arrival().into_iter().filter(Injection::is_step).collect()
     }
 
-    pub fn is_scenario(&self) -> bool {
+    pub(crate) fn is_scenario(&self) -> bool {
         // The schedule of a single run does not name its test.
         self.setup.test.as_deref().is_some_and(course::is_scenario)
             || self.outcome.has_nodes && self.outcome.tests.len() == 1

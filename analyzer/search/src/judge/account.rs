@@ -47,7 +47,7 @@ impl Account {
         }
     }
 
-    pub fn add_lesser(&mut self, texts: impl IntoIterator<Item = String>) {
+    pub(crate) fn add_lesser(&mut self, texts: impl IntoIterator<Item = String>) {
         for text in texts {
             self.add(Weight::Lesser, text);
         }
@@ -66,12 +66,12 @@ impl Account {
         all
     }
 
-    pub fn texts(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
         self.gaps().into_iter().map(|(_, text)| text)
     }
 
     /// Returns the names of what was asked for and not checked, each once.
-    pub fn unchecked(&self) -> Vec<&str> {
+    pub(crate) fn unchecked(&self) -> Vec<&str> {
         let mut names = Vec::new();
         for (weight, _) in self.gaps() {
             if let Weight::Unchecked(name) = weight {
@@ -82,7 +82,7 @@ impl Account {
         names
     }
 
-    pub fn count_lesser(&self) -> usize {
+    pub(crate) fn count_lesser(&self) -> usize {
         self.0.values().filter(|weight| **weight == Weight::Lesser).count()
     }
 }

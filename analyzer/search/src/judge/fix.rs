@@ -19,7 +19,7 @@ pub enum Status<'a> {
 }
 
 impl Status<'_> {
-    pub const TOO_FEW_RUNS: Self = Status::NotKnown(FixDoubt::TooFewRuns);
+    pub(crate) const TOO_FEW_RUNS: Self = Status::NotKnown(FixDoubt::TooFewRuns);
 }
 
 pub fn status<'e>(known: &'e Known, evidence: &Evidence) -> Status<'e> {

@@ -15,14 +15,14 @@ const NEGLIGIBLE_PAUSE: Duration = Duration::from_millis(1);
 
 /// How often each version has a failure without injections, with the same seeds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Rates {
+pub(crate) struct Rates {
     pub old: Count,
     pub new: Count,
 }
 
 /// The result of looking for a failure in another version.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Sighting {
+pub(crate) enum Sighting {
     Shown,
     NotShown,
     /// That version does not have the test.
@@ -33,18 +33,18 @@ pub enum Sighting {
     NotRun(String),
 }
 
-pub struct Observations {
+pub(crate) struct Observations {
     /// Whether the test has failed in every run of the search.
-    pub always_fails: bool,
-    pub rates: Rates,
+    pub(crate) always_fails: bool,
+    pub(crate) rates: Rates,
     /// In the old version, with pauses of up to [`pause_for_old`].
-    pub sighting: Sighting,
+    pub(crate) sighting: Sighting,
     /// A file that the old version had to take from the working tree, and that the change may have affected.
-    pub borrowed: Option<String>,
+    pub(crate) borrowed: Option<String>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub enum GateVerdict {
+pub(crate) enum GateVerdict {
     Old,
     New,
     /// It is new, although the old version can fail in the same way.
@@ -54,7 +54,7 @@ pub enum GateVerdict {
 
 /// Why the versions cannot be compared.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Obstacle {
+pub(crate) enum Obstacle {
     TooFewRuns(u64),
     NotRun(String),
     Borrowed(String),

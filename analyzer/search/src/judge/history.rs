@@ -78,7 +78,7 @@ pub(crate) enum Control {
 }
 
 impl Shown {
-    pub fn is_failure(self) -> bool {
+    pub(crate) fn is_failure(self) -> bool {
         matches!(self, Shown::Failure | Shown::SlowedFailure | Shown::Proof)
     }
 }

@@ -36,7 +36,7 @@ impl Situation {
 }
 
 /// Returns the opinions that can still change the verdict, in the order in which to ask for them.
-pub fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
+pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
     let verdict = verdict(history);
     if !matches!(verdict.result, TestResult::Fails | TestResult::Undecided) {
         return Vec::new();

@@ -15,7 +15,7 @@ pub enum Policy {
 
 impl Policy {
     /// Returns the longest pause that is no excuse for a failure.
-    pub fn pause_ns(self) -> u64 {
+    pub(crate) fn pause_ns(self) -> u64 {
         match self {
             Policy::Survive(pause) => longest_pause_ns(ns(pause)),
             Policy::Lenient => 0,

@@ -30,14 +30,14 @@ impl TestResult {
     }
 
     /// Whether the test's failures count.
-    pub fn is_failure(self) -> bool {
+    pub(crate) fn is_failure(self) -> bool {
         self <= TestResult::Flaky
     }
 }
 
 /// What part of Peerscope may have caused the failures of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Blame {
+pub(crate) enum Blame {
     Neighbors,
     Isolation,
     Simulator,
@@ -91,13 +91,13 @@ fn question(history: &History) -> Option<Question> {
 #[derive(Clone, Copy, Debug)]
 pub struct TestVerdict {
     pub result: TestResult,
-    pub blame: Option<Blame>,
+    pub(crate) blame: Option<Blame>,
     pub question: Option<Question>,
     /// The independent runs that finished, and those of them that failed.
     pub runs: u64,
     pub failed: u64,
     /// Whether more than simulated assertions speak against it: a detector, a saved failure, or a run in real time.
-    pub is_confirmed: bool,
+    pub(crate) is_confirmed: bool,
 }
 
 impl TestVerdict {

@@ -34,10 +34,10 @@ impl Searched {
     pub(super) fn repeat_early_failures(&mut self) {
         if self.result() == TestResult::Flaky && self.real_time.is_none() && !self.is_scenario() {
             self.provoker.assume_passing();
-            let early = 0..mem::take(&mut self.early_failures).min(self.failures.len());
+            let early = 0..mem::take(&mut self.early_failures).min(self.ledger.failures.len());
             let is_proved = |done: &Done| self.situation.profile.relies_on_detectors && shown_in(done) == Shown::Proof;
             let is_open = |done: &Done| done.verdict.deciding.is_none() && !is_proved(done);
-            self.steps.extend(early.filter(|index| is_open(&self.failures[*index])).map(Step::Again));
+            self.steps.extend(early.filter(|index| is_open(&self.ledger.failures[*index])).map(Step::Again));
         }
     }
 

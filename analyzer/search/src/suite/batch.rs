@@ -124,6 +124,6 @@ impl Suite<'_> {
 /// The gap for a test that has failed only in a batch. The cause may be shared state, or our pauses in other tests.
 pub(super) fn gap(test: &Searched) -> Option<String> {
     let why = "it failed in a batch with them, and has not failed alone";
-    (test.needs_own_process && test.failures.is_empty())
+    (test.needs_own_process && test.ledger.failures.is_empty())
         .then(|| format!("whether {} depends on other tests; {why}", test.id))
 }

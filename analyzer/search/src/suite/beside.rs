@@ -24,7 +24,7 @@ impl Searched {
     }
 
     fn has_failure(&self, cause: &Cause) -> bool {
-        self.failures.iter().any(|done| done.verdict.root_cause() == Some(cause))
+        self.ledger.failures.iter().any(|done| done.verdict.root_cause() == Some(cause))
     }
 }
 

@@ -1,6 +1,6 @@
-//! Counts the runs of a test, and keeps the clearest one of each failure.
+//! Counts the runs of a test, and enters them in its ledger.
 
-use std::{fs, mem};
+use std::fs;
 
 use peerscope_explore::scenario::kinds;
 
@@ -19,7 +19,6 @@ impl Searched {
             self.history.add(step.purpose(), Shown::Nothing);
             return Some(done);
         }
-        let provocation = &done.verdict.provocation;
         let has_failed = done.verdict.has_failed();
         let faults = kinds::in_plan(&done.origin);
         match done.outcome.flaw_of_recording() {
@@ -37,56 +36,25 @@ impl Searched {
             self.history.add(Purpose::Experiment, Shown::Pass);
         }
         if self.has_only_failed() {
-            self.early_failures = self.failures.len() + usize::from(has_failed);
+            self.early_failures = self.ledger.failures.len() + usize::from(has_failed);
         }
         if has_failed {
             self.steps.retain(|next| (step, *next) != (Step::Repeat, Step::Repeat));
             self.follow_other_bugs(&done);
-            return self.keep_failure(done);
-        } else if !provocation.is_first_excused() {
-            return Some(done);
         }
-        self.excused.push(done);
-        None
-    }
-
-    /// Keeps a failed run that is in the history. Returns it if another one shows its failure as well.
-    pub(super) fn keep_failure(&mut self, done: Done) -> Option<Done> {
-        // A plain run has no cause to compare, so any failure with a replay takes its place.
-        if done.run.is_plain && !self.failures.is_empty() {
-            return Some(done);
-        }
-        let plain = self.failures.extract_if(.., |other| other.run.is_plain && done.run.seed.is_some());
-        plain.for_each(|other| _ = fs::remove_dir_all(other.folder));
-        // Of two runs that end at once, the one that was not shrunk ends first.
-        match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
-            Some(other) if is_clearer(&done, other) => {
-                let _ = fs::remove_dir_all(mem::replace(other, done).folder);
-            }
-            Some(_) => return Some(done),
-            None => self.failures.push(done),
-        }
-        None
-    }
-}
-
-/// Whether `done` shows a failure better than `other` does. A replay matters most.
-fn is_clearer(done: &Done, other: &Done) -> bool {
-    match [done, other].map(|it| it.run.seed.is_some()) {
-        [is_simulated, was_simulated] if is_simulated != was_simulated => is_simulated,
-        _ => done.verdict.improves_on(&other.verdict),
+        self.ledger.enter(done)
     }
 }
 
 /// Removes the failures of each test that one of its subtests has by itself, so that a report has each failure once.
 pub(super) fn leave_failures_to_subtests(tests: &mut [Searched]) {
-    let failures = tests.iter().flat_map(|test| test.failures.iter().map(move |done| (test, done)));
+    let failures = tests.iter().flat_map(|test| test.ledger.failures.iter().map(move |done| (test, done)));
     let of_subtests = Vec::from_iter(
         failures
             .filter(|(test, _)| test.result() <= TestResult::Undecided)
             .map(|(test, done)| (test.id.parent(), done.verdict.cause(), test.result().is_failure())),
     );
-    for test in tests.iter_mut().filter(|test| !test.failures.is_empty()) {
+    for test in tests.iter_mut().filter(|test| !test.ledger.failures.is_empty()) {
         let id = Some(test.id.clone());
         let counts = test.result().is_failure();
         // A plain run has no trace, and so no cause to compare.
@@ -94,8 +62,8 @@ pub(super) fn leave_failures_to_subtests(tests: &mut [Searched]) {
             let mut own = of_subtests.iter().filter(|(parent, _, also_counts)| *parent == id && *also_counts == counts);
             own.any(|(_, cause, _)| done.run.is_plain || *cause == done.verdict.cause())
         };
-        let repeated = test.failures.extract_if(.., is_repeated);
+        let repeated = test.ledger.failures.extract_if(.., is_repeated);
         repeated.for_each(|done| _ = fs::remove_dir_all(done.folder));
-        test.is_replaced |= test.failures.is_empty();
+        test.is_replaced |= test.ledger.failures.is_empty();
     }
 }

@@ -10,7 +10,7 @@ use crate::model::Trace;
 
 /// How a test is related to a change, from the closest to the farthest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Relation {
+pub(crate) enum Relation {
     /// The test is new or edited.
     Edited,
     /// It runs a function that has changed, or there is no change to compare with.
@@ -32,7 +32,7 @@ impl Relation {
 }
 
 /// What a change has touched.
-pub struct Focus {
+pub(crate) struct Focus {
     /// The names of the functions, and their lines as "file:line".
     functions: BTreeSet<String>,
     lines: BTreeSet<String>,
@@ -44,7 +44,7 @@ impl Focus {
     }
 
     /// What is known before a test has run.
-    pub fn of_name(&self, test: &TestId) -> Relation {
+    pub(crate) fn of_name(&self, test: &TestId) -> Relation {
         let Some(name) = &test.name else { return Relation::RunsFunction };
         // A Go subtest is in the function of its test, and the name of a Rust test can end with that of a generated case.
         let is_edited = name.split('/').take(1).flat_map(|path| path.split("::")).any(|it| self.functions.contains(it));

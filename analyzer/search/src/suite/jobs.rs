@@ -44,8 +44,8 @@ impl Suite<'_> {
                 let plan = test.provoker.search().plan_around(&self.saved[index], seed, seed);
                 (seed, plan.into_iter().chain(choices::all(seed)).collect())
             }
-            Step::Again(index) if index < test.failures.len() => {
-                (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
+            Step::Again(index) if index < test.ledger.failures.len() => {
+                (test.ledger.failures[index].run.seed.unwrap_or(first), test.ledger.failures[index].origin.clone())
             }
             Step::Beside(index) => (test.beside[index].seed, test.beside[index].plan.clone()),
             Step::Suspected => test.suspected.take().unwrap_or((first, Vec::new())),
@@ -70,7 +70,7 @@ impl Suite<'_> {
             seed: Some(seed).filter(|_| step != Step::Repeat),
             date: match step {
                 Step::Saved(index) => Some(self.saved[index].date),
-                Step::Again(index) => test.failures.get(index).and_then(|it| it.run.date),
+                Step::Again(index) => test.ledger.failures.get(index).and_then(|it| it.run.date),
                 Step::Beside(index) => test.beside[index].date,
                 _ => None,
             },
@@ -106,7 +106,7 @@ impl Suite<'_> {
     fn sought(&self, test: &Searched, step: Step) -> Option<Sought> {
         match step {
             Step::Saved(index) | Step::Near(index, _) => Some(Sought::Known(self.saved[index].clone().into())),
-            Step::Again(index) => Some(Sought::Cause(test.failures.get(index)?.verdict.root_cause()?.clone())),
+            Step::Again(index) => Some(Sought::Cause(test.ledger.failures.get(index)?.verdict.root_cause()?.clone())),
             Step::Beside(index) => Some(Sought::Cause(test.beside[index].cause.clone())),
             _ => None,
         }

@@ -51,7 +51,7 @@ pub struct Lost {
 pub struct LostRuns {
     /// Those that were refused or not recorded. A run that takes too long is kept, and has a line of its own.
     pub unusable: Option<Lost>,
-    pub too_long: u64,
+    pub(crate) too_long: u64,
     by_fault: BTreeMap<FaultKind, Lost>,
     /// The kinds of fault in the runs that do have a result.
     checked: BTreeSet<FaultKind>,
@@ -74,7 +74,7 @@ impl LostRuns {
         self.checked.extend(faults);
     }
 
-    pub fn count_unusable(&self) -> u64 {
+    pub(crate) fn count_unusable(&self) -> u64 {
         self.unusable.as_ref().map_or(0, |lost| lost.runs)
     }
 

@@ -31,7 +31,7 @@ type Tests = BTreeMap<String, Remembered>;
 
 /// By the number of the binary. The default remembers nothing.
 #[derive(Default)]
-pub struct Memory(BTreeMap<usize, (PathBuf, Tests)>);
+pub(crate) struct Memory(BTreeMap<usize, (PathBuf, Tests)>);
 
 impl Memory {
     /// `rules` is whatever else decides which failures count.

@@ -19,23 +19,23 @@ pub type OnFailure = dyn Fn(&TestId, &Verdict) + Sync;
 pub struct Options {
     pub time: Duration,
     /// How long the first runs may take before that time begins.
-    pub first_runs: Duration,
-    pub memory: Memory,
+    pub(crate) first_runs: Duration,
+    pub(crate) memory: Memory,
     /// The saved failures that need no explanation.
-    pub accepted: Vec<Aim>,
+    pub(crate) accepted: Vec<Aim>,
     /// Gets each failure that counts, when it is found and again after each later run.
-    pub on_failure: Option<Box<OnFailure>>,
+    pub(crate) on_failure: Option<Box<OnFailure>>,
     pub workers: usize,
     /// The limit for each test.
     pub most_runs: u64,
     /// Whether quick tests also run in real time. The result is then not repeatable.
-    pub has_plain_runs: bool,
+    pub(crate) has_plain_runs: bool,
     /// Whether only some runs have the race detector that the command asks for.
-    pub separates_race: bool,
+    pub(crate) separates_race: bool,
     /// Whether a test is left out if each of its runs reaches a stub, such as Rust's `todo!()`.
-    pub leaves_out_stubs: bool,
+    pub(crate) leaves_out_stubs: bool,
     /// Whether the command asks for Peerscope's own scenarios, if it tests a lab.
-    pub asks_for_scenarios: bool,
+    pub(crate) asks_for_scenarios: bool,
     /// Whether the first failure ends the search.
     pub until_failure: bool,
     /// The seed of each test's first run. Its later runs count on from there.
@@ -44,7 +44,7 @@ pub struct Options {
     pub pause: Duration,
     pub faults: Vec<Fault>,
     /// Prefers the tests that are close to a change.
-    pub focus: Option<Focus>,
+    pub(crate) focus: Option<Focus>,
     /// Each run has a numbered directory in this one. Only those of failures are kept.
     pub directory: PathBuf,
 }

@@ -68,7 +68,7 @@ impl Suite<'_> {
     ) -> impl Iterator<Item = (usize, &'s Searched, Duration)> + use<'s> {
         let members = self.members(state, binary).into_iter();
         let simulated = members.filter(|(_, test, _)| test.real_time.is_none() && test.verdict().blame.is_none());
-        simulated.filter(|(_, test, _)| test.situation.profile.has_short_tests && test.failures.is_empty())
+        simulated.filter(|(_, test, _)| test.situation.profile.has_short_tests && test.ledger.failures.is_empty())
     }
 
     /// Returns the tests of a binary that pass and are quick, each with its index and its likely time.
@@ -91,7 +91,7 @@ impl Suite<'_> {
             state.shares.tests[*index].too_short > Some(patience)
                 && (test.id.binary, test.role, test.runs()) == (binary, Role::Test, 0)
                 && test.real_time.is_none()
-                && test.failures.is_empty()
+                && test.ledger.failures.is_empty()
                 && !test.id.is_scenario()
                 && !is_slow(test)
         })

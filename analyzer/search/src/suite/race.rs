@@ -53,8 +53,8 @@ pub(super) fn merge(tests: &mut [Searched]) -> Option<String> {
             if race.result().is_failure() && !test.result().is_failure() { (race, test) } else { (test, race) };
         merged.is_replaced = true;
         kept.sightings.merge(mem::take(&mut merged.sightings));
-        kept.excused.append(&mut merged.excused);
-        for done in mem::take(&mut merged.failures) {
+        kept.ledger.excused.append(&mut merged.ledger.excused);
+        for done in mem::take(&mut merged.ledger.failures) {
             if let Some(repeated) = kept.count(Step::Again(0), done) {
                 let _ = fs::remove_dir_all(repeated.folder);
             }

@@ -7,7 +7,7 @@ use peerscope_report::rules::Shortfall;
 use crate::report::{GapNote, Options, Report};
 
 #[derive(Default)]
-pub struct RuleGaps {
+pub(crate) struct RuleGaps {
     /// The rules that have had something to check. Most tests of a project do not concern a given rule.
     used: BTreeSet<&'static str>,
     /// For each rule and test with such events, whether some run has been able to check any of them. Another test does
@@ -41,7 +41,7 @@ impl RuleGaps {
     }
 
     /// Whether `gap` says that a rule matches nothing, although it has had events in another trace.
-    pub fn is_outdated(&self, gap: &GapNote) -> bool {
+    pub(crate) fn is_outdated(&self, gap: &GapNote) -> bool {
         Shortfall::of(gap).is_some_and(Shortfall::matches_nothing) && self.used.contains(gap.detector)
     }
 
@@ -60,7 +60,7 @@ impl RuleGaps {
 
     /// Returns each rule that the recorder's limits have kept from checking any event, in all runs of a test or in all tests.
     /// Its text follows "not checked: ", and has the reason and a remedy.
-    pub fn unchecked(&self) -> impl Iterator<Item = (&'static str, String)> {
+    pub(crate) fn unchecked(&self) -> impl Iterator<Item = (&'static str, String)> {
         let is_unchecked = |name, shortfall| match shortfall {
             Shortfall::Total => !self.is_checked(name),
             Shortfall::Hidden => !self.used.contains(name),

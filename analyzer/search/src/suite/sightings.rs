@@ -14,23 +14,23 @@ use crate::saved::Examination;
 use crate::verdict::Verdict;
 
 #[derive(Clone, Default)]
-pub struct Sightings {
+pub(crate) struct Sightings {
     runs: u64,
     /// The independent runs without faults, and those that the test itself has failed.
-    pub unfaulted: Count,
+    pub(crate) unfaulted: Count,
     causes: BTreeMap<Cause, Sighted>,
 }
 
 #[derive(Clone, Copy, Default)]
-pub struct Sighted {
+pub(crate) struct Sighted {
     /// The independent runs that had it as a root cause.
     pub runs: u64,
     /// The runs without faults that the test failed with this root cause. It is 0 if only a replay has shown that.
-    pub fails_test: Option<u64>,
+    pub(crate) fails_test: Option<u64>,
     /// The same for those that had the finding at all.
-    pub is_reported: Option<u64>,
+    pub(crate) is_reported: Option<u64>,
     /// Whether a scenario has had it with only such faults as the course's tester has.
-    pub is_within_course: bool,
+    pub(crate) is_within_course: bool,
 }
 
 impl Sightings {
@@ -91,11 +91,11 @@ impl Sightings {
     }
 
     /// Returns how many independent runs it takes on average to see the failure of `verdict`.
-    pub fn runs_per_failure(&self, verdict: &Verdict) -> f64 {
+    pub(crate) fn runs_per_failure(&self, verdict: &Verdict) -> f64 {
         self.runs.max(1) as f64 / self.of(verdict).runs.max(1) as f64
     }
 
-    pub fn examination(&self, verdict: &Verdict) -> Examination {
+    pub(crate) fn examination(&self, verdict: &Verdict) -> Examination {
         let Verdict { deciding, provocation, .. } = verdict;
         let is_certain = self.of(verdict).runs == self.runs && deciding.is_none() && provocation.story.is_none();
         Examination::new(deciding.clone(), if is_certain { self.runs } else { 0 })

@@ -117,10 +117,10 @@ impl Searched {
                 ruling if !is_final(&ruling) => self.held.push((suspect, done)),
                 Ruling::Excused(doubt) => {
                     done.verdict.excuse(&doubt);
-                    self.excused.push(done);
+                    self.ledger.excused.push(done);
                 }
                 _ => {
-                    if let Some(repeated) = self.keep_failure(done) {
+                    if let Some(repeated) = self.ledger.keep_failure(done) {
                         let _ = fs::remove_dir_all(repeated.folder);
                     }
                 }

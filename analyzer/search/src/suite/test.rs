@@ -23,6 +23,7 @@ use crate::judge::history::{History, Purpose, Shown, Suspect};
 use crate::judge::inquiry::Situation;
 use crate::judge::run::shown_by;
 use crate::judge::test::{Blame, TestResult, TestVerdict, verdict};
+use crate::ledger::Ledger;
 use crate::profile::Profile;
 use crate::provoker::Provoker;
 use crate::report::FindingNote;
@@ -61,7 +62,7 @@ pub(super) struct Beside {
 pub struct Searched {
     pub id: TestId,
     pub(super) history: History,
-    pub sightings: Sightings,
+    pub(crate) sightings: Sightings,
     /// Which second opinions suit it.
     pub(super) situation: Situation,
     /// The seed and the plan with which it has just failed in a batch.
@@ -74,26 +75,24 @@ pub struct Searched {
     pub(super) neighbors: Vec<usize>,
     pub lost: LostRuns,
     /// How many of its runs were cut off, also by the end of the search.
-    pub cut_off: u64,
+    pub(crate) cut_off: u64,
     /// The longest of its runs that were cut off.
     pub stopped: Option<Done>,
     /// The seed and the plan of its [`Step::Overlong`]. It gets only one.
     pub(super) overlong: Option<(u64, Vec<Injection>)>,
-    /// The first run of each failure that counts, and of each that our delays may have caused.
-    pub failures: Vec<Done>,
-    pub excused: Vec<Done>,
+    pub ledger: Ledger,
     pub(super) beside: Vec<Beside>,
     /// The virtual time of its first run.
     pub(super) simulated_time: Duration,
     /// The warnings of its first run.
     pub warnings: Vec<FindingNote>,
     /// Why it is repeated in real time, if it is.
-    pub real_time: Option<String>,
+    pub(crate) real_time: Option<String>,
     /// Why it cannot be searched, if so.
-    pub obstacle: Option<String>,
+    pub(crate) obstacle: Option<String>,
     pub(crate) relation: Relation,
     /// Whether another seed can change anything.
-    pub has_choices: bool,
+    pub(crate) has_choices: bool,
     /// Whether other entries stand for it, such as its subtests.
     pub(super) is_replaced: bool,
     pub(super) role: Role,
@@ -132,8 +131,7 @@ impl Searched {
             lost: LostRuns::default(),
             stopped: None,
             overlong: None,
-            failures: Vec::new(),
-            excused: Vec::new(),
+            ledger: Ledger::of_one_test(),
             beside: Vec::new(),
             simulated_time: Duration::ZERO,
             warnings: Vec::new(),
@@ -173,12 +171,12 @@ impl Searched {
             .count(|purpose, shown| matches!(purpose, Purpose::Sample | Purpose::RealTime) && shown != Shown::Nothing)
     }
 
-    pub fn batched(&self) -> u64 {
+    pub(crate) fn batched(&self) -> u64 {
         self.history.count(|purpose, shown| purpose == Purpose::Batch && shown == Shown::Pass)
     }
 
     /// Returns the number of its plain runs in real time, and how many of them have failed.
-    pub fn plain_runs(&self) -> (u64, u64) {
+    pub(crate) fn plain_runs(&self) -> (u64, u64) {
         let plain = [Purpose::Plain, Purpose::Opinion(self.situation.plain_opinion())];
         let all = self.history.count(|purpose, shown| plain.contains(&purpose) && shown != Shown::Nothing);
         (all, excuse::apply(&self.history).count(|purpose, shown| plain.contains(&purpose) && shown.is_failure()))
@@ -186,14 +184,14 @@ impl Searched {
 
     /// Whether it has a failure, but none with a replay yet.
     pub(super) fn fails_only_in_plain_runs(&self) -> bool {
-        !self.failures.is_empty() && self.failures.iter().all(|done| done.run.is_plain)
+        !self.ledger.failures.is_empty() && self.ledger.failures.iter().all(|done| done.run.is_plain)
     }
 
     pub(super) fn with(self, relation: Relation) -> Searched {
         Searched { relation, ..self }
     }
 
-    pub fn is_lab(&self) -> bool {
+    pub(crate) fn is_lab(&self) -> bool {
         self.situation.profile == Profile::LAB
     }
 
@@ -203,7 +201,7 @@ impl Searched {
     }
 
     /// Whether its runs get the steps of a scenario.
-    pub fn is_scenario(&self) -> bool {
+    pub(crate) fn is_scenario(&self) -> bool {
         self.id.is_scenario() || self.has_nodes()
     }
 
@@ -212,7 +210,7 @@ impl Searched {
     }
 
     /// Returns the line of a stub, if all its runs have failed by reaching one. A search then leaves it out.
-    pub fn stub(&self) -> Option<String> {
+    pub(crate) fn stub(&self) -> Option<String> {
         let line = self.provoker.stub()?;
         (self.has_only_failed() && self.batched() == 0).then_some(line)
     }
@@ -222,11 +220,11 @@ impl Searched {
     }
 
     /// Whether a report lists it. A subtest that has not run by itself is covered by its parent, if that is listed.
-    pub fn is_listed(&self, all: &[Searched]) -> bool {
+    pub(crate) fn is_listed(&self, all: &[Searched]) -> bool {
         let parent = self.id.parent();
         let is_covered = || all.iter().any(|it| Some(&it.id) == parent.as_ref() && !it.is_replaced && it.runs() > 0);
         let verdict = self.verdict();
-        let has_own_failure = !self.failures.is_empty() && verdict.result <= TestResult::Undecided;
+        let has_own_failure = !self.ledger.failures.is_empty() && verdict.result <= TestResult::Undecided;
         if has_own_failure || verdict.question.is_some() {
             return true;
         }
@@ -247,7 +245,7 @@ impl Searched {
     }
 
     fn breaks_own_rule(&self) -> bool {
-        let mut detectors = self.failures.iter().filter_map(|done| done.verdict.root_cause()?.finding().0);
+        let mut detectors = self.ledger.failures.iter().filter_map(|done| done.verdict.root_cause()?.finding().0);
         detectors.any(|name| registry::find(name).is_none())
     }
 
@@ -255,7 +253,7 @@ impl Searched {
     pub(super) fn has_certain_failure(&self) -> bool {
         let is_explained = self.real_time.is_some()
             || self.is_scenario()
-            || self.failures.iter().any(|it| it.verdict.deciding.is_some());
+            || self.ledger.failures.iter().any(|it| it.verdict.deciding.is_some());
         self.steps.is_empty()
             && !self.awaits_control()
             && match self.result() {

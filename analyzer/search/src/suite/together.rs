@@ -27,7 +27,7 @@ fn members(state: &State, binary: Option<usize>, also: impl Fn(&Searched) -> boo
             && test.id.name.is_some()
             && !test.is_subtest()
             && !test.is_scenario();
-        let passes = test.failures.is_empty() && (test.result() == TestResult::Passed || test.awaits_control());
+        let passes = test.ledger.failures.is_empty() && (test.result() == TestResult::Passed || test.awaits_control());
         is_own && test.obstacle.is_none() && (passes || test.fails_only_in_plain_runs() || also(test))
     };
     let members = state.tests.iter().zip(&state.shares.tests).enumerate().filter(|(_, (test, _))| is_member(test));
@@ -40,7 +40,7 @@ fn members_of<'s>(state: &'s State, group: &Searched) -> Vec<Member<'s>> {
         let failure = done.verdict.failure.as_ref().filter(|_| !done.others.is_empty());
         failure.is_some_and(|(cause, _)| group.provoker.wants_again(cause))
     };
-    members(state, group.id.binary, |test| !test.failures.is_empty() && test.failures.iter().all(is_open))
+    members(state, group.id.binary, |test| !test.ledger.failures.is_empty() && test.ledger.failures.iter().all(is_open))
 }
 
 impl Suite<'_> {
@@ -150,7 +150,7 @@ impl Suite<'_> {
     pub(super) fn count_together(&self, state: &mut State, index: usize, mut done: Done) -> Option<Done> {
         let is_kept = |other: &Done| other.verdict.cause() == done.verdict.cause();
         let of_binary = state.tests.iter().filter(|test| test.id.binary == done.run.binary);
-        let is_new = done.verdict.has_failed() && !of_binary.flat_map(|test| &test.failures).any(is_kept);
+        let is_new = done.verdict.has_failed() && !of_binary.flat_map(|test| &test.ledger.failures).any(is_kept);
         if !(is_new || done.verdict.provocation.shrunk) {
             state.tests[index].history.add(Step::Together.purpose(), shown_in(&done));
             return Some(done);

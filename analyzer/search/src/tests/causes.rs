@@ -41,7 +41,7 @@ fn a_slow_test_gets_its_cause_in_a_longer_search() {
         let directory = tempfile::tempdir().unwrap();
         let suite = Suite::new(&target, target.tests().unwrap(), &[], Options { time, ..options(directory.path()) });
         suite.search(&|| {}).unwrap();
-        let verdict = &suite.conclude().tests[0].failures[0].verdict;
+        let verdict = &suite.conclude().tests[0].ledger.failures[0].verdict;
         (verdict.provocation.lacked_time, verdict.deciding.is_some())
     });
     assert_eq!(results, [(true, false), (false, true)]);

@@ -19,7 +19,7 @@ fn a_delay_in_real_time_is_a_cause_only_if_it_breaks_the_test_reliably() {
     ];
     search(&tests.map(|test| FakeTest { refusal: Some("it forks"), ..test }), |tests, _| {
         assert_eq!(deciding(tests[0]).src.as_deref(), Some("a.go:3"));
-        assert!(tests[1].failures[0].verdict.deciding.is_none());
+        assert!(tests[1].ledger.failures[0].verdict.deciding.is_none());
     });
 }
 
@@ -31,7 +31,7 @@ fn a_test_that_cannot_be_simulated_meets_the_others_in_real_time() {
     target.meeting = Meeting::InOrder;
     search_in(target, |tests, _| {
         assert_eq!((tests[0].result(), tests[1].result()), (TestResult::Passed, TestResult::Flaky));
-        assert_eq!((deciding(tests[1]).kind, tests[1].failures[0].run.seed), (CauseKind::OtherTest, None));
+        assert_eq!((deciding(tests[1]).kind, tests[1].ledger.failures[0].run.seed), (CauseKind::OtherTest, None));
     });
 }
 
@@ -51,7 +51,7 @@ fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
     search(&tests, |tests, _| {
         assert_eq!(results(tests), ["A passed", "B undecided"]);
         assert_eq!(tests[0].verdict().blame, Some(Blame::Isolation));
-        assert_eq!((tests[1].verdict().blame, tests[1].failures.len()), (Some(Blame::Simulator), 1));
+        assert_eq!((tests[1].verdict().blame, tests[1].ledger.failures.len()), (Some(Blame::Simulator), 1));
     });
 }
 
@@ -60,7 +60,7 @@ fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
     let test = FakeTest { cost: TIME / 20, ..FakeTest::new("A", |now| now.seed.filter(|it| *it < 5).map(|_| 10)) };
     search(&[test], |tests, _| assert_eq!(results(tests), ["A flaky"]));
     search(&[FakeTest { cost: TIME / 8, ..FakeTest::new("A", |now| now.seed.map(|_| 10)) }], |tests, _| {
-        assert_eq!((results(tests), tests[0].failures.len()), (vec!["A undecided".into()], 1))
+        assert_eq!((results(tests), tests[0].ledger.failures.len()), (vec!["A undecided".into()], 1))
     });
 }
 
@@ -160,7 +160,7 @@ fn a_test_whose_simulation_never_ends_gets_plain_runs() {
 fn a_failure_under_our_slowdown_counts_only_if_real_time_confirms_it() {
     let busy = FakeTest { cost: TIME.mul_f64(0.6), is_slowed: true, ..FakeTest::new("A", |_| Some(10)) };
     search(std::slice::from_ref(&busy), |tests, _| {
-        assert!(results(tests) == ["A undecided"] && tests[0].failures.len() == 1)
+        assert!(results(tests) == ["A undecided"] && tests[0].ledger.failures.len() == 1)
     });
     search(&[FakeTest { cost: TIME / 1000, ..busy }], |tests, _| assert_eq!(results(tests), ["A fails"]));
 }

@@ -133,15 +133,3 @@ pub(crate) const DEFAULT_PAUSE: &str = "100ms";
 pub(crate) fn pause(text: &str) -> Result<std::time::Duration, &'static str> {
     if text == "0" { Ok(std::time::Duration::ZERO) } else { super::duration(text) }
 }
-
-/// Returns `command` without the flags of `go test` that a search has no use for, and notes those.
-pub(crate) fn without_reports(command: &[OsString]) -> Vec<OsString> {
-    if !peerscope_run::go::is_test(command) {
-        return command.to_vec();
-    }
-    let (command, removed) = peerscope_run::go::flags::without_reports(command);
-    if !removed.is_empty() {
-        input::say(&[format!("ignoring {}, because a search writes its own report", removed.join(" "))]);
-    }
-    command
-}

@@ -9,12 +9,13 @@ use peerscope_report::forwards::{self, History, Question, Recording, Sought};
 use peerscope_report::report::values::Replay;
 use peerscope_run::launcher::detailed;
 use peerscope_run::place;
+use peerscope_search::results::Exit;
 
 use super::lines::find_peers;
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::{self, Format};
-use crate::cli::{Exit, Failure, input, output};
+use crate::cli::{Failure, input, output};
 use crate::facts::Facts;
 use crate::model::{TestId, Trace};
 use crate::read::Problem;

@@ -9,12 +9,13 @@ use std::path::{Path, PathBuf};
 use peerscope_report::executions::files::{Site, Steps};
 use peerscope_report::executions::{Column, Counts, Recording, split};
 use peerscope_run::launcher::probe::Probe;
+use peerscope_search::results::Exit;
 use serde::Serialize;
 
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::Format;
-use crate::cli::{Exit, Failure, output};
+use crate::cli::{Failure, output};
 use crate::model::{PeerId, Trace};
 use crate::report::escape::Escaped;
 use crate::report::{self, duration};

@@ -10,12 +10,13 @@ use peerscope_report::executions::{Execution, Executions, Numbering, Recording, 
 use peerscope_report::report::values::Replay;
 use peerscope_run::launcher::probe::Probe;
 use peerscope_run::private;
+use peerscope_search::results::Exit;
 use serde_json::json;
 
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::{self, Format, Where};
-use crate::cli::{Exit, Failure, input, output};
+use crate::cli::{Failure, input, output};
 use crate::model::Trace;
 use crate::report::escape::{Escaped, quoted};
 use crate::report::{self, duration};

@@ -14,9 +14,10 @@ use peerscope_analyzer::values::{PLACES, Question, Replay, Story};
 use peerscope_run::go::map_reduce;
 use peerscope_run::launcher::detailed::DIRECTORY;
 use peerscope_run::place;
+use peerscope_search::results::Exit;
 
 use crate::cli::args::{self, Format};
-use crate::cli::{Exit, Failure, input, output};
+use crate::cli::{Failure, input, output};
 
 const HELP: &str = "\
 `peerscope test --simulate` records the values of a failed Go test, and prints the directory. For a test that passes, add \

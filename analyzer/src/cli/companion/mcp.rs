@@ -3,7 +3,9 @@
 use std::env;
 use std::ffi::OsString;
 
-use crate::cli::{Exit, Failure};
+use peerscope_search::results::Exit;
+
+use crate::cli::Failure;
 
 const SERVER: &str = "peerscope-mcp";
 

@@ -5,8 +5,9 @@ use std::ffi::OsString;
 
 use peerscope_analyzer::report::escape::quoted;
 use peerscope_run::cache;
+use peerscope_search::results::Exit;
 
-use crate::cli::{Exit, Failure, input};
+use crate::cli::{Failure, input};
 
 const HELP: &str = "\
 Without arguments, this opens the latest search of this project. All arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \

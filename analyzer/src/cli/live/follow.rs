@@ -10,9 +10,10 @@ use peerscope_analyzer::read::{Follow, Writers};
 use peerscope_analyzer::report::log::{self, Filtered, Page};
 use peerscope_analyzer::report::stuck::{self, StuckReport};
 use peerscope_run::os::{self, Signals};
+use peerscope_search::results::Exit;
 
 use crate::cli::args::Format;
-use crate::cli::{Exit, Failure, input, live, output};
+use crate::cli::{Failure, input, live, output};
 
 /// The polling interval for new events. It is short enough to look immediate.
 const EVENT_POLL_INTERVAL: Duration = Duration::from_millis(50);

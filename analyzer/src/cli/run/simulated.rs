@@ -14,10 +14,11 @@ use peerscope_run::rust::cargo::process::{Ending, Process};
 use peerscope_run::rust::cargo::suite::Suite;
 use peerscope_run::simulation::{self, refusal};
 use peerscope_run::supervisor::End;
+use peerscope_search::results::Exit;
 
 use super::children::{FETCHED, Family};
 use super::{Args, FAILED, STOPPED, move_old_trace, say};
-use crate::cli::{Exit, Failure, live};
+use crate::cli::{Failure, live};
 
 const DEFAULT_STALL: Duration = Duration::from_secs(2);
 

@@ -1,13 +1,12 @@
-//! Prints the results of `peerscope test` in the format that was asked for.
+//! What `peerscope test` reports and keeps.
 
-use std::io::{self, Write};
 use std::path::Path;
 
-use peerscope_analyzer::report::{self, markdown};
+use peerscope_search::results::run::{RunResults, Tested};
+use peerscope_search::results::{Exit, Results};
 
-use crate::cli::args::ReportFormat;
-use crate::cli::results::Results;
-use crate::cli::{Exit, Failure, args, output};
+use crate::cli::args::{self, ReportFormat};
+use crate::cli::{Failure, output};
 
 /// The options that decide what is reported and kept.
 pub(super) struct Wanted {
@@ -30,33 +29,14 @@ pub(super) struct Printed {
 impl Printed {
     /// `kept` is the run's directory, unless it was removed.
     pub(super) fn print(
-        &self,
-        results: &Results,
+        self,
+        run: RunResults,
         kept: Option<&Path>,
         wanted: &Wanted,
         exit: Exit,
     ) -> Result<Exit, Failure> {
-        let text = |out: &mut dyn Write| -> io::Result<()> {
-            out.write_all(&self.before)?;
-            let next = kept.map(|folder| results.next_in(folder)).unwrap_or_default();
-            results.write_with(out, kept, wanted.verbose, &next)?;
-            out.write_all(&self.after)
-        };
-        output::print(exit, |out| match wanted.format {
-            ReportFormat::Text => text(out),
-            ReportFormat::Markdown => {
-                markdown::block(out, "text", |out| out.write_all(&self.before))?;
-                results.write_markdown(out, kept)?;
-                markdown::block(out, "text", |out| out.write_all(&self.after))
-            }
-            ReportFormat::Json => {
-                let (mut all, mut written) = (results.to_json(kept), Vec::new());
-                text(&mut written)?;
-                all["version"] = 1.into();
-                all["status"] = exit.status().into();
-                all["text"] = String::from_utf8_lossy(&written).into();
-                report::write_json(out, &all)
-            }
-        })
+        let Printed { before, after, .. } = self;
+        let tested = Tested { run, kept: kept.map(Path::to_owned), before, after, is_verbose: wanted.verbose, exit };
+        output::report(Results::Test(&tested), wanted.format.into())
     }
 }

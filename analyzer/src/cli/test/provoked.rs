@@ -10,6 +10,7 @@ use std::time::Duration;
 use peerscope_analyzer::report::escape::Escaped;
 use peerscope_analyzer::report::twin::{Flaky, remove_unknown_cause};
 use peerscope_analyzer::report::{Report, Style};
+use peerscope_explore::network::Fault;
 use peerscope_explore::plan::Injection;
 use peerscope_explore::schedule;
 use peerscope_explore::search::Means;
@@ -21,12 +22,13 @@ use peerscope_run::target::{Run, Sharing};
 use peerscope_search::bugs::List;
 use peerscope_search::campaign::Done;
 use peerscope_search::judge::Policy;
-use peerscope_search::series::{Others, Series, Try, retry};
+use peerscope_search::results::run::RunResults;
+use peerscope_search::results::{Exit, text};
+use peerscope_search::series::{Series, Try, retry};
 use peerscope_search::{Provoker, saved, schedules};
 
 use super::printed::{Printed, Wanted};
-use crate::cli::results::Results;
-use crate::cli::{Exit, Failure, args, progress};
+use crate::cli::{Failure, args, progress};
 
 /// The search ends after this many runs, or this long after its first, which is plain and includes the build. Simulated
 /// runs of a small test take milliseconds.
@@ -38,78 +40,117 @@ const TIME: Duration = Duration::from_secs(30);
 /// The default limit of each run. With a limit, the launcher also builds the tests only once.
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(600);
 
-/// Tries the saved `failures`, and then searches if there is a `budget`, whose time is optional.
-///
-/// Prints the run that fails, or else the first of the search. If there is neither, returns what the caller's own run should
-/// print. Each run has a subdirectory of `directory`.
-pub(super) fn search(
-    launcher: &Launcher,
-    (args, jobs): (args::launch::Faults, Option<usize>),
-    (directory, seed): (&Path, Option<u64>),
-    (failures, pause): (&[saved::Saved], Duration),
-    budget: Option<Option<Duration>>,
-    wanted: &Wanted,
-) -> Result<ControlFlow<Exit, Printed>, Failure> {
-    let (target, session) = (launcher.target(), launcher.session());
-    // A run that has a process for each test uses the cores by itself, unless the user wants whole runs in parallel.
-    let splits = target.sharing() == Sharing::Never && jobs.is_none();
-    let first = Run { seed, echo: wanted.verbose, jobs: splits.then(args::cores), ..Run::default() };
-    let provoker = |policy| Provoker::new(session, policy, Means::Both, Strategy::Steered, args.faults.clone());
-    let for_saved = provoker(Policy::Survive(pause)).knowing(saved::aims(failures, session)).assuming_flaky();
-    let (mut series, mut notes) = (Series::new(target, for_saved, directory.into(), first), Vec::new());
-    for saved in failures {
-        if series.failures().is_empty() && !session.is_interrupted() {
-            notes.extend(progress::timed("trying a saved failure", || retry::saved(&series, saved))?);
+/// The runs that come before the usual one: those of the saved failures, and the search of `--provoke`.
+pub(super) struct Search<'s> {
+    pub(super) saved: &'s [saved::Saved],
+    /// The longest pause that may bring back a saved failure.
+    pub(super) pause: Duration,
+    pub(super) provokes: bool,
+    pub(super) time: Option<Duration>,
+    pub(super) faults: Vec<Fault>,
+    pub(super) jobs: Option<usize>,
+    pub(super) seed: Option<u64>,
+    /// Each run has a directory below this one.
+    pub(super) directory: &'s Path,
+}
+
+impl Search<'_> {
+    /// Prints the run that fails, or else the first one of `--provoke`. If there is neither, returns what the caller's
+    /// own run should print.
+    pub(super) fn run(&self, launcher: &Launcher, wanted: &Wanted) -> Result<ControlFlow<Exit, Printed>, Failure> {
+        let session = launcher.session();
+        let mut printed = Printed::default();
+        let mut series = self.try_saved(launcher, wanted, &mut printed)?;
+        series.provoker = self.provoker(session, Policy::Lenient).locating().into();
+        let series = series.with(self.jobs.unwrap_or(1), usize::MAX);
+
+        let mut done = series.ledger().failures.pop();
+        if done.is_none() && self.provokes {
+            let search = || until_failure(&series, self.time);
+            let status = || format!("provoking, run {}", series.begun());
+            done = Some(if wanted.verbose { search() } else { progress::shown(status, search) }?);
         }
+        let ledger = std::mem::take(&mut *series.ledger());
+        printed.has_files = !ledger.excused.is_empty();
+        let Some(done) = done else {
+            text::write_excused(&ledger.excused, &mut printed.after)?;
+            return Ok(ControlFlow::Continue(printed));
+        };
+        remember(&done, session, wanted.save)?;
+        examine_other_bugs(&series, &done, wanted.save, &mut printed.after)?;
+
+        let folder = done.folder.clone();
+        let (results, verdict) = RunResults::of_search(done, launcher, wanted.values.into())?;
+        let keep = wanted.keep || results.need_attention();
+        if !keep {
+            let _ = fs::remove_dir_all(if printed.has_files { &folder } else { self.directory });
+        }
+        if verdict.has_failed() && results.exit() == Exit::Found {
+            verdict.provocation.write(&mut printed.before, "")?;
+            writeln!(printed.before)?;
+        }
+        // A search that was cut short has not shown that the tests pass.
+        let is_cut_short = results.found_nothing() && session.is_interrupted();
+        if results.found_nothing() {
+            let mut injected = format!("{} delays", ledger.delays);
+            if session.options.simulate {
+                injected = format!("{} preemptions and {injected}", ledger.preemptions);
+            }
+            let next = if is_cut_short { "the search was interrupted" } else { "`peerscope soak` searches longer" };
+            writeln!(printed.after, "provoked: no failure in {} runs with {injected}; {next}", series.begun())?;
+        }
+        text::write_excused(&ledger.excused, &mut printed.after)?;
+        let exit = if is_cut_short { Exit::INTERRUPTED } else { results.exit() };
+        printed.print(results, keep.then_some(&folder), wanted, exit).map(ControlFlow::Break)
     }
-    series.provoker = provoker(Policy::Lenient).locating().into();
-    series = series.with(jobs.unwrap_or(1), usize::MAX);
-    let earlier = series.failures().pop();
-    let all = || earlier.map(Ok).or_else(|| budget.map(|time| until_failure(&series, time))).transpose();
-    let done =
-        if wanted.verbose { all() } else { progress::shown(|| format!("provoking, run {}", series.begun()), all) }?;
-    let others = std::mem::take(&mut *series.others());
-    let mut printed = Printed { has_files: !others.excused.is_empty(), ..Printed::default() };
-    notes.iter().try_for_each(|note| writeln!(printed.before, "{}", Escaped(note)))?;
-    let Some(done) = done else {
-        others.write_excused(&mut printed.after)?;
-        return Ok(ControlFlow::Continue(printed));
-    };
-    remember(&done, session, wanted.save)?;
+
+    fn provoker(&self, session: &Session, policy: Policy) -> Provoker {
+        Provoker::new(session, policy, Means::Both, Strategy::Steered, self.faults.clone())
+    }
+
+    /// Tries the saved failures until one happens, and returns the series of those runs.
+    fn try_saved<'l>(
+        &self,
+        launcher: &'l Launcher,
+        wanted: &Wanted,
+        printed: &mut Printed,
+    ) -> Result<Series<'l>, Failure> {
+        let target = launcher.target();
+        let session = launcher.session();
+        // A run that has a process for each test uses the cores by itself, unless the user wants whole runs in parallel.
+        let splits = target.sharing() == Sharing::Never && self.jobs.is_none();
+        let first = Run { seed: self.seed, echo: wanted.verbose, jobs: splits.then(args::cores), ..Run::default() };
+        let provoker = self.provoker(session, Policy::Survive(self.pause));
+        let provoker = provoker.knowing(saved::aims(self.saved, session)).assuming_flaky();
+        let series = Series::new(target, provoker, self.directory.into(), first);
+        for saved in self.saved {
+            let has_failed = !series.ledger().failures.is_empty();
+            if has_failed || session.is_interrupted() {
+                break;
+            }
+            for note in progress::timed("trying a saved failure", || retry::saved(&series, saved))? {
+                writeln!(printed.before, "{}", Escaped(note))?;
+            }
+        }
+        Ok(series)
+    }
+}
+
+/// Repeats `done` for each further root cause that it has had, and writes how to replay that.
+fn examine_other_bugs(series: &Series<'_>, done: &Done, save: bool, out: &mut dyn Write) -> Result<(), Failure> {
     for cause in &done.verdict.beside {
-        let other = progress::timed("examining another bug", || series.repeat_for(&done, cause))?;
+        let other = progress::timed("examining another bug", || series.repeat_for(done, cause))?;
         let Some(other) = other else {
-            writeln!(printed.after, "also failed: {}, which did not happen again", Escaped(cause))?;
+            writeln!(out, "also failed: {}, which did not happen again", Escaped(cause))?;
             continue;
         };
-        remember(&other, session, wanted.save)?;
-        writeln!(printed.after, "also failed: {}", Escaped(cause))?;
+        remember(&other, series.target.session(), save)?;
+        writeln!(out, "also failed: {}", Escaped(cause))?;
         if let Some(replay) = &other.verdict.replay {
-            writeln!(printed.after, "  replay: {}", Escaped(&replay.command))?;
+            writeln!(out, "  replay: {}", Escaped(&replay.command))?;
         }
     }
-    let folder = done.folder.clone();
-    let (results, verdict) = Results::of_search(done, launcher, wanted.values)?;
-    let keep = wanted.keep || results.need_attention();
-    if !keep {
-        let _ = fs::remove_dir_all(if printed.has_files { &folder } else { directory });
-    }
-    if verdict.has_failed() && results.exit() == Exit::Found {
-        verdict.provocation.write(&mut printed.before, "")?;
-        writeln!(printed.before)?;
-    }
-    // A search that was cut short has not shown that the tests pass.
-    let is_cut_short = results.found_nothing() && session.is_interrupted();
-    if results.found_nothing() {
-        let (runs, Others { preemptions, delays, .. }) = (series.begun(), &others);
-        let preemptions =
-            if session.options.simulate { format!("{preemptions} preemptions and ") } else { String::new() };
-        let next = if is_cut_short { "the search was interrupted" } else { "`peerscope soak` searches longer" };
-        writeln!(printed.after, "provoked: no failure in {runs} runs with {preemptions}{delays} delays; {next}")?;
-    }
-    others.write_excused(&mut printed.after)?;
-    let exit = if is_cut_short { Exit::INTERRUPTED } else { results.exit() };
-    printed.print(&results, keep.then_some(&folder), wanted, exit).map(ControlFlow::Break)
+    Ok(())
 }
 
 /// Adds the failure of a simulated run to the list of bugs and, with `save`, to the saved failures.
@@ -140,7 +181,7 @@ fn until_failure(series: &Series<'_>, time: Option<Duration>) -> Result<Done, Er
     if !first.verdict.has_failed() && first.outcome.unrecorded.is_empty() && first.outcome.unreadable.is_none() {
         series.search(series.target.now() + time.unwrap_or(TIME), most)?;
     }
-    Ok(series.failures().drain(..).next().unwrap_or(first))
+    Ok(series.ledger().failures.drain(..).next().unwrap_or(first))
 }
 
 /// Writes the cause that a search has found for the failure which the schedule at `path` has just repeated.

@@ -1,0 +1,48 @@
+//! Runs `confirm` for the test commands that a wrapper such as `make` starts.
+
+use peerscope_run::wrapper::Wrapper;
+use peerscope_run::{Error, go, shell};
+
+use super::build::Setup;
+use crate::compare::Comparison;
+use crate::results::fix::Answer;
+use crate::saved::Saved;
+use crate::versions::Versions;
+
+/// Compares under each test command of a wrapper such as `make`, until the old version fails under one.
+pub fn compare(
+    setup: &Setup,
+    comparison: &Comparison,
+    mut versions: Versions,
+    given: Option<Saved>,
+) -> Result<Answer, Error> {
+    let mut wrapper = Wrapper::start(&setup.command, setup.observer)?;
+    let mut answer = Answer::default();
+    while let Some(call) = wrapper.next_call() {
+        let line = shell::line(&call.command);
+        let repeated = [setup.repeated.clone(), wrapper.replay_options(&call)].concat();
+        let setup = Setup { command: go::without_reports(&call.command, setup.observer), repeated, ..setup.clone() };
+        // All commands share one limit of time.
+        let comparison = Comparison { used: answer.took, ..comparison.within(&format!("call-{}", wrapper.calls)) };
+        answer = call.enter(|| {
+            versions.follow_working_directory()?;
+            super::compare(&setup, &comparison, &versions, given.clone())
+        })??;
+        if wrapper.calls > 1 {
+            answer.evidence.notes.push(format!("the new version has run only `{line}`"));
+        }
+        if answer.is_interrupted || answer.evidence.are_versions_equal {
+            return Ok(answer);
+        }
+        if !answer.evidence.known.is_empty() || !answer.failures.is_empty() {
+            answer.evidence.notes.push(format!("not checked: any test command after `{line}`"));
+            return Ok(answer);
+        }
+        wrapper.pass_on();
+    }
+    answer.is_interrupted = wrapper.is_interrupted();
+    if !answer.is_interrupted && !wrapper.finish(wrapper.calls > 0)? {
+        answer.evidence.notes.push(format!("not checked: the rest of `{}`, which has failed", wrapper.line));
+    }
+    Ok(answer)
+}

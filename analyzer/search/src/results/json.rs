@@ -1,0 +1,26 @@
+//! Writes results as JSON, for programs. Each command has its own keys, which `docs/reference/json-output.md` describes.
+
+mod fix;
+mod run;
+mod search;
+mod soak;
+
+use std::io::{self, Write};
+
+use super::{Results, text};
+use crate::report::write_json;
+
+const VERSION: u32 = 1;
+
+pub(super) fn write(results: Results<'_>, out: &mut dyn Write) -> io::Result<()> {
+    let mut all = match results {
+        Results::Test(tested) => run::of_tested(tested),
+        Results::Search(summary) => search::of(summary),
+        Results::Confirm(answer) => fix::of(answer),
+        // Its released form has neither a version nor the text.
+        Results::Soak(summary) => return soak::write(summary, out),
+    };
+    all["version"] = VERSION.into();
+    all["text"] = text::plain(results).into();
+    write_json(out, &all)
+}

@@ -1,0 +1,172 @@
+//! The whole loop of a search and its report, on a fake target where one run goes wrong.
+
+use std::time::Duration;
+
+use peerscope_run::captured::Tail;
+use peerscope_run::target::{Meeting, Target};
+use proptest::prelude::*;
+use proptest::sample::select;
+
+use super::Summary;
+use crate::campaign::Done;
+use crate::fake::{Fake, FakeTest, Mishap};
+use crate::results::run::RunResults;
+use crate::suite::{Options, Suite};
+
+/// Returns the exit status and the report of a search in the default mode.
+fn search(target: &Fake, time: Duration) -> (u8, String) {
+    search_as(target, time, false)
+}
+
+fn search_as(target: &Fake, time: Duration, is_lab: bool) -> (u8, String) {
+    let directory = tempfile::tempdir().unwrap();
+    let options = Options {
+        time,
+        workers: 1,
+        most_runs: u64::MAX,
+        has_plain_runs: true,
+        seed: 1,
+        pause: Duration::from_millis(100),
+        directory: directory.path().into(),
+        ..Options::default()
+    };
+    let mut summary = summarize(target, options);
+    summary.tests.iter_mut().for_each(|test| test.is_lab = is_lab);
+    assert!(summary.stopped.iter().all(|runs| runs.longest.folder.is_dir()), "a run that was cut off is kept");
+    let mut text = Vec::new();
+    crate::results::text::search::write(&summary, crate::report::Style::Plain, &mut text).unwrap();
+    (summary.exit().status(), String::from_utf8(text).unwrap())
+}
+
+pub fn summarize(target: &Fake, options: Options) -> Summary {
+    let suite = Suite::new(target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    let results = |done: Done| {
+        Ok((RunResults::new(done.outcome, Tail(String::new()), Default::default(), target.session())?, done.verdict))
+    };
+    Summary::of(&suite, target.session(), results).ok().unwrap()
+}
+
+fn passing(name: &'static str) -> FakeTest {
+    FakeTest::new(name, |_| None)
+}
+
+/// Healthy suites, which together get every kind of run.
+fn suite(shape: usize, writes: bool) -> Fake {
+    let mut tests = match shape {
+        0 => vec![FakeTest { choices: "", ..passing("TestA") }],
+        1 => vec![passing("TestA"), passing("TestB")],
+        2 => vec![passing("TestA/a"), passing("TestA/b")],
+        3 => vec![FakeTest { refusal: Some("it forks"), ..passing("TestA") }, passing("TestB")],
+        4 => vec![FakeTest { cost: Duration::from_millis(300), ..passing("TestA") }, passing("TestB")],
+        _ => ["TestA", "TestB", "TestC", "TestD", "TestE", "TestF", "TestG", "TestH", "TestI"]
+            .map(|name| FakeTest {
+                cost: Duration::from_millis(if name == "TestA" { 100 } else { 30 }),
+                ..passing(name)
+            })
+            .into(),
+    };
+    tests.iter_mut().for_each(|test| test.writes = writes);
+    let mut target = Fake::new(&tests);
+    target.meeting = Meeting::InOrder;
+    target
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: crate::test_support::campaign_size(400), ..crate::test_support::seeded() })]
+
+    #[test]
+    fn the_report_mentions_whatever_goes_wrong_in_any_run(
+        shape in 0..6_usize,
+        writes: bool,
+        number in prop_oneof![0..4_usize, 0..30_usize],
+        mishap in select(&[Mishap::Fails, Mishap::Hangs, Mishap::BreaksRuleAndHangs, Mishap::IsInterrupted][..]),
+    ) {
+        let mut target = suite(shape, writes);
+        target.mishap = Some((number, mishap));
+        let (status, text) = search(&target, Duration::from_secs(2));
+        let has_line = |starts: &[&str], name: &str| {
+            text.lines().any(|line| starts.iter().any(|start| line.starts_with(start)) && line.contains(name))
+        };
+        let Some(victim) = target.victim.get() else {
+            prop_assert_eq!(status, 0, "{}", text);
+            return Ok(());
+        };
+        let is_counted = status == 1 && has_line(&["  "], victim);
+        let is_listed = has_line(&["fails only", "failed beside", "not checked: whether", "unfinished"], victim);
+        let is_mentioned = match mishap {
+            Mishap::Fails => is_counted || is_listed,
+            Mishap::Hangs => has_line(&["set aside"], victim),
+            Mishap::BreaksRuleAndHangs => is_counted && text.contains("two-leaders-in-term") || is_listed,
+            Mishap::IsInterrupted => status == 130 && text.contains("then interrupted"),
+        };
+        prop_assert!(is_mentioned, "{}: {}", victim, text);
+    }
+}
+
+#[test]
+fn a_test_that_fails_only_until_it_has_written_a_file_does_not_pass() {
+    // The second run of the last suite is a survey.
+    for (shape, number) in [(0, 0), (1, 0), (2, 0), (3, 0), (5, 1)] {
+        let mut target = suite(shape, true);
+        target.mishap = Some((number, Mishap::Fails));
+        let (status, text) = search(&target, Duration::from_secs(2));
+        assert_eq!(status, 1, "{shape}: {text}");
+    }
+}
+
+#[test]
+fn only_a_neighbor_that_writes_files_can_excuse_a_first_run() {
+    for (writes, expected, line) in [(true, 0, "failed beside another test"), (false, 1, "flaky")] {
+        let slow = FakeTest { cost: Duration::from_millis(300), writes, ..passing("TestA") };
+        let mut target = Fake::new(&[slow, FakeTest { writes: true, ..passing("TestB") }]);
+        target.mishap = Some((1, Mishap::Fails));
+        let (status, text) = search(&target, Duration::from_secs(2));
+        assert!(status == expected && text.contains(line), "{text}");
+    }
+}
+
+#[test]
+fn a_safety_error_counts_although_its_run_never_ends() {
+    let mut target = suite(0, false);
+    target.mishap = Some((0, Mishap::BreaksRuleAndHangs));
+    let (status, text) = search(&target, Duration::from_secs(2));
+    assert!(status == 1 && text.contains("two-leaders-in-term"), "{text}");
+}
+
+#[test]
+fn a_run_that_still_hangs_at_the_end_is_no_pass() {
+    let mut target = Fake::new(&[FakeTest { refusal: Some("it forks"), ..passing("TestA") }]);
+    target.mishap = Some((15, Mishap::Hangs));
+    let (status, text) = search(&target, Duration::from_secs(12));
+    assert!(status == 2 && text.contains("unfinished: TestA: a run may hang"), "{text}");
+}
+
+#[test]
+fn failures_without_time_for_a_control_count() {
+    let broken = FakeTest::new("TestA", |_| Some(10));
+    let target = Fake::new(&[FakeTest { refusal: Some("it forks"), cost: Duration::from_secs(5), ..broken }]);
+    let (status, text) = search(&target, Duration::from_secs(12));
+    assert!(status == 1 && text.contains("2 of 2 runs failed"), "{text}");
+}
+
+#[test]
+fn a_failure_of_a_course_test_comes_before_one_that_needs_our_faults() {
+    let paused = FakeTest::new("TestA", |now| (now.paused.as_millis() >= 3).then_some(10));
+    let mut target = Fake::new(&[passing("TestC"), paused, FakeTest::new("TestB", |_| Some(20))]);
+    target.mishap = Some((0, Mishap::BreaksRuleAndHangs));
+    let (_, text) = search_as(&target, Duration::from_secs(30), true);
+    let first = r"This is bug 1\. It appears in failed runs of TestB";
+    let second = r"two-leaders.*This is bug 2\. It breaks a rule in TestC";
+    let third = r"TestA .*This is bug 3\. So far, it has happened only with faults";
+    assert!(regex::Regex::new(&format!("(?s){first}.*{second}.*{third}")).unwrap().is_match(&text), "{text}");
+    assert!(text.contains("Without added faults, 1 of 3 course tests failed: TestB in "), "{text}");
+}
+
+#[test]
+fn a_bug_has_its_line_and_its_message_once() {
+    let (_, text) = search(&Fake::new(&[FakeTest::new("TestA", |_| Some(10))]), Duration::from_secs(2));
+    let entry = text.split("\n\n").next().unwrap();
+    assert!(entry.starts_with("fails in every") && entry.lines().count() <= 30, "{text}");
+    assert_eq!(text.matches("test-failed at a_test.go:10").count(), 1, "{text}");
+}

@@ -1,0 +1,54 @@
+//! Writes results as text, for people.
+
+mod entry;
+pub mod fix;
+mod names;
+pub mod run;
+pub mod search;
+mod soak;
+
+use std::io::{self, Write};
+
+use super::Results;
+use crate::campaign::Done;
+use crate::report::Style;
+use crate::report::escape::quoted;
+
+pub(super) fn write(results: Results<'_>, style: Style, out: &mut dyn Write) -> io::Result<()> {
+    match results {
+        Results::Test(tested) => run::write_tested(tested, style, out),
+        Results::Search(summary) => search::write(summary, style, out),
+        Results::Soak(summary) => soak::write(summary, out),
+        Results::Confirm(answer) => fix::write(answer, false, style, out),
+    }
+}
+
+pub(super) fn write_short(results: Results<'_>, style: Style, out: &mut dyn Write) -> io::Result<()> {
+    match results {
+        Results::Search(summary) => search::write_short(summary, style, out),
+        Results::Confirm(answer) => fix::write(answer, true, style, out),
+        Results::Test(_) | Results::Soak(_) => write(results, style, out),
+    }
+}
+
+/// Writes the failures that our delays may have caused.
+pub fn write_excused(runs: &[Done], out: &mut dyn Write) -> io::Result<()> {
+    for Done { verdict, folder, .. } in runs {
+        verdict.provocation.write_excused(out, "", verdict.replay.as_ref())?;
+        writeln!(out, "  next: peerscope check {}", quoted(folder))?;
+    }
+    Ok(())
+}
+
+/// Returns the whole text without colors, for the formats that contain it.
+pub fn plain(results: Results<'_>) -> String {
+    written(|out| write(results, Style::Plain, out))
+}
+
+/// Returns what `write` writes.
+pub fn written(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> String {
+    let mut text = Vec::new();
+    // Writing to memory does not fail.
+    let _ = write(&mut text);
+    String::from_utf8_lossy(&text).into_owned()
+}

@@ -1,0 +1,111 @@
+//! Chooses which tests of a command a search runs.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use peerscope_run::Error;
+use peerscope_run::target::{Target, TestId};
+
+use super::{Request, Scenarios};
+use crate::judge::account::{Account, Weight};
+use crate::suite::focus::Focus;
+use crate::versions::Base;
+
+pub(super) struct Selection {
+    pub(super) tests: Vec<TestId>,
+    /// Whether quick tests also run in real time.
+    pub(super) has_plain_runs: bool,
+    /// Whether the command asks for our scenarios, if it tests a lab.
+    pub(super) asks_for_scenarios: bool,
+    /// What the selection leaves out, although the command would run it.
+    pub(super) gaps: Account,
+}
+
+impl Selection {
+    pub(super) fn of(request: &Request<'_>, target: &dyn Target, has_base: bool) -> Result<Selection, Error> {
+        let session = target.session();
+        let wants_only_scenarios = request.scenarios == Scenarios::Only;
+        let is_auto = request.scenarios == Scenarios::Auto;
+        // A shard does not see which of the course's tests pass, so it cannot tell which scenarios apply.
+        let wants_both = is_auto && request.shard.is_none();
+
+        let mut tests = target.tests()?;
+        let selects_all_go_tests = session.checker.packages.as_ref().is_some_and(|it| it.selects_all());
+        let is_unfiltered =
+            if session.is_go() { selects_all_go_tests } else { !leaves_out_scenarios(&request.command, &tests) };
+        if selects_all_go_tests || wants_only_scenarios {
+            tests.extend(target.scenarios());
+        }
+        let mut gaps = Account::default();
+        if is_auto && !wants_both && tests.iter().any(TestId::is_scenario) {
+            gaps.add(Weight::Lesser, "the scenarios, which `--shard` leaves out; add a job with `--scenarios only`");
+        }
+        if !wants_both {
+            tests.retain(|test| test.is_scenario() == wants_only_scenarios);
+        }
+
+        // A failure in real time is not repeatable, so it cannot be looked for in another revision either.
+        let has_plain_runs = request.runs.is_none() && !has_base && !wants_only_scenarios;
+        if let Some(doc_tests) = target.doc_tests().filter(|_| !wants_only_scenarios) {
+            // They run only in real time.
+            if has_plain_runs || tests.is_empty() {
+                tests.push(doc_tests);
+            } else {
+                gaps.add(Weight::Lesser, "doc tests; `cargo test --doc` runs them");
+            }
+        }
+        let asks_for_scenarios = wants_only_scenarios || wants_both && is_unfiltered;
+        Ok(Selection { tests, has_plain_runs, asks_for_scenarios, gaps })
+    }
+
+    pub(super) fn has_only_doc_tests(&self) -> bool {
+        matches!(&self.tests[..], [only] if only.is_doc_tests())
+    }
+
+    /// Keeps the tests that the change since `base` concerns, the closest first. Also returns how many it has removed.
+    pub(super) fn focus_on_change(&mut self, base: &Base, target: &dyn Target) -> (Focus, usize) {
+        let removed = remove_unconcerned(&mut self.tests, target, &base.changed_files());
+        let root = target.session().source_root().unwrap_or(Path::new("."));
+        let focus = Focus::new(&base.change(root));
+        self.tests.sort_by_key(|test| focus.of_name(test));
+        (focus, removed)
+    }
+}
+
+/// Whether a Cargo command has a filter that would not select the scenarios of a lab. `tests` are those that it selects.
+fn leaves_out_scenarios(command: &[OsString], tests: &[TestId]) -> bool {
+    // The name of Raft's scenario is the end of this one.
+    let scenario = "kvraft::tests::peerscope_scenario";
+    let is_filter = |word: &&str| tests.iter().any(|test| test.name.as_ref().is_some_and(|name| name.contains(word)));
+    let words = command.iter().skip(2).filter_map(|word| word.to_str());
+    let filters = Vec::from_iter(words.filter(is_filter));
+    !filters.is_empty() && !filters.iter().any(|filter| scenario.contains(filter))
+}
+
+/// Removes the tests that depend on none of the `changed` files, and returns their number.
+fn remove_unconcerned(tests: &mut Vec<TestId>, target: &dyn Target, changed: &[PathBuf]) -> usize {
+    let mut binaries = BTreeSet::from_iter(tests.iter().filter_map(|test| test.binary));
+    binaries.retain(|binary| !target.may_use(*binary, changed));
+    tests.extract_if(.., |test| test.binary.is_some_and(|it| binaries.contains(&it))).count()
+}
+
+/// Neighbors in a suite tend to take equally long, so the shards take turns.
+pub(super) fn part_of(tests: Vec<TestId>, shard: Option<(usize, usize)>) -> Vec<TestId> {
+    let (index, count) = shard.unwrap_or((1, 1));
+    tests.into_iter().skip(index - 1).step_by(count).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_leaves_out_the_scenarios_unless_it_matches_their_name() {
+        let tests = [TestId { binary: None, package: "raft".into(), name: Some("raft::tests::test_backup_2b".into()) }];
+        for (arguments, expected) in [("--release", false), ("-p raft", false), ("raft::tests", false), ("2b", true)] {
+            let command = Vec::from_iter(["cargo", "test"].into_iter().chain(arguments.split(' ')).map(OsString::from));
+            assert_eq!(leaves_out_scenarios(&command, &tests), expected, "{arguments}");
+        }
+    }
+}
