@@ -15,7 +15,8 @@ Key = tuple[str, int]
 
 UNSTABLE_TRAITS = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
 # These crates release only what their facade re-exports.
-FACADES = dict.fromkeys(["peerscope_trace", "peerscope_detect", "peerscope_report"], "peerscope_analyzer")
+INNER_CRATES = ["trace", "detect", "report", "explore", "run", "search"]
+FACADES = {f"peerscope_{name}": "peerscope_analyzer" for name in INNER_CRATES}
 
 
 def facade(crate: str) -> str:
@@ -25,6 +26,11 @@ def facade(crate: str) -> str:
 def is_internal(item: Json) -> bool:
     """Returns whether a method or field is public only for another of our crates."""
     return any('alias = "internal"' in str(attribute) for attribute in item["attrs"])
+
+
+def is_hidden(item: Json) -> bool:
+    """Returns whether an item is left out of the documentation."""
+    return any(re.search(r"doc\(.*\bhidden\b", str(attribute)) for attribute in item["attrs"])
 
 
 def tagged(value: Json) -> tuple[str, Json]:
@@ -51,9 +57,10 @@ def elide_lifetimes(line: str) -> str:
 class Api:
     """The public items of several crates, with every path that leads to each."""
 
-    def __init__(self, crates: dict[str, Json], preferred: set[str]) -> None:
+    def __init__(self, crates: dict[str, Json], preferred: set[str], skips_hidden: bool = False) -> None:
         """An item with several paths is named by one in `preferred`, so that a new re-export changes no line."""
         self.crates = crates
+        self.skips_hidden = skips_hidden
         self.definitions = {
             (entry["kind"], *entry["path"]): (name, int(number))
             for name, crate in crates.items()
@@ -93,7 +100,9 @@ class Api:
         for member, use, name in zip(members, uses, names):
             target = self.resolve((key[0], use["id"] if use else member["id"]))
             local = self.item(target) and self.item(target)["crate_id"] == 0
-            if use and use["is_glob"]:
+            if self.skips_hidden and is_hidden(member):
+                continue
+            elif use and use["is_glob"]:
                 if local:
                     own = {name for name, use in zip(names, uses) if not (use and use["is_glob"])}
                     self.visit_members(target, path, (*parents, key), shadowed | own)
@@ -138,7 +147,7 @@ class Printer:
         return [self.api.item((self.crate, number)) for number in numbers if number is not None]
 
     def item(self, path: str, item: Json, context: str = "") -> Iterator[str]:
-        if is_internal(item):
+        if is_internal(item) or self.api.skips_hidden and is_hidden(item):
             return
         kind, inner = tagged(item["inner"])
         params, where = self.generics(inner["generics"]) if isinstance(inner, dict) and "generics" in inner else ("", "")
