@@ -54,7 +54,7 @@ pub fn all_asleep(process: u32) -> Option<Vec<(String, String)>> {
 
 /// Whether the recorder has seen all threads parked after the last event of `trace`, or cannot see that.
 pub fn has_final_census(trace: &Path) -> bool {
-    let Ok((trace, _)) = peerscope_analyzer::read::read(&[trace.to_owned()]) else { return false };
+    let Ok((trace, _)) = peerscope_trace::read::read(&[trace.to_owned()]) else { return false };
     let last = trace.times().max().unwrap_or(0);
     let mut all = trace.sources().iter().filter_map(|source| source.header.census());
     all.all(|census| census.at_ns > last && census.running.is_none_or(|running| running == 0))

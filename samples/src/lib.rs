@@ -2,7 +2,7 @@
 //! "Go, Threads, and Raft".
 //!
 //! This crate is the `peerscope-samples` command and has no supported library interface. To record your own program, use
-//! [`peerscope`]; to check a trace, use [`peerscope_analyzer`].
+//! [`peerscope`]; to check a trace, use `peerscope_analyzer`.
 //!
 //! # Example: two leaders in one term
 //!

@@ -4,8 +4,8 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use peerscope_analyzer::read::read;
-use peerscope_analyzer::report::{self, Options, Style};
+use peerscope_report::report::{self, Options, Style};
+use peerscope_trace::read::read;
 
 const SAMPLE: &str = "raft-stale-votes";
 
