@@ -56,11 +56,44 @@ fn uses(folder: &str, but: &[&str], words: &[&str]) -> Vec<String> {
 }
 
 /// The sources of the analyzer's crates, from the lowest.
-const ANALYZER: [&str; 4] = ["analyzer/trace/src/", "analyzer/detect/src/", "analyzer/report/src/", "analyzer/src/"];
+const ANALYZER: [&str; 7] = [
+    "analyzer/trace/src/",
+    "analyzer/detect/src/",
+    "analyzer/report/src/",
+    "analyzer/explore/src/",
+    RUN,
+    SEARCH,
+    COMMAND,
+];
+const RUN: &str = "analyzer/run/";
+const SEARCH: &str = "analyzer/search/src/";
+const COMMAND: &str = "analyzer/src/";
+
+/// What the crate `run` embeds, and builds with the user's compiler.
+const EMBEDDED: [&str; 2] = ["analyzer/run/rust/scheduler/", "analyzer/run/rust/lab/runtime/"];
+
+/// Returns the module of a file of `run`, `search` or the command, starting with the name of its crate.
+fn module_of(file: &str) -> Option<String> {
+    let roots = [
+        ("analyzer/run/src/", "peerscope_run/"),
+        ("analyzer/run/go/driver/", "peerscope_run/go/"),
+        ("analyzer/run/rust/", "peerscope_run/rust/"),
+        (SEARCH, "peerscope_search/"),
+        ("analyzer/src/cli/", "peerscope_analyzer/cli/"),
+    ];
+    let (folder, module) = roots.into_iter().find(|(folder, _)| file.starts_with(folder))?;
+    let is_root = file.ends_with("/lib.rs");
+    if is_root || EMBEDDED.iter().any(|folder| file.starts_with(folder)) {
+        return None;
+    }
+    let path = file.replacen(folder, module, 1);
+    Some(path.trim_end_matches(".rs").trim_end_matches("/mod").replace('/', "::"))
+}
 
 /// As [`uses`], in all crates of the analyzer.
 fn analyzer_uses(but: &[&str], words: &[&str]) -> Vec<String> {
-    ANALYZER.iter().flat_map(|folder| uses(folder, but, words)).collect()
+    let but = [but, &EMBEDDED].concat();
+    ANALYZER.iter().flat_map(|folder| uses(folder, &but, words)).collect()
 }
 
 const NOWHERE: [String; 0] = [];
@@ -105,7 +138,11 @@ fn imported(text: &str, root: &str) -> BTreeSet<String> {
 
 #[test]
 fn top_level_modules_have_no_import_cycles() {
-    for library in libraries() {
+    // These two consist of what would be one module elsewhere. The next test checks their files.
+    let is_checked_by_file = |library: &&str| [RUN, SEARCH].contains(library);
+    // Its plans, schedules and generators are one subject.
+    let is_one_module = |library: &&str| *library == "analyzer/explore/src/";
+    for library in libraries().filter(|it| !is_checked_by_file(it) && !is_one_module(it)) {
         let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for (name, text) in sources() {
             let Some(path) = name.strip_prefix(library).filter(|path| !path.contains("tests")) else { continue };
@@ -125,26 +162,23 @@ fn top_level_modules_have_no_import_cycles() {
 /// A module and its own submodules may use each other.
 #[test]
 fn the_files_of_the_command_have_no_import_cycles() {
-    let module_of = |name: &str| Some(name.strip_prefix("analyzer/src/")?.strip_suffix(".rs")?.replace('/', "::"));
-    let files = sources().into_iter().filter_map(|(name, text)| Some((module_of(&name)?, text)));
-    let files = BTreeMap::from_iter(
-        files.filter(|(module, _)| ["cli::", "engine::", "runner::"].iter().any(|it| module.starts_with(it))),
-    );
+    let files = BTreeMap::from_iter(sources().into_iter().filter_map(|(name, text)| Some((module_of(&name)?, text))));
     let is_inside = |inner: &str, outer: &str| inner == outer || inner.starts_with(&format!("{outer}::"));
     let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (module, text) in &files {
         for path in text.lines().filter_map(|line| line.strip_prefix("use ")) {
-            let parent = module.rsplit_once("::").unwrap().0;
+            let (parent, root) = (module.rsplit_once("::").unwrap().0, module.split("::").next().unwrap());
             let path = path.replacen("super", parent, 1).replacen("self::", &format!("{module}::"), 1);
-            let (prefix, names) = path.trim_start_matches("crate::").split_once('{').unwrap_or((&path, ""));
+            let path = path.replacen("crate::", &format!("{root}::"), 1);
+            let (prefix, names) = path.split_once('{').unwrap_or((&path, ""));
             for name in names.split([',', '}']) {
-                let full = format!("{}{}", prefix.trim_start_matches("crate::").trim_end_matches(';'), name.trim());
+                let full = format!("{}{}", prefix.trim_end_matches(';'), name.trim());
                 let file = files.keys().rfind(|other| is_inside(&full, other));
                 imports.entry(module).or_default().extend(file.filter(|it| !is_inside(module, it)).map(String::as_str));
             }
         }
     }
-    assert!(imports["cli::soak::runs"].contains("runner::launcher"), "the imports were not understood");
+    assert!(imports["peerscope_search::soak"].contains("peerscope_run::launcher"), "the imports were not understood");
     while let Some((leaf, _)) = imports.iter().find(|(_, all)| all.iter().all(|it| !imports.contains_key(it))) {
         imports.remove(*leaf);
     }
@@ -152,11 +186,12 @@ fn the_files_of_the_command_have_no_import_cycles() {
 }
 
 #[test]
-fn the_engine_and_the_runner_parse_no_arguments_and_print_nothing() {
+fn the_search_and_its_runs_parse_no_arguments_and_print_nothing() {
     let banned = ["clap", "println!", "io::stdout", "io::stderr", "crate::cli"];
-    for folder in ["analyzer/search/src", "analyzer/run/src"] {
-        // That file only switches the console to escape sequences.
-        assert_eq!(uses(folder, &["analyzer/run/src/os/windows.rs"], &banned), NOWHERE);
+    for folder in [SEARCH, RUN] {
+        // The first only switches the console to escape sequences, and the second talks to Cargo.
+        let but = [&["analyzer/run/src/os/windows.rs", "analyzer/run/build.rs"][..], &EMBEDDED].concat();
+        assert_eq!(uses(folder, &but, &banned), NOWHERE);
     }
 }
 
@@ -164,6 +199,9 @@ fn the_engine_and_the_runner_parse_no_arguments_and_print_nothing() {
 fn no_source_folder_has_more_than_25_files() {
     let mut sizes: BTreeMap<String, usize> = BTreeMap::new();
     for (name, _) in sources().iter().filter(|(name, _)| libraries().any(|it| name.starts_with(it))) {
+        if EMBEDDED.iter().any(|folder| name.starts_with(folder)) {
+            continue;
+        }
         *sizes.entry(name.rsplit_once('/').unwrap().0.to_owned()).or_default() += 1;
     }
     assert!(sizes.values().max().is_some_and(|most| *most <= 25), "{sizes:#?}");
@@ -177,7 +215,15 @@ fn only_the_guard_of_tests_links_the_emitter() {
     let emitter: Vec<_> =
         built.lines().filter(|line| line.contains("peerscope ") || line.contains(":peerscope\"")).collect();
     assert_eq!(emitter, ["testing = [\"dep:peerscope\"]", "peerscope = { workspace = true, optional = true }"]);
-    for package in ["analyzer/trace", "analyzer/detect", "analyzer/report", "viewer"] {
+    for package in [
+        "analyzer/trace",
+        "analyzer/detect",
+        "analyzer/report",
+        "analyzer/explore",
+        "analyzer/run",
+        "analyzer/search",
+        "viewer",
+    ] {
         assert!(!of(package).lines().any(|line| line.split([' ', '.']).next() == Some("peerscope")), "{package}");
     }
     assert!(analyzer.contains("default = [\"cli\"]"), "the feature is opt-in");
@@ -202,9 +248,9 @@ fn only_the_reader_touches_trace_files() {
         "report/src/report/values/tests.rs",
         "report/src/rules/tests.rs",
         "report/src/settings.rs",
+        "run/",
+        "search/",
         "src/cli",
-        "src/engine",
-        "src/runner",
         "src/testing",
         "trace/src/read",
         "trace/src/testing",
@@ -417,6 +463,8 @@ fn the_viewer_reuses_the_build_of_the_analyzer() {
     };
     let (analyzer, viewer) = (units("peerscope-analyzer"), units("peerscope-viewer"));
     assert!(analyzer.len() > 20, "{analyzer:?}");
+    let demo = units("peerscope-samples");
+    assert!(!demo.iter().any(|unit| unit.starts_with("peerscope-analyzer ")), "the demo must not compile the search");
     let is_in_viewer = |unit: &str| viewer.iter().any(|other| other.split(' ').next() == unit.split(' ').next());
     assert!(is_in_viewer("peerscope-report"), "{viewer:?}");
     assert!(!is_in_viewer("peerscope-analyzer"), "the viewer must not compile the search");

@@ -1,4 +1,4 @@
-//! How the runner reports what it is doing.
+//! How a build or a run reports what it is doing.
 
 use std::io::Write;
 

@@ -25,7 +25,7 @@ static IS_LOGGED: AtomicBool = AtomicBool::new(false);
 static IS_SHOWN: AtomicBool = AtomicBool::new(false);
 static IS_HIDDEN: AtomicBool = AtomicBool::new(false);
 
-/// Shows on stderr what the runner does.
+/// Shows on stderr what builds and runs do.
 pub(crate) const STDERR: &dyn Observer = &Stderr;
 
 struct Stderr;

@@ -4,6 +4,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 const CRATES: [&str; 4] = ["analyzer/", "samples/", "trace-macros/", "viewer/"];
+/// The folders whose types may be written as JSON.
+const SERIALIZING: [&str; 7] = [
+    "analyzer/src",
+    "analyzer/trace/src",
+    "analyzer/detect/src",
+    "analyzer/report/src",
+    "analyzer/explore/src",
+    "analyzer/run",
+    "analyzer/search/src",
+];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace")
@@ -142,15 +152,15 @@ fn settings_features_and_header_keys_are_documented() {
 fn json_keys_are_documented() {
     // These write private files, in the cache or beside a run's trace.
     let private = [
-        "engine/bugs.rs",
-        "engine/saved.rs",
-        "comparison/progress.rs",
+        "search/src/bugs.rs",
+        "search/src/saved.rs",
+        "compare/progress.rs",
         "simulation/earlier.rs",
         "simulation/recipe.rs",
         "executions/files.rs",
     ];
     let source: String =
-        files(&["analyzer/src", "analyzer/trace/src", "analyzer/detect/src", "analyzer/report/src"], "rs")
+        files(&SERIALIZING, "rs")
             .iter()
             .filter(|file| !private.iter().any(|name| file.ends_with(name)))
             .map(read)
