@@ -3,6 +3,8 @@
 //! They do only if the old version fails often enough under the same search. Every counted run has a seed of its own, so
 //! the runs are treated as independent samples.
 
+use peerscope_report::fisher::{self, Group};
+
 /// A comparison counts if its result would be this unlikely with a change that does nothing. It is stricter than the
 /// usual 5%, because users try many wrong changes before the right one.
 const SIGNIFICANCE: f64 = 0.01;
@@ -29,7 +31,7 @@ impl Count {
 
     /// Whether `new`, in which no run failed, is evidence that the failures of `self` are gone.
     pub fn is_gone_in(self, new: Count) -> bool {
-        new.failed == 0 && new.runs >= MIN_RUNS && self.chance_of_none_in(new.runs) <= SIGNIFICANCE
+        new.failed == 0 && new.runs >= MIN_RUNS && self.chance_of_excess_over(new) <= SIGNIFICANCE
     }
 
     /// Whether the old version needs no more runs.
@@ -56,20 +58,11 @@ impl Count {
         Some(old.runs - self.runs + new_runs.saturating_sub(new.runs))
     }
 
-    /// The probability that all failures fall on the runs of `self`, and none on `others` further runs, if all runs are
-    /// equally likely to fail. This is Fisher's exact test, one-sided.
-    fn chance_of_none_in(self, others: u64) -> f64 {
-        (0..self.failed).map(|taken| (self.runs - taken) as f64 / (self.runs + others - taken) as f64).product()
-    }
-
     /// The probability that `self` has this many of all failures or more, if its runs and the `other` ones are equally
-    /// likely to fail. This is the same test for any counts.
+    /// likely to fail.
     pub fn chance_of_excess_over(self, other: Count) -> f64 {
-        let choose = |all: u64, some: u64| (0..some).map(|it| (all - it) as f64 / (it + 1) as f64).product::<f64>();
-        let failed = self.failed + other.failed;
-        let ways =
-            (self.failed..=failed.min(self.runs)).map(|own| choose(self.runs, own) * choose(other.runs, failed - own));
-        ways.sum::<f64>() / choose(self.runs + other.runs, failed)
+        let group = |count: Count| Group { hits: count.failed, runs: count.runs };
+        fisher::chance_of_excess(group(self), group(other))
     }
 
     /// How many runs of the new version are worth their time.
@@ -146,7 +139,8 @@ mod tests {
     #[test]
     fn the_figures_match_their_textbook_values() {
         // Fisher's lady tasting tea: 1 in 70.
-        assert!((Count { failed: 4, runs: 4 }.chance_of_none_in(4) - 1.0 / 70.0).abs() < 1e-12);
+        let chance = Count { failed: 4, runs: 4 }.chance_of_excess_over(Count { failed: 0, runs: 4 });
+        assert!((chance - 1.0 / 70.0).abs() < 1e-12);
         // The rule of three.
         assert!((highest_rate(300) - 3.0 / 300.0).abs() < 1e-4);
     }

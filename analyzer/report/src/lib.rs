@@ -9,6 +9,8 @@ pub mod diff;
 #[doc(hidden)]
 pub mod executions;
 #[doc(hidden)]
+pub mod fisher;
+#[doc(hidden)]
 pub mod forwards;
 #[doc(hidden)]
 pub mod html;

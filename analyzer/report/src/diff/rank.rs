@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::behaviors::{Behavior, Class, Corpus, Sample, Test};
 use super::{Comparison, Difference, Frequency, Options};
+use crate::fisher::{self, Group};
 
 /// The accepted probability that the exact test calls any behavior of two equivalent sets significant.
 const ALPHA: f64 = 0.01;
@@ -183,7 +184,9 @@ impl<'c> Sides<'c> {
         if contrast <= 0.0 {
             return None;
         }
-        let significant = fisher(hits.len(), n, other_hits, m) < self.alpha
+        let own_group = Group { hits: hits.len() as u64, runs: n as u64 };
+        let other_group = Group { hits: other_hits as u64, runs: m as u64 };
+        let significant = fisher::chance_of_excess(own_group, other_group) < self.alpha
             || match behavior.class {
                 Class::Failure => other.is_empty(),
                 Class::Action if self.is_repeatable => contrast >= 1.0,
@@ -232,27 +235,5 @@ impl<'c> Sides<'c> {
         let rate = other.iter().map(|it| f64::from(it.count) / self.lengths[&it.run]).fold(0.0, f64::max);
         let exceeds = |it: &&Sample| f64::from(it.count) > factor * count.max(rate * self.lengths[&it.run]) + margin;
         own.iter().filter(exceeds).copied().collect()
-    }
-}
-
-/// Fisher's exact test, one-sided: the probability that at least `a` of `a + b` hits fall on `n` of `n + m` runs.
-fn fisher(a: usize, n: usize, b: usize, m: usize) -> f64 {
-    let ln_choose = |n: usize, k: usize| (0..k).map(|i| ((n - i) as f64 / (i + 1) as f64).ln()).sum::<f64>();
-    let mut term = (ln_choose(n, a) + ln_choose(m, b) - ln_choose(n + m, a + b)).exp();
-    let mut sum = term;
-    for step in 0..b.min(n - a) {
-        term *= ((n - a - step) * (b - step)) as f64 / ((a + step + 1) * (m - b + step + 1)) as f64;
-        sum += term;
-    }
-    sum
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn fisher_matches_the_tea_tasting_experiment() {
-        for (hits, ways) in [(4, 1.0), (3, 17.0), (2, 53.0), (0, 70.0)] {
-            assert!((super::fisher(hits, 4, 4 - hits, 4) - ways / 70.0).abs() < 1e-12, "{hits}");
-        }
     }
 }
