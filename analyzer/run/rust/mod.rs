@@ -5,4 +5,5 @@
 
 pub mod cargo;
 pub mod lab;
+pub(crate) mod libtest;
 pub(crate) mod probes;

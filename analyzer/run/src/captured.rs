@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
-use serde::Deserialize;
+use peerscope_import::go::test_output::{Line as GoLine, Record};
 
 use crate::report::escape::{Escaped, clip};
 
@@ -24,19 +24,12 @@ pub(super) struct Line {
 impl Line {
     /// Returns `None` for an event of `go test -json` that has no text.
     pub(super) fn decode(line: &str) -> Option<Line> {
-        #[derive(Deserialize)]
-        #[serde(rename_all = "PascalCase")]
-        struct Event {
-            #[serde(rename = "Action")]
-            _action: String,
-            #[serde(default)]
-            package: String,
-            output: Option<String>,
-        }
-        match line.starts_with('{').then(|| serde_json::from_str(line).ok()).flatten() {
-            Some(Event { package, output, .. }) => Some(Line { package, text: output?.trim_end_matches('\n').into() }),
-            None => Some(Line { package: String::new(), text: line.into() }),
-        }
+        let record = if line.starts_with('{') { Record::parse(line) } else { None };
+        let Some(record) = record.filter(Record::is_well_typed) else {
+            return Some(Line { package: String::new(), text: line.into() });
+        };
+        let text = record.output()?.trim_end_matches('\n');
+        Some(Line { package: record.text("Package").into(), text: text.into() })
     }
 }
 
@@ -70,7 +63,7 @@ impl Tail {
 
     /// Reads the message of a Go crash or time-out with its first stack; the dump of all other goroutines would bury it.
     pub fn of_crash(directory: &Path) -> Option<Tail> {
-        let is_start = |line: &str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
+        let is_start = |line: &str| GoLine::parse(line) == GoLine::Crash;
         let lines = lines(directory).map(|line| line.text).skip_while(|line| !is_start(line));
         let text = Vec::from_iter(lines.take(30)).join("\n");
         let paragraphs: String = text.split_inclusive("\n\n").take(2).collect();

@@ -6,8 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::path::Path;
 
+use peerscope_import::go::test_output::{self, Line as GoLine, Outcome as GoOutcome, PackageResult};
+
 use super::captured::{self, Line, MAX_LINES};
 use crate::report::verdicts::Verdict;
+use crate::rust::libtest::{self, TestLine, Totals};
 
 /// One execution of a Go test binary.
 #[derive(Debug, Default, PartialEq)]
@@ -48,12 +51,19 @@ pub(super) struct Transcript {
 /// Returns the Go tests that the output in `directory` reports as failed, or as running at its timeout.
 pub fn failed_tests(directory: &Path) -> Vec<String> {
     let mut has_timed_out = false;
-    let name = |line: Line| {
-        has_timed_out |= line.text == "\trunning tests:";
-        let start = if has_timed_out { "\t\t" } else { "--- FAIL: " };
-        Some(line.text.strip_prefix(start)?.split_once(" (")?.0.split('/').next()?.to_owned())
-    };
-    captured::lines(directory).filter_map(name).collect()
+    let mut failed = Vec::new();
+    for line in captured::lines(directory) {
+        let parsed = GoLine::parse(&line.text);
+        has_timed_out |= parsed == GoLine::RunningTests;
+        let name = match parsed {
+            _ if has_timed_out => test_output::running_test(&line.text),
+            GoLine::Test(GoOutcome::Failed, name) => name,
+            _ => None,
+        };
+        let top_level = name.and_then(|name| name.split('/').next());
+        failed.extend(top_level.map(str::to_owned));
+    }
+    failed
 }
 
 impl Transcript {
@@ -106,45 +116,53 @@ impl Transcript {
         if let Some((_, cause)) = line.strip_prefix("peerscope: cannot record to ").and_then(|it| it.split_once(": ")) {
             self.recorder_error.get_or_insert_with(|| cause.to_owned());
         }
-        self.has_unmatched_filter |= line.contains("no tests to run");
-        let result = ["--- PASS: ", "--- SKIP: ", "--- FAIL: "].iter().find_map(|start| line.strip_prefix(start));
-        if let Some((name, _)) = result.and_then(|rest| rest.split_once(" (")) {
-            let run = self.open.entry(package).or_default();
-            run.is_verbose |= !line.starts_with("--- FAIL");
-            // Examples and fuzz seeds are recorded, but not as tests.
-            let is_test = name.starts_with("Test") && !name.contains('/') && !run.unselected.contains(name);
-            run.tests.extend(is_test.then(|| name.to_owned()));
-        } else if let Some(name) = line.strip_prefix("peerscope: not in this run: ") {
+        self.has_unmatched_filter |= test_output::mentions_unmatched_filter(line);
+        if let Some(name) = line.strip_prefix("peerscope: not in this run: ") {
             self.open.entry(package).or_default().unselected.insert(name.to_owned());
-        } else if line.starts_with("panic: ") || line.starts_with("fatal error: ") {
-            self.open.entry(package).or_default().is_aborted = true;
-        } else if line == "testing: warning: no tests to run" {
-            let run = self.open.entry(package).or_default();
-            (run.is_verbose, run.is_empty) = (true, true);
-        } else if let Some(rest) = line.strip_prefix("ok  \t").or_else(|| line.strip_prefix("FAIL\t")) {
-            let mut run = self.open.remove(&package).unwrap_or_default();
-            if rest.ends_with("[build failed]") || rest.ends_with("[setup failed]") {
-                self.has_build_failure = true;
-            } else if let Some((path, details)) = rest.split_once('\t').filter(|_| !rest.contains("[no tests to run]"))
-            {
-                run.is_aborted = line.starts_with("FAIL") && (run.is_aborted || run.tests.is_empty());
-                self.packages.push(PackageRun { path: path.into(), is_cached: details.starts_with("(cached)"), ..run });
+            return;
+        }
+        match GoLine::parse(line) {
+            GoLine::Test(outcome, Some(name)) => {
+                let run = self.open.entry(package).or_default();
+                run.is_verbose |= outcome != GoOutcome::Failed;
+                // Examples and fuzz seeds are recorded, but not as tests.
+                let is_test = name.starts_with("Test") && !name.contains('/') && !run.unselected.contains(name);
+                run.tests.extend(is_test.then(|| name.to_owned()));
             }
+            GoLine::Crash => self.open.entry(package).or_default().is_aborted = true,
+            GoLine::NoTestsToRun => {
+                let run = self.open.entry(package).or_default();
+                run.is_verbose = true;
+                run.is_empty = true;
+            }
+            GoLine::Package(result) => self.end_package(&package, result),
+            _ => {}
+        }
+    }
+
+    fn end_package(&mut self, package: &str, result: PackageResult<'_>) {
+        let mut run = self.open.remove(package).unwrap_or_default();
+        if result.is_build_failure() {
+            self.has_build_failure = true;
+        } else if let Some(path) = result.path_if_tested() {
+            // A binary that fails without the result of any test has exited early.
+            run.is_aborted = result.has_failed && (run.is_aborted || run.tests.is_empty());
+            self.packages.push(PackageRun { path: path.into(), is_cached: result.is_cached(), ..run });
         }
     }
 
     fn add_rust_output(&mut self, line: &str) {
-        if let Some(counts) = line.strip_prefix("test result: ") {
-            self.has_run_rust_tests |= !counts.starts_with("ok. 0 passed;");
-            self.has_unmatched_filter |= !counts.contains("; 0 filtered out");
+        if let Some(totals) = Totals::parse(line) {
+            self.has_run_rust_tests |= totals.has_run_tests();
+            self.has_unmatched_filter |= totals.has_filtered_out_tests();
         }
-        let Some((name, result)) = line.strip_prefix("test ").and_then(|rest| rest.split_once(" ... ")) else { return };
-        let verdict = match result {
-            "ok" => Verdict::Passed,
-            "FAILED" => Verdict::Failed,
-            _ => return,
+        let Some(test) = TestLine::parse(line) else { return };
+        let verdict = match libtest::Outcome::parse(test.rest) {
+            Some(libtest::Outcome::Passed) => Verdict::Passed,
+            Some(libtest::Outcome::Failed) => Verdict::Failed,
+            None => return,
         };
-        self.rust_tests.insert(name.trim_end_matches(" - should panic").to_owned(), verdict);
+        self.rust_tests.insert(test.name.to_owned(), verdict);
     }
 }
 

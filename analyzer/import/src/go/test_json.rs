@@ -5,10 +5,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::Reports;
 use super::assertions::{self, Assertions};
+use super::test_output::{self, Line, Record};
 use crate::format::{Format, Parser};
 use crate::output::Output;
 use crate::print::PrintLog;
@@ -24,11 +25,8 @@ pub(crate) const TEST_JSON: Format = Format {
     },
 };
 
-fn record(line: &str) -> Option<Value> {
-    let record: Value = serde_json::from_str(line).ok()?;
-    let has_subject =
-        ["Package", "ImportPath", "Test", "Output", "Elapsed"].iter().any(|key| record.get(key).is_some());
-    (record["Action"].is_string() && has_subject).then_some(record)
+fn record(line: &str) -> Option<Record> {
+    Record::parse(line).filter(Record::has_subject)
 }
 
 struct TestJson {
@@ -70,13 +68,13 @@ impl Parser for TestJson {
         let Some(record) = record(bare) else {
             if bare.starts_with('{') {
                 return out.skip("not a complete `go test -json` record");
-            } else if bare.starts_with("FAIL") && bare.ends_with(" failed]") {
+            } else if test_output::resembles_build_failure(bare) {
                 out.event(json!({"kind": "test.end", "verdict": "fail", "why": bare}));
             }
             self.log.test = None;
             return self.log.line(line, out);
         };
-        let text = |key| record[key].as_str().unwrap_or_default();
+        let text = |key: &str| record.text(key);
         if let Some((nanos, _)) = time::parse(text("Time")) {
             out.set_time(nanos);
         }
@@ -159,7 +157,9 @@ impl Package {
             test.is_message_final = self.is_error || assertions::reads_as_failure(message);
             test.message = Some((src.into(), message.into()));
         }
-        if !["=== ", "--- PASS", "--- SKIP", "--- FAIL"].iter().any(|start| line.trim_start().starts_with(start)) {
+        // Other records say the same as these lines.
+        let is_repeated = matches!(Line::parse(line.trim_start()), Line::Progress | Line::Test(..));
+        if !is_repeated {
             log.line(line, out);
         }
     }

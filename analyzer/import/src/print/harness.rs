@@ -1,4 +1,7 @@
 //! Finds the boundaries and verdicts of tests in the output of `go test`.
+//!
+//! A pasted log may have lost its tabs, and has the lines of gotestsum and of a lab's tester too. So this goes by words,
+//! whereas `go::test_output` reads exactly what Go prints.
 
 use std::collections::{HashMap, HashSet};
 

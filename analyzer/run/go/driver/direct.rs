@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use peerscope_import::go::test_output::Line as GoLine;
+
 use super::packages::Packages;
 use super::{flags, narrow};
 use crate::captured::{self, Tail};
@@ -49,7 +51,10 @@ impl Direct {
         let files = fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path());
         let calls = files.filter(|file| file.is_dir());
         let mut calls = calls.map(|call| Direct::of_call(&call)).collect::<Option<Vec<_>>>()?;
-        let name = |line: captured::Line| Some(line.text.strip_prefix("ok  \t")?.split('\t').next()?.to_owned());
+        let name = |line: captured::Line| match GoLine::parse(&line.text) {
+            GoLine::Package(result) if !result.has_failed => result.path().map(str::to_owned),
+            _ => None,
+        };
         let mut all = Vec::new();
         for package in captured::lines(folder).filter_map(name) {
             let directory = packages.find(&package).and_then(|it| it.dir.canonicalize().ok());
@@ -133,7 +138,7 @@ impl Direct {
     /// Adds the package's result to the `output` in `folder`, and returns the exit status of `go test`.
     pub fn finish(&self, status: i32, folder: &Path, mut output: &File) -> io::Result<i32> {
         let (package, tail) = (&self.package, Tail::read(folder).0);
-        let is_empty = tail.lines().any(|line| line == "testing: warning: no tests to run");
+        let is_empty = tail.lines().any(|line| GoLine::parse(line) == GoLine::NoTestsToRun);
         match status {
             0 => writeln!(output, "\nok  \t{package}\t(simulated){}", if is_empty { " [no tests to run]" } else { "" }),
             _ => writeln!(output, "\nexit status {status}\nFAIL\t{package}\t(simulated)"),

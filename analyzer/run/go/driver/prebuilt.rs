@@ -3,6 +3,8 @@
 use std::ffi::OsString;
 use std::process::Command;
 
+use peerscope_import::go::test_output::Line as GoLine;
+
 use super::direct::{self, Direct};
 use super::packages::Packages;
 use super::{Overlay, flags, program_name};
@@ -43,14 +45,17 @@ impl Prebuilt {
 
     /// Returns how many packages Go has dealt with so far.
     pub fn progress(&self) -> usize {
-        let is_result = |text: &str| ["ok  \t", "?   \t", "FAIL\t"].iter().any(|start| text.starts_with(start));
+        let is_result = |text: &str| matches!(GoLine::parse(text), GoLine::Package(_) | GoLine::NoTestFiles);
         captured::lines(self.directory.path()).filter(|line| is_result(&line.text)).count()
     }
 
     /// Returns the packages that did not compile, each with the first error of the compiler about it.
     pub fn broken(&self) -> Vec<(String, String)> {
         let lines = Vec::from_iter(captured::lines(self.directory.path()).map(|line| line.text));
-        let packages = lines.iter().filter_map(|line| line.strip_prefix("FAIL\t")?.split_whitespace().next());
+        let packages = lines.iter().filter_map(|line| match GoLine::parse(line) {
+            GoLine::Package(result) if result.has_failed => result.path(),
+            _ => None,
+        });
         let describe = |package: &str| {
             // If it has no heading, one of its imports is broken.
             let heading = lines.iter().position(|line| line.split(' ').take(2).eq(["#", package])).unwrap_or(0);

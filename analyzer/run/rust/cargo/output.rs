@@ -7,10 +7,11 @@ use std::path::Path;
 
 use peerscope_import::strip_escapes;
 
-use self::results::{Results, is_from_harness, split_report};
+use self::results::Results;
 use crate::captured;
 use crate::facts::trace::panics;
 use crate::report::escape::clip;
+use crate::rust::libtest::{self, TestLine, Totals};
 
 /// A loop can panic millions of times, and an assertion can print a huge value.
 const MAX_PANICS: usize = 100;
@@ -90,11 +91,11 @@ impl Output {
                 output.last_panics.extend(own.map(|panic| (test.to_owned(), panic)));
             }
             // The harness has begun a line with the test's name.
-            let line = split_report(&line).map_or(&*line, |(_, rest)| rest);
+            let line = TestLine::parse(&line).map_or(&*line, |test| test.rest);
             if let Some((thread, src, start)) = peerscope_import::parse_panic(line) {
                 let is_message = |line: &String| {
                     let is_note = ["note: ", "stack backtrace:"].iter().any(|it| line.starts_with(it));
-                    !line.is_empty() && !is_note && !is_from_harness(line)
+                    !line.is_empty() && !is_note && !libtest::is_about_test(line)
                 };
                 let rest = std::iter::from_fn(|| lines.next_if(is_message)).take(MAX_MESSAGE_LINES);
                 let message = Vec::from_iter([start.to_owned()].into_iter().chain(rest)).join("\n");
@@ -124,17 +125,20 @@ impl Output {
                 output.skipped.extend(rest.split('`').next().map(String::from));
             } else if let Some(why) = line.strip_prefix("peerscope: ").filter(|why| why.contains("the scheduler")) {
                 output.scheduler_error.get_or_insert(why.into());
-            } else if ["Error: ", "note: test did not panic", "note: panic did not", "fatal runtime error"]
-                .iter()
-                .any(|start| line.starts_with(start))
-            {
+            } else if is_error(line) {
                 let error = clip(line.trim_start_matches("note: "), MAX_MESSAGE).to_string();
                 output.results.add_error(output.error.insert(error));
             }
-            output.is_ignored |= line.starts_with("test result: ok. 0 passed; 0 failed; 1 ignored");
+            output.is_ignored |= Totals::parse(line).is_some_and(|totals| totals.is_one_ignored_test());
         }
         output
     }
+}
+
+/// Whether `line` gives a reason for a failure that is not a panic.
+fn is_error(line: &str) -> bool {
+    let is_returned = line.starts_with("Error: ");
+    is_returned || libtest::is_missing_panic(line) || line.starts_with("fatal runtime error")
 }
 
 #[cfg(test)]

@@ -1,18 +1,8 @@
-//! Reads the results that Rust's test harness prints for several tests in one process.
+//! Collects the results that Rust's test harness prints for several tests in one process.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The test's name and the rest of a line in which the harness reports a test.
-pub(super) fn split_report(line: &str) -> Option<(&str, &str)> {
-    let (name, rest) = line.strip_prefix("test ")?.split_once(" ... ")?;
-    Some((name.trim_end_matches(" - should panic"), rest))
-}
-
-/// Whether the harness has printed this line about a test.
-pub(super) fn is_from_harness(line: &str) -> bool {
-    let is_warning = line.starts_with("test ") && line.contains(" has been running for ");
-    line == "ok" || line.starts_with("FAILED") || is_warning || split_report(line).is_some()
-}
+use crate::rust::libtest::{self, Outcome, TestLine, Totals};
 
 #[derive(Default)]
 pub(in crate::rust::cargo) struct Results {
@@ -36,29 +26,33 @@ impl Results {
     /// `has_panicked` says whether the thread of a test has panicked so far. Returns the test that this line reports,
     /// if it has failed or has panicked as it should.
     pub(super) fn add_line(&mut self, line: &str, has_panicked: impl Fn(&str) -> bool) -> Option<&str> {
-        // A test can leave an unfinished line before the harness's.
-        let report = line.match_indices("test ").find_map(|(at, _)| split_report(&line[at..]));
-        let section = line.strip_prefix("---- ").and_then(|rest| rest.strip_suffix(" stdout ----"));
-        if let Some(name) = report.map(|(name, _)| name).or(section) {
-            (self.current, self.should_panic) = (name.into(), line.contains(" - should panic ... "));
+        let report = TestLine::find(line);
+        if let Some(name) = report.map(|it| it.name).or(libtest::section_of(line)) {
+            self.current = name.into();
+            self.should_panic = libtest::should_panic(line);
         }
-        let result = report.map_or(line, |(_, rest)| rest);
-        match result {
-            "ok" => _ = self.reported.insert(self.current.clone(), false),
-            "FAILED" => {
+        let rest = report.map_or(line, |it| it.rest);
+        let outcome = Outcome::parse(rest);
+        match outcome {
+            Some(Outcome::Passed) => _ = self.reported.insert(self.current.clone(), false),
+            Some(Outcome::Failed) => {
                 self.reported.insert(self.current.clone(), true);
                 if !self.should_panic && !has_panicked(&self.current) {
                     self.errors.extend(self.pending_errors.pop_front().map(|error| (self.current.clone(), error)));
                 }
             }
-            "failures:" => (self.is_in_summary, self.listed) = (true, BTreeSet::new()),
-            _ if self.is_in_summary && !self.is_complete => {
-                self.listed.extend(line.strip_prefix("    ").map(Into::into))
+            None if rest == libtest::FAILURES => {
+                self.is_in_summary = true;
+                self.listed.clear();
             }
-            _ => {}
+            None if self.is_in_summary && !self.is_complete => {
+                self.listed.extend(libtest::listed_test(line).map(str::to_owned));
+            }
+            None => {}
         }
-        self.is_complete |= line.starts_with("test result: ");
-        (result == if self.should_panic { "ok" } else { "FAILED" }).then_some(&self.current)
+        self.is_complete |= Totals::parse(line).is_some();
+        let after_panic = if self.should_panic { Outcome::Passed } else { Outcome::Failed };
+        (outcome == Some(after_panic)).then_some(self.current.as_str())
     }
 
     /// Adds a reason for a failure, from the latest line.
