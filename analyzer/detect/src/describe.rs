@@ -1,15 +1,24 @@
 //! Formats peers, tasks, locks and waits as English phrases, such as "task 3 of peer 0 waits for lock `state`".
 //!
 //! All detectors and reports use these helpers, so that an object has the same name in every message.
+//!
+//! These are the words of findings, in which code is between backticks and nothing is escaped yet. The phrase for any
+//! one event, ready for display, comes from `words` in the report crate.
 
 pub mod constants;
 pub(crate) mod raft;
 
+use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Body;
 
 use crate::facts::{Facts, Socket, Wait, WaitOn};
 use crate::model::{EventId, LockId, PeerId, PeerScope, RpcId, TaskId, Trace};
 use crate::text::enumerate;
+
+/// ` in term 2`, to end a phrase; empty if the term is not recorded.
+pub fn in_term(term: Option<Term>) -> String {
+    term.map_or_else(String::new, |term| format!(" in term {term}"))
+}
 
 /// Formats the objects of a trace as phrases. The documentation of each method shows an example.
 #[derive(Clone, Copy)]

@@ -1,9 +1,12 @@
 //! Formats Raft events and log entries as English phrases for bug reports, such as "peer 0 becomes follower in term 2".
+//!
+//! A witness is read without the events around it, so it names its subject and says more than the event's own phrase:
+//! "votes for itself", "commits up to index 8 in term 2".
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
 
-use super::Words;
+use super::{Words, in_term};
 use crate::facts::{Entry, Facts, Mark, Voted};
 use crate::model::{EventId, PeerId, Trace};
 
@@ -12,7 +15,7 @@ pub(crate) fn change_text(trace: &Trace, event: EventId) -> String {
     let words = Words(trace);
     let view = trace.event(event);
     let who = words.actor(event);
-    let term = view.term().map_or_else(String::new, |term| format!(" in term {term}"));
+    let term = in_term(view.term());
     match view.body() {
         Body::Role(body) => format!("{who} becomes {}{term}", body.role.unwrap_or("an unknown role")),
         Body::Vote(_) if Voted::of(view) == Voted::Nobody => format!("{who} has no vote{term}"),
@@ -32,7 +35,7 @@ pub(crate) fn change_text(trace: &Trace, event: EventId) -> String {
 /// `peer 1 commits up to index 8 in term 2`.
 pub(crate) fn committing(facts: &Facts<'_>, peer: PeerId, at: Mark) -> String {
     let trace = facts.trace();
-    let term = trace.event(at.event).term().map_or_else(String::new, |term| format!(" in term {term}"));
+    let term = in_term(trace.event(at.event).term());
     format!("{} commits up to index {}{term}", Words(trace).peer(peer), at.index)
 }
 

@@ -58,7 +58,7 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
         _ => format!("records `{}`", event.kind_name()),
     };
     let mut text = format!("{} {action}", Words(facts.trace()).actor(event.id()));
-    text.extend(event.term().map(|term| format!(" in term {term}")));
+    text.push_str(&crate::describe::in_term(event.term()));
     let mut fields = message_fields(event);
     fields.retain(|(name, _)| !matches!(*name, "rpc" | "method" | "model" | "via"));
     // The time limit of a call is no part of its request.

@@ -1,5 +1,8 @@
 //! The output of `peerscope log`: the events of a trace as text, either one per line or in one column per peer. Events
 //! can be filtered, and a growing trace can be printed in parts.
+//!
+//! It shows an event as it was recorded, by its kind and fields, so that a reader sees what a filter or a rule can name.
+//! `words` has the same event in English.
 
 pub(crate) mod fields;
 mod json;
@@ -209,7 +212,7 @@ fn describe_with_arguments(event: Event<'_>) -> String {
         if text.len() > 4 * MAX_TEXT {
             break;
         }
-        if ['}', ':'].iter().any(|end| msg.contains(&format!("{{{name}{end}"))) {
+        if template::shows(msg, name) {
             continue;
         }
         let separator = if text.is_empty() { "" } else { " " };

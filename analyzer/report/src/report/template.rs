@@ -1,5 +1,5 @@
 //! Formats a recorded log message, such as a `DPrintf` line. The traced program stores only the template and its named
-//! values, and leaves the formatting to this module.
+//! values, and leaves the formatting to this module. The words are the program's own.
 //!
 //! The syntax is that of Rust's `format!` with named arguments: `{name}`, `{name:?}`, `{name:>5}`, `{name:#06x}`, `{{`.
 //! A placeholder that is malformed or has no value is printed as written. A log message is evidence, so a partial one
@@ -39,6 +39,11 @@ pub fn render(msg: &str, args: Option<MapRef<'_>>) -> String {
     }
     text.push_str(rest);
     text
+}
+
+/// Whether the template `msg` has a placeholder for the value with this `name`.
+pub(crate) fn shows(msg: &str, name: &str) -> bool {
+    ['}', ':'].iter().any(|end| msg.contains(&format!("{{{name}{end}")))
 }
 
 #[derive(Clone, Copy, PartialEq)]

@@ -1,13 +1,17 @@
 //! Describes one trace event as a short English phrase, such as "votes for peer 1 in term 2".
+//!
+//! The viewer, filters, stories and the comparison of two runs all use this phrase. It has no subject, and is escaped.
 
 use super::names::{self, MAX_TEXT, enumerate, lock_of, name, named_peer, named_task, safe};
 use super::objects::object_text;
 use super::operations::operation_text;
+use crate::describe::in_term;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, PeerId};
 use crate::report::duration;
 use crate::report::escape::without_colors;
 use crate::report::log::describe;
+use crate::report::template;
 use peerscope_format::value::{Id, Ids, ValueRef};
 use peerscope_format::vocabulary::Body;
 
@@ -31,7 +35,7 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
 /// Appends the fields that the program has named itself to the `text` of `event`, unless that shows them already.
 pub fn with_own_fields(text: String, event: Event<'_>) -> String {
     let is_imported = event.trace().source(event.source()).is_imported();
-    let template = match event.body() {
+    let msg = match event.body() {
         _ if event.kind().is_none() => return text,
         Body::Fault(_) => return text,
         // Its text has the program's fields already, and the others are the importer's.
@@ -39,25 +43,21 @@ pub fn with_own_fields(text: String, event: Event<'_>) -> String {
         Body::Log(line) => line.msg.unwrap_or_default(),
         _ => "",
     };
-    let is_in_template = |name: &str| ['}', ':'].iter().any(|end| template.contains(&format!("{{{name}{end}")));
+    let is_in_template = |name: &str| template::shows(msg, name);
     let fields = super::field::all(event, false).into_iter().filter(|(name, _)| !is_in_template(name));
     let fields = fields.map(|(name, value)| without_colors(format!("{name}={value}")));
     let fields = Vec::from_iter(fields.filter(|field| !text.contains(field)));
     if fields.is_empty() { text } else { format!("{text} ({})", safe(&fields.join(" "), MAX_TEXT)) }
 }
 
-fn in_term(event: Event<'_>) -> String {
-    event.term().map_or_else(String::new, |term| format!(" in term {term}"))
-}
-
 fn raft_text(event: Event<'_>, body: &Body<'_>) -> Option<String> {
     Some(match *body {
-        Body::Role(body) => format!("becomes {}{}", name(body.role?), in_term(event)),
+        Body::Role(body) => format!("becomes {}{}", name(body.role?), in_term(event.term())),
         Body::TermChange(_) => format!("moves to term {}", event.term()?),
         Body::Vote(body) if body.candidate.is_none() && !event.restored() => {
-            format!("clears its vote{}", in_term(event))
+            format!("clears its vote{}", in_term(event.term()))
         }
-        Body::Vote(body) => format!("votes for {}{}", named_peer(event, body.candidate), in_term(event)),
+        Body::Vote(body) => format!("votes for {}{}", named_peer(event, body.candidate), in_term(event.term())),
         Body::LogAppend(body) => match (body.first, body.entries.map(|entries| entries.len() as u64)) {
             (_, Some(0)) => "appends no entries".into(),
             (Some(first), Some(1) | None) => format!("appends entry {first}"),
@@ -112,13 +112,13 @@ fn message_text(facts: &Facts<'_>, event: Event<'_>, body: &Body<'_>) -> Option<
     };
     let caller = |own| peer(rpc().and_then(|rpc| rpc.caller), own);
     let callee = |own| peer(rpc().and_then(|rpc| rpc.callee), own);
-    let in_term = |term: Option<_>| term.map_or_else(String::new, |term| format!(", term {term}"));
+    let with_term = |term: Option<_>| term.map_or_else(String::new, |term| format!(", term {term}"));
     Some(match *body {
         Body::RpcSend(body) => {
-            format!("sends a request to {}: {}{}", callee(body.to), method(body.method), in_term(body.msg_term))
+            format!("sends a request to {}: {}{}", callee(body.to), method(body.method), with_term(body.msg_term))
         }
         Body::RpcRecv(body) => {
-            format!("receives {} from {}{}", method(body.method), caller(body.from), in_term(body.msg_term))
+            format!("receives {} from {}{}", method(body.method), caller(body.from), with_term(body.msg_term))
         }
         Body::RpcReply(body) => {
             let verdict = verdict(body.outcome, body.granted, body.success, body.msg_term);
@@ -129,10 +129,15 @@ fn message_text(facts: &Facts<'_>, event: Event<'_>, body: &Body<'_>) -> Option<
             format!("{} to {} returns{verdict}", method(body.method), callee(body.from))
         }
         Body::MsgSend(body) => {
-            format!("sends {} to {}{}", method(body.method), named_peer(event, body.to), in_term(body.msg_term))
+            format!("sends {} to {}{}", method(body.method), named_peer(event, body.to), with_term(body.msg_term))
         }
         Body::MsgRecv(body) => {
-            format!("receives {} from {}{}", method(body.method), named_peer(event, body.from), in_term(body.msg_term))
+            format!(
+                "receives {} from {}{}",
+                method(body.method),
+                named_peer(event, body.from),
+                with_term(body.msg_term)
+            )
         }
         Body::MsgDrop(body) => {
             format!("{} to {} is lost{}", method(body.method), named_peer(event, body.to), how(body.why))

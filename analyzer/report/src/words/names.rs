@@ -243,11 +243,7 @@ pub fn enumerate(names: &[String], most: usize) -> String {
         names.truncate(most);
         names.push(format!("{} more", all - most));
     }
-    match &names[..] {
-        [] => String::new(),
-        [one] => one.clone(),
-        [first @ .., last] => format!("{} and {last}", first.join(", ")),
-    }
+    crate::text::enumerate(&names)
 }
 
 /// `1 event`, `2 000 events`.

@@ -1,5 +1,8 @@
 //! Generates the short labels that the timeline draws inside blocks and next to event marks. Each label comes in
 //! several lengths, and the longest that fits is drawn.
+//!
+//! The longest label of a mark is the analyzer's phrase for its event. Only the abbreviations, and the words for a span of
+//! time such as a wait, are the viewer's own.
 
 use peerscope_detect::facts::{Facts, Holder, Wait, WaitOn};
 use peerscope_trace::model::{Event, LockId, TaskId};

@@ -1,6 +1,7 @@
 //! Generates the description, or "story", of a block on the timeline, for tooltips and the details panel. It gives a
 //! title, the duration and, for a lock, the tasks that held it and waited for it.
 
+use peerscope_detect::describe::in_term;
 use peerscope_detect::facts::{Blocker, Certainty, Facts, Hold, Mode, Outlook, Root, Stuck, Wait, WaitOn};
 use peerscope_trace::model::{EventId, LockId, TaskId, Trace};
 use peerscope_trace::value::Term;
@@ -164,7 +165,7 @@ fn role_story(
     let trace = facts.trace();
     let event = trace.event(begin);
     let who = event.peer().map_or_else(|| "a peer".into(), |peer| names::peer(trace, peer));
-    let term = term.map_or_else(String::new, |term| format!(" in term {term}"));
+    let term = in_term(term);
     let is = if word == UNKNOWN_ROLE { format!("the role of {who} is not known") } else { format!("{who} is {word}") };
     let mut lines = vec![format!("{is}{term}")];
     if let Some(last) = end.filter(|_| ends_at_gap) {

@@ -1,4 +1,7 @@
 //! The words of the steps and arrows of a story. Fields of Raft's messages have the names that the paper gives them.
+//!
+//! A step is the event's own phrase after a subject. Messages and faults have shorter sentences, because the diagram
+//! shows their fields beside them.
 
 use super::lanes::{Owner, task_name};
 use super::roughly;

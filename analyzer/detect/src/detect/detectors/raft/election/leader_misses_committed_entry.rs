@@ -119,7 +119,7 @@ fn report(
     let words = Words(trace);
     let (leader, committer) = (words.peer(claim.peer), words.peer(committed.peer));
     let what = entry.as_ref().map_or_else(|| format!("entry {}", committed.at.index), name);
-    let before = trace.event(committed.at.event).term().map_or_else(String::new, |term| format!(" in term {term}"));
+    let before = describe::in_term(trace.event(committed.at.event).term());
     let has = instead.as_ref().map_or_else(String::new, |instead| format!(": it has {}", name(instead)));
     let title = format!("{leader} leads term {} without {what}, which {committer} committed{before}{has}", claim.term);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, "");

@@ -255,8 +255,7 @@ fn report(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stal
     };
     let class = if matches!(stale, Stale::Role { sure: false, .. }) { Class::Suspected } else { Class::Happened };
     let mut finding = Finding::new(class, Nature::Violation, used, title, fix);
-    let in_term =
-        |event: EventId| trace.event(event).term().map_or_else(String::new, |term| format!(" in term {term}"));
+    let in_term = |event: EventId| describe::in_term(trace.event(event).term());
     finding.witness(send, format!("{peer} sends a request{} and waits for {reply}", in_term(send)));
     if let Some(&answer) = rpc.replies.first() {
         finding.witness(answer, format!("{} replies{}", words.actor(answer), in_term(answer)));

@@ -143,7 +143,7 @@ fn old_vote(facts: &Facts<'_>, used: EventId) -> String {
     let trace = facts.trace();
     let words = Words(trace);
     let event = trace.event(used);
-    let term = event.term().map_or_else(String::new, |term| format!(" in term {term}"));
+    let term = describe::in_term(event.term());
     let rpc = match event.body() {
         Body::ReplyUsed(body) => body.rpc.and_then(|id| trace.tables().rpcs.get((), id)),
         _ => None,
