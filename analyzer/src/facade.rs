@@ -252,7 +252,9 @@ pub mod report {
         //! from the failure, or from any line, and returns a [`Story`] of a few source lines. A run without such a
         //! recording only gets [`Story::of_loops`]. `docs/design/values.md` describes the design.
 
-        pub use peerscope_report::report::values::{PLACES, Place, Question, Replay, Step, StepId, Story, Value};
+        pub use peerscope_report::report::values::{
+            PLACES, Place, Provenance as Story, Question, Replay, Step, StepId, Value,
+        };
         #[doc(hidden)]
         pub use peerscope_report::report::values::{collect, is_symptom, start_of_failure};
     }

@@ -129,7 +129,7 @@ pub(super) fn fired(trace: &Trace) -> impl Iterator<Item = Fired> {
 
 /// What has happened in a scenario, in words.
 #[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
-pub struct Story {
+pub struct Outline {
     pub steps: Vec<String>,
     /// The faults among them that the course's tester does not produce.
     pub beyond_course: Vec<String>,
@@ -162,28 +162,28 @@ pub fn keep_writes(origin: u64) -> Injection {
     Injection::everywhere(Effect::Step(Step { action: Action::KeepWrites, who: 0, amount: origin, wait_ms: 0 }))
 }
 
-impl Story {
+impl Outline {
     /// Returns the phases of `trace` up to the time of its failure.
-    pub fn of(trace: &Trace, until_ns: u64) -> Story {
-        let mut story = Story { has_nodes: crate::nodes::starts(trace).next().is_some(), ..Story::default() };
+    pub fn of(trace: &Trace, until_ns: u64) -> Outline {
+        let mut outline = Outline { has_nodes: crate::nodes::starts(trace).next().is_some(), ..Outline::default() };
         for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
             let action = phase.field("action").and_then(Action::from_name);
             let name: &str = phase.field("name").unwrap_or_default();
             // Later phases name the new leader, the group, or the crash of a node.
             let is_announcement = match action {
                 Some(Action::AwaitLeader | Action::SelectGroup | Action::PowerLoss | Action::CrashOnNewFile) => true,
-                Some(Action::CrashOnWrite) => story.has_nodes,
+                Some(Action::CrashOnWrite) => outline.has_nodes,
                 _ => false,
             };
             if !is_announcement {
-                story.add(name);
+                outline.add(name);
             }
-            let Some(fault) = beyond_course(phase).filter(|_| !story.has_nodes) else { continue };
-            if !story.beyond_course.iter().any(|other| other == fault) {
-                story.beyond_course.push(fault.into());
+            let Some(fault) = beyond_course(phase).filter(|_| !outline.has_nodes) else { continue };
+            if !outline.beyond_course.iter().any(|other| other == fault) {
+                outline.beyond_course.push(fault.into());
             }
         }
-        story
+        outline
     }
 
     /// Adds a step, unless it only lets time pass or continues the one before.
@@ -231,18 +231,18 @@ fn commands(step: &str) -> Option<(u64, &str)> {
 mod tests {
     #[test]
     fn many_elections_in_a_row_are_two_steps() {
-        let mut story = super::Story::default();
-        (1..=5).for_each(|term| story.add(&format!("peer 0 leads term {term}")));
-        assert_eq!(story.steps, ["peer 0 leads term 1", "after more elections, peer 0 leads term 5"]);
+        let mut outline = super::Outline::default();
+        (1..=5).for_each(|term| outline.add(&format!("peer 0 leads term {term}")));
+        assert_eq!(outline.steps, ["peer 0 leads term 1", "after more elections, peer 0 leads term 5"]);
     }
 
     #[test]
     fn commands_in_a_row_are_one_step() {
-        let mut story = super::Story::default();
+        let mut outline = super::Outline::default();
         for step in ["a command goes to peer 0", "no peer leads", "2 commands go to peer 0", "a command goes to peer 1"]
         {
-            story.add(step);
+            outline.add(step);
         }
-        assert_eq!(story.steps, ["3 commands go to peer 0", "a command goes to peer 1"]);
+        assert_eq!(outline.steps, ["3 commands go to peer 0", "a command goes to peer 1"]);
     }
 }

@@ -24,7 +24,7 @@ use crate::detect::finding::Severity;
 use crate::facts::Facts;
 use crate::model::Event;
 use crate::report::twin::{Cause, Flaky};
-use crate::report::values::Story;
+use crate::report::values::Provenance;
 use crate::report::{self, Invocation, Report};
 use crate::words::story::Stories;
 
@@ -51,7 +51,7 @@ pub struct Page {
     evidence: Figures<(Severity, bool), EVIDENCE_BYTES>,
     tests: Vec<summary::Test>,
     timelines: Figures<bool, TIMELINES_BYTES>,
-    story: Story,
+    provenance: Provenance,
     /// A flaky failure's cause, and the section with its twin.
     flaky: Option<(Cause, Markup)>,
 }
@@ -77,9 +77,9 @@ impl Page {
         self.findings += report.findings.len();
     }
 
-    /// Adds the story of a failure's values, in place of any other.
-    pub fn add_story(&mut self, story: Story) {
-        self.story = story;
+    /// Adds the provenance of a failure's values, in place of any other.
+    pub fn add_story(&mut self, provenance: Provenance) {
+        self.provenance = provenance;
     }
 
     /// Adds the cause of a flaky failure, and the `failing` run beside its passing twin.
@@ -106,7 +106,7 @@ impl Page {
                 finding::index(out, report, &groups[..written]);
                 out.append(&findings);
                 self.flaky.iter().for_each(|(_, section)| out.append(section));
-                values::write(out, &self.story);
+                values::write(out, &self.provenance);
                 summary::write_tests(out, self, report.traces.len() > 1);
                 summary::coverage(out, report);
             });

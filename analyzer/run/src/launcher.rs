@@ -183,7 +183,7 @@ impl Launcher {
     }
 
     /// Replays the first failed test of `run`, which was recorded in `place`. A Rust test is replayed only if it has
-    /// stalled. Otherwise it gets a story from its events alone, as does a test in real time.
+    /// stalled. Otherwise it gets a provenance from its events alone, as does a test in real time.
     pub fn replay_in_detail(&self, place: &Place, run: &Run<'_>, outcome: &Outcome, when: When) -> Option<Detailed> {
         match self {
             _ if when == When::Never || self.session().is_interrupted() || outcome.build_failure.is_some() => None,

@@ -119,8 +119,11 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         Some(format) if format.name == "markdown" => {
             format.write_for(&report, out, output::style(), &invocation)?;
             let root = settings.options.source_root.as_deref();
-            let story = traces.iter().find_map(|path| why::story(path, &Question::Failure, 0..PLACES, root).ok());
-            markdown::block(out, "text", |out| story.iter().try_for_each(|story| story.write_text(out, Style::Plain)))
+            let provenance =
+                traces.iter().find_map(|path| why::provenance(path, &Question::Failure, 0..PLACES, root).ok());
+            markdown::block(out, "text", |out| {
+                provenance.iter().try_for_each(|provenance| provenance.write_text(out, Style::Plain))
+            })
         }
         Some(format) => {
             flaky.iter().try_for_each(|flaky| flaky.write_text(out, output::style()))?;
@@ -172,8 +175,10 @@ fn check(
         flaky.iter().for_each(|flaky| page.add_flaky(flaky, &facts));
         page.add_run(&facts, &report, invocation);
         let root = settings.options.source_root.as_deref();
-        if let Some(story) = paths.iter().find_map(|path| why::story(path, &Question::Failure, 0..PLACES, root).ok()) {
-            page.add_story(story);
+        if let Some(provenance) =
+            paths.iter().find_map(|path| why::provenance(path, &Question::Failure, 0..PLACES, root).ok())
+        {
+            page.add_story(provenance);
         }
     }
     if is_only_run {

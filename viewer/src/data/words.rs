@@ -12,28 +12,34 @@ mod levels;
 mod messages;
 mod prose;
 mod related;
-mod stories;
 #[cfg(test)]
 mod tests;
 mod things;
 mod time;
+mod tooltips;
 
 pub use peerscope_report::words::event_text;
 pub(crate) use peerscope_report::words::{fault, names, with_own_fields};
 use peerscope_trace::read::ProblemKind;
 
-pub use self::bundles::{bundle_story, disorder, fared, rate};
+pub use self::bundles::{bundle_tooltip, disorder, fared, rate};
 pub use self::copied::event_as_text;
 pub(crate) use self::event::own_fields;
 pub use self::event::{event_fields, event_head};
 pub use self::labels::block_labels;
 pub(crate) use self::labels::waits_for_any;
 pub(crate) use self::messages::leg_name;
-pub use self::messages::{leg_cut, leg_exit, leg_story, rpc_fate, rpc_lines, rpc_of_event, rpc_steps};
+pub use self::messages::{leg_cut, leg_exit, leg_tooltip, rpc_fate, rpc_lines, rpc_of_event, rpc_steps};
 pub use self::prose::{plain, prose};
-pub use self::related::{related, tie_story};
-pub use self::stories::{block_story, event_stories};
+pub use self::related::{related, tie_tooltip};
 pub use self::time::{duration, moment, on_clock};
+pub use self::tooltips::{block_tooltip, event_tooltips};
+
+// The released names of the tooltips.
+pub use self::{
+    block_tooltip as block_story, bundle_tooltip as bundle_story, event_tooltips as event_stories,
+    leg_tooltip as leg_story, tie_tooltip as tie_story,
+};
 
 /// The label of a problem. A trace without an end is called truncated, as in reports.
 pub(crate) fn problem(kind: ProblemKind) -> &'static str {

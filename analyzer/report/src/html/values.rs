@@ -3,10 +3,10 @@
 
 use super::markup::Markup;
 use crate::report::duration;
-use crate::report::values::{Place, Story};
+use crate::report::values::{Place, Provenance};
 
-pub(super) fn write(out: &mut Markup, story: &Story) {
-    if story.is_empty() {
+pub(super) fn write(out: &mut Markup, provenance: &Provenance) {
+    if provenance.is_empty() {
         return;
     }
     out.element("section.card", &[("id", &"values")], |out| {
@@ -15,10 +15,10 @@ pub(super) fn write(out: &mut Markup, story: &Story) {
             "p.faint",
             "The statements before the failure, traced back in a detailed replay. Each line explains the one that it is under.",
         );
-        story.request.iter().chain(&story.raft).for_each(|sentence| out.leaf("p", sentence));
-        places(out, &story.places);
-        story.log.iter().for_each(|message| out.leaf("p.faint", format_args!("Last logged: {message}")));
-        if let Some(stall) = &story.stall {
+        provenance.request.iter().chain(&provenance.raft).for_each(|sentence| out.leaf("p", sentence));
+        places(out, &provenance.places);
+        provenance.log.iter().for_each(|message| out.leaf("p.faint", format_args!("Last logged: {message}")));
+        if let Some(stall) = &provenance.stall {
             out.leaf("p", format_args!("Stall: {}", stall.summary));
             places(out, &stall.places);
         }

@@ -2,8 +2,8 @@
 //!
 //! After a simulated Go test fails, `peerscope test` runs it again and records each statement with the values that it
 //! read and wrote. [`Replay`] reads that recording. [`Replay::story`] follows values and branches back from the failure,
-//! or from any line, and returns a [`Story`] of a few source lines. A run without such a recording only gets
-//! [`Story::of_loops`]. `docs/design/values.md` describes the design.
+//! or from any line, and returns a [`Provenance`] of a few source lines. A run without such a recording only gets
+//! [`Provenance::of_loops`]. `docs/design/values.md` describes the design.
 
 mod branches;
 mod breaches;
@@ -21,6 +21,7 @@ pub mod obvious;
 mod omissions;
 mod origins;
 pub(crate) mod program;
+mod provenance;
 mod questions;
 mod requests;
 mod restores;
@@ -28,7 +29,6 @@ mod rounds;
 mod search;
 mod sizes;
 mod stalls;
-mod story;
 #[cfg(test)]
 mod tests;
 
@@ -42,12 +42,12 @@ pub use self::files::{collect, package_of, sites};
 use self::links::Links;
 use self::log::{Kind, Log, Number, Record};
 use self::program::StatementKind;
+pub use self::provenance::{PLACES, Place, Provenance, Question};
 pub(crate) use self::questions::subject;
 #[doc(hidden)]
 pub use self::questions::{failed_request, is_symptom, start_of_failure};
 use self::search::{Search, Trail};
 pub(crate) use self::sizes::sizes_at;
-pub use self::story::{PLACES, Place, Question, Story};
 use crate::model::{EventId, Trace};
 
 /// Longer expressions are not shown as values; their parts are.

@@ -1,11 +1,11 @@
-//! The table of a failure's story: the statements that led to it, as `peerscope why` prints them.
+//! The table `story`, which has a failure's provenance: the statements that led to it, as `peerscope why` prints them.
 
 use std::path::Path;
 
 use super::Input;
 use super::declare::{Json, table};
 use crate::model::EventId;
-use crate::report::values::{PLACES, Place, Question, Replay, Story};
+use crate::report::values::{PLACES, Place, Provenance, Question, Replay};
 use crate::report::{self, Options};
 
 table! {
@@ -35,12 +35,12 @@ fn places(input: &Input<'_, '_>) -> Vec<Place> {
     let root = Some(options.source_root.as_deref().unwrap_or(Path::new(".")));
     let Some(source) = facts.trace().sources().first().filter(|_| !facts.trace().is_empty()) else { return Vec::new() };
     if !source.is_go() {
-        return Story::of_loops(facts, &report::check_facts(facts, options), root).places;
+        return Provenance::of_loops(facts, &report::check_facts(facts, options), root).places;
     }
-    let story = Replay::beside(Path::new(&source.name)).and_then(|replay| {
+    let provenance = Replay::beside(Path::new(&source.name)).and_then(|replay| {
         replay.story((facts, &report::check_facts(facts, options)), &Question::Failure, 0..PLACES, root).ok()
     });
-    let Story { mut places, stall, .. } = story.unwrap_or_default();
+    let Provenance { mut places, stall, .. } = provenance.unwrap_or_default();
     places.extend(stall.into_iter().flat_map(|stall| stall.places));
     places
 }

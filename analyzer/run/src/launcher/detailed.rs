@@ -1,7 +1,8 @@
-//! The story that `peerscope test` and `search` print for a failed test.
+//! The provenance that `peerscope test` and `search` print for a failed test.
 //!
 //! A simulated Go test is built again with every statement recorded, and run with the same seed. The replay counts only
-//! if its events equal those of the first run. The story of a Rust test is the loops in its events, or the lines of its stall.
+//! if its events equal those of the first run. The provenance of a Rust test is the loops in its events, or the lines
+//! of its stall.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -9,7 +10,7 @@ use std::time::Duration;
 use std::{fs, slice};
 
 use peerscope_report::executions::files;
-use peerscope_report::report::values::{self, PLACES, Question, Replay, Story, diagram};
+use peerscope_report::report::values::{self, PLACES, Provenance, Question, Replay, diagram};
 
 use super::command::{Build, CommandTarget};
 use super::probe::{self, Original};
@@ -61,15 +62,15 @@ struct Extent {
     ends_at_hang: bool,
 }
 
-/// The story of a test, or why there is none.
+/// The provenance of a test, or why there is none.
 pub struct Detailed {
     test: String,
-    /// Where its detailed replay is. A story from events alone has none.
+    /// Where its detailed replay is. A provenance from events alone has none.
     directory: Option<PathBuf>,
-    story: Result<Story, String>,
+    provenance: Result<Provenance, String>,
     /// The title of the test's first finding.
     finding: Option<String>,
-    /// Whether the story was cut to fit beside that finding.
+    /// Whether the provenance was cut to fit beside that finding.
     is_shortened: bool,
 }
 
@@ -82,11 +83,11 @@ impl Detailed {
         test: &Test,
         report: &Report,
         directory: Option<PathBuf>,
-        mut story: Result<Story, String>,
+        mut provenance: Result<Provenance, String>,
     ) -> Detailed {
-        let is_shortened = story.as_mut().is_ok_and(|story| story.shorten(&report.lines_before_aside()));
+        let is_shortened = provenance.as_mut().is_ok_and(|provenance| provenance.shorten(&report.lines_before_aside()));
         let finding = first_finding(report).map(|it| it.title.to_string());
-        Detailed { test: test.name.clone(), directory, story, finding, is_shortened }
+        Detailed { test: test.name.clone(), directory, provenance, finding, is_shortened }
     }
 
     /// The loops in the events of the first failed test whose cause no rule proves.
@@ -95,8 +96,8 @@ impl Detailed {
         let (test, report) = failed.find(|(_, report)| first_finding(report).is_some_and(values::is_symptom))?;
         let files = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
         let (trace, problems) = read::read(&files).ok()?;
-        let story = Story::of_loops(&Facts::new(&trace, &problems), &report, options.source_root.as_deref());
-        (!story.places.is_empty()).then(|| Detailed::new(test, &report, None, Ok(story)))
+        let provenance = Provenance::of_loops(&Facts::new(&trace, &problems), &report, options.source_root.as_deref());
+        (!provenance.places.is_empty()).then(|| Detailed::new(test, &report, None, Ok(provenance)))
     }
 
     /// The request that a run was still waiting for at its end, if it was cut off or failed without a finding.
@@ -106,40 +107,50 @@ impl Detailed {
         }
         // Each process ends at a time of its own.
         let files = outcome.reports.iter().flat_map(|report| &report.traces).map(|it| PathBuf::from(&it.path));
-        let stories = files.filter_map(|file| {
+        let provenances = files.filter_map(|file| {
             let (trace, problems) = read::read(&[file]).ok()?;
             let end = trace.events().next_back()?;
             let request = request::at(&Facts::new(&trace, &problems), end.id())?;
             let waited = end.ts().saturating_sub(trace.event(request.call?).ts());
-            Some((waited, Story::of_request(&trace, request, options.source_root.as_deref())))
+            Some((waited, Provenance::of_request(&trace, request, options.source_root.as_deref())))
         });
-        let (_, story) = stories.max_by_key(|(waited, _)| *waited)?;
-        Some(Detailed { test: String::new(), directory: None, story: Ok(story), finding: None, is_shortened: false })
+        let (_, provenance) = provenances.max_by_key(|(waited, _)| *waited)?;
+        Some(Detailed {
+            test: String::new(),
+            directory: None,
+            provenance: Ok(provenance),
+            finding: None,
+            is_shortened: false,
+        })
     }
 
     /// Whether it has places that belong beside the first finding of `report`.
     pub fn is_about(&self, report: &Report) -> bool {
-        let has_places = self.story.as_ref().is_ok_and(|story| !story.is_empty());
+        let has_places = self.provenance.as_ref().is_ok_and(|provenance| !provenance.is_empty());
         has_places && self.directory.is_some() && first_finding(report).map(|it| &*it.title) == self.finding.as_deref()
     }
 
-    /// Its story, unless that is about another failure than the first one of `report`.
-    pub fn story_beside(&self, report: &Report) -> Option<&Story> {
+    /// Its provenance, unless that is about another failure than the first one of `report`.
+    pub fn provenance_beside(&self, report: &Report) -> Option<&Provenance> {
         let is_same = self.finding.is_none() || first_finding(report).map(|it| &*it.title) == self.finding.as_deref();
-        if is_same { self.story() } else { None }
+        if is_same { self.provenance() } else { None }
     }
 
-    /// Its story, if that is about the `finding` with this index in `report`. A run can have several bugs, and only the
-    /// first has a story. A story of a failure that blames no line belongs beside any of them.
-    pub fn story_of(&self, report: &Report, finding: usize) -> Option<&Story> {
+    /// Its provenance, if that is about the `finding` with this index in `report`. A run can have several bugs, and
+    /// only the first has a provenance. A provenance of a failure that blames no line belongs beside any of them.
+    pub fn provenance_of(&self, report: &Report, finding: usize) -> Option<&Provenance> {
         let groups = report.groups();
         let first_bug = groups.chunk_by(|_, next| next.depth > 0).next()?;
         let is_own = first_bug.iter().any(|group| group.occurrences.contains(&finding));
-        if is_own || report.findings[first_bug[0].shown].blames_no_line() { self.story_beside(report) } else { None }
+        if is_own || report.findings[first_bug[0].shown].blames_no_line() {
+            self.provenance_beside(report)
+        } else {
+            None
+        }
     }
 
-    pub fn story(&self) -> Option<&Story> {
-        self.story.as_ref().ok()
+    pub fn provenance(&self) -> Option<&Provenance> {
+        self.provenance.as_ref().ok()
     }
 
     pub fn text(&self, style: Style) -> String {
@@ -150,34 +161,34 @@ impl Detailed {
 
     pub fn write(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
         let test = Escaped(&self.test);
-        match (&self.story, self.directory.as_ref().map(quoted)) {
+        match (&self.provenance, self.directory.as_ref().map(quoted)) {
             (Err(why), _) => writeln!(out, "\nno values were recorded for {test}: {}", Escaped(why)),
-            (Ok(story), None) if story.request.is_some() => {
+            (Ok(provenance), None) if provenance.request.is_some() => {
                 writeln!(out)?;
-                story.write_text(out, style)
+                provenance.write_text(out, style)
             }
-            (Ok(story), None) => {
+            (Ok(provenance), None) => {
                 writeln!(out, "\nloops: what {test} was still repeating when it failed, with the last round")?;
-                story.write_text(out, style)
+                provenance.write_text(out, style)
             }
-            (Ok(story), Some(directory)) if story.is_empty() => {
+            (Ok(provenance), Some(directory)) if provenance.is_empty() => {
                 writeln!(out, "\nvalues of {test}: peerscope why {directory} FILE:LINE")
             }
             // It has only the lines of a stall, which have their own heading.
-            (Ok(story), Some(_)) if story.places.is_empty() => {
+            (Ok(provenance), Some(_)) if provenance.places.is_empty() => {
                 writeln!(out)?;
-                story.write_text(out, style)
+                provenance.write_text(out, style)
             }
-            (Ok(story), Some(directory)) => {
+            (Ok(provenance), Some(directory)) => {
                 let finding = Escaped(clip(self.finding.as_deref().unwrap_or(&self.test), 100));
-                match story.request {
+                match provenance.request {
                     Some(_) => write!(out, "\nvalues: ")?,
                     None => writeln!(out, "\nvalues: tracing back from: {finding}")?,
                 }
-                story.write_text(out, style)?;
+                provenance.write_text(out, style)?;
                 if self.is_shortened {
                     writeln!(out, "  more: peerscope why {directory}")?;
-                } else if story.continues {
+                } else if provenance.continues {
                     writeln!(out, "  more: peerscope why {directory} --continue")?;
                 }
                 Ok(())
@@ -229,23 +240,30 @@ impl CommandTarget {
         let of_events = Detailed::of_end(outcome, options)?;
         let running = outcome.tests.iter().find(|test| test.verdict == Verdict::Unknown);
         let replayed = running.and_then(|test| self.replay(test, place, run, outcome));
-        replayed.filter(|it| it.story().is_some_and(|story| story.request.is_some())).or(Some(of_events))
+        replayed.filter(|it| it.provenance().is_some_and(|provenance| provenance.request.is_some())).or(Some(of_events))
     }
 
     fn replay(&self, test: &Test, place: &Place, run: &Run<'_>, outcome: &Outcome) -> Option<Detailed> {
         let directory = place.path().join(DIRECTORY);
-        let story = self
+        let provenance = self
             .session
             .options
             .observer
-            .phase("replaying with values", || self.story_of(test, outcome, run, &directory));
-        if story.is_err() {
+            .phase("replaying with values", || self.provenance_of(test, outcome, run, &directory));
+        if provenance.is_err() {
             let _ = fs::remove_dir_all(&directory);
         }
-        (!self.session.is_interrupted()).then(|| Detailed::new(test, &outcome.report_of(test), Some(directory), story))
+        (!self.session.is_interrupted())
+            .then(|| Detailed::new(test, &outcome.report_of(test), Some(directory), provenance))
     }
 
-    fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {
+    fn provenance_of(
+        &self,
+        test: &Test,
+        outcome: &Outcome,
+        run: &Run<'_>,
+        directory: &Path,
+    ) -> Result<Provenance, String> {
         let settings = &self.session.checker.settings;
         let project = self.project.as_ref().ok_or("it is not Go")?;
         let overlay = self.instrument_values(project).map_err(|error| error.to_string())?;
@@ -294,18 +312,19 @@ impl CommandTarget {
             let (trace, problems) = read::read(&[file]).map_err(|error| error.to_string())?;
             let (replay, facts) = (Replay::open(directory)?, Facts::new(&trace, &problems));
             let report = report::check_facts(&facts, &settings.options);
-            let Some((event, _)) = values::start_of_failure(&facts, &report) else { return Ok(Story::default()) };
+            let Some((event, _)) = values::start_of_failure(&facts, &report) else { return Ok(Provenance::default()) };
             // The log keeps only its last records. Further replays end at the failure, and then leave packages out.
             // Each replay of a test that does not end stops at another event.
             if !is_endless && extent.last.replace(event).is_none() && !replay.covers(event) {
                 continue;
             }
-            let story = replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.session.source_root())?;
-            let unrelated = replay.unrelated_to(&story);
-            if !story.incomplete || unrelated.iter().all(|package| extent.left_out.contains(package)) {
+            let provenance =
+                replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.session.source_root())?;
+            let unrelated = replay.unrelated_to(&provenance);
+            if !provenance.incomplete || unrelated.iter().all(|package| extent.left_out.contains(package)) {
                 let saved = private::create(&directory.join(diagram::FILE))
-                    .and_then(|mut file| diagram::save(&story, &trace, &mut file));
-                return saved.map(|()| story).map_err(|error| format!("{}: {error}", directory.display()));
+                    .and_then(|mut file| diagram::save(&provenance, &trace, &mut file));
+                return saved.map(|()| provenance).map_err(|error| format!("{}: {error}", directory.display()));
             }
             extent.left_out.extend(unrelated);
         }

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use peerscope_report::executions::{Recording, Sources, split};
-use peerscope_report::report::values::Story;
+use peerscope_report::report::values::Provenance;
 use peerscope_report::report::values::obvious::Tester;
 use peerscope_report::report::values::obvious::stall::{Input, Period, Stall};
 
@@ -57,7 +57,8 @@ impl Launcher {
                 Stall::not_compared(period, &why)
             }
         };
-        (!session.is_interrupted()).then(|| Detailed::new(test, &report, Some(directory), Ok(Story::of_stall(stall))))
+        (!session.is_interrupted())
+            .then(|| Detailed::new(test, &report, Some(directory), Ok(Provenance::of_stall(stall))))
     }
 
     /// Leaves a recording in `directory`, and returns its trace.

@@ -10,7 +10,8 @@ use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::EventId;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report;
-use peerscope_analyzer::values::{PLACES, Question, Replay, Story};
+use peerscope_analyzer::values::{PLACES, Question, Replay};
+use peerscope_report::report::values::Provenance;
 use peerscope_run::go::map_reduce;
 use peerscope_run::launcher::detailed::DIRECTORY;
 use peerscope_run::place;
@@ -66,12 +67,12 @@ pub(in crate::cli) struct Args {
 }
 
 /// The places of the answer to `question` about the replay in or below `directory`.
-pub(in crate::cli) fn story(
+pub(in crate::cli) fn provenance(
     directory: &Path,
     question: &Question,
     places: Range<usize>,
     root: Option<&Path>,
-) -> Result<Story, Failure> {
+) -> Result<Provenance, Failure> {
     let directory = find(directory)?;
     let (replay, settings) = (Replay::open(&directory).map_err(Failure::Input)?, input::project_settings());
     let Reading { trace, problems, .. } = input::open_with(&place::traces(&directory), &settings)?;
@@ -88,13 +89,13 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     };
     let first = if args.continues { PLACES } else { 0 };
     let places = first..args.places.saturating_add(first);
-    let story = story(&args.directory, &question, places.clone(), Some(&args.source_root))?;
+    let provenance = provenance(&args.directory, &question, places.clone(), Some(&args.source_root))?;
     output::print(Exit::Clean, |out| match args.format {
-        Format::Json => report::write_json(out, &story),
-        Format::Text if story.is_empty() => writeln!(out, "the recorded statements explain nothing further"),
+        Format::Json => report::write_json(out, &provenance),
+        Format::Text if provenance.is_empty() => writeln!(out, "the recorded statements explain nothing further"),
         Format::Text => {
-            story.write_text(out, output::style())?;
-            if story.continues { writeln!(out, "more: use --places {}", places.end + PLACES) } else { Ok(()) }
+            provenance.write_text(out, output::style())?;
+            if provenance.continues { writeln!(out, "more: use --places {}", places.end + PLACES) } else { Ok(()) }
         }
     })
 }

@@ -17,7 +17,7 @@ pub fn rate(count: u64, ns: i64) -> String {
 }
 
 /// Describes the messages between two peers: their number, rate and outcomes. `fates` has a count for each outcome.
-pub fn bundle_story(trace: &Trace, (one, other): (PeerId, PeerId), fates: &[u64], ns: i64) -> Vec<String> {
+pub fn bundle_tooltip(trace: &Trace, (one, other): (PeerId, PeerId), fates: &[u64], ns: i64) -> Vec<String> {
     let count: u64 = fates.iter().sum();
     let parts = |(fate, count): (&Fate, &u64)| format!("{} {}", names::grouped(*count as usize), fared(*fate));
     // List the worst outcome first, because it matters most.
@@ -78,7 +78,7 @@ mod tests {
         );
         let mut fates = [0; Fate::ALL.len()];
         (fates[Fate::Arrived as usize], fates[Fate::Dropped as usize]) = (1_228, 12);
-        let parts = bundle_story(&trace, (PeerId(0), PeerId(1)), &fates, 4_000_000_000);
+        let parts = bundle_tooltip(&trace, (PeerId(0), PeerId(1)), &fates, 4_000_000_000);
         let [all, came] = [1_240, 1_228].map(names::grouped);
         assert_eq!(parts[0], format!("{all} messages between peer 0 and peer b"));
         assert_eq!(parts[1..], ["310/s in 4 s".to_owned(), format!("12 lost, {came} arrived")]);

@@ -7,7 +7,7 @@ use peerscope_trace::vocabulary::Body;
 
 use super::event_text;
 use super::names;
-use super::stories::lasted;
+use super::tooltips::lasted;
 use crate::data::lane::{Block, Look};
 use crate::time::axis::Times;
 
@@ -39,7 +39,7 @@ fn length(facts: &Facts<'_>, peer: PeerId, event: EventId) -> Option<u64> {
 }
 
 /// The tooltip of a step line: the index, how long it held, and the events that changed it.
-pub(super) fn story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
+pub(super) fn tooltip(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let event = facts.trace().event(block.begin);
     let peer = event.peer().map_or_else(|| "a peer".into(), |peer| names::peer(facts.trace(), peer));
     let mut lines = vec![format!("{peer}: {}", reached(facts, block)), lasted(facts, times, block.begin, block.end)];

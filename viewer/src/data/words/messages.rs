@@ -16,13 +16,13 @@ const MAX_COPIES: usize = 4;
 pub(super) const TOOK: &str = "took ";
 
 /// Returns the lines of an arrow's tooltip.
-pub fn leg_story(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String> {
+pub fn leg_tooltip(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String> {
     if let Some(transfer) = transfer_of(facts, leg) {
-        return transfer_story(facts.trace(), times, transfer);
+        return transfer_tooltip(facts.trace(), times, transfer);
     }
     let id = match leg.message {
         Message::Rpc(id) => id,
-        Message::OneWay(id) => return one_way_story(facts.trace(), times, leg, id),
+        Message::OneWay(id) => return one_way_tooltip(facts.trace(), times, leg, id),
     };
     let trace = facts.trace();
     let rpc = facts.rpcs().get(id);
@@ -53,7 +53,7 @@ fn transfer_of(facts: &Facts<'_>, leg: Leg) -> Option<Transfer> {
 }
 
 /// The tooltip of a value in a channel.
-fn transfer_story(trace: &Trace, times: Times<'_>, transfer: Transfer) -> Vec<String> {
+fn transfer_tooltip(trace: &Trace, times: Times<'_>, transfer: Transfer) -> Vec<String> {
     let Transfer { channel, send, receive, sender, receiver } = transfer;
     let way = format!("{} → {}", names::peer(trace, sender), names::peer(trace, receiver));
     // A send is recorded when it has returned, which can be after the receive.
@@ -87,7 +87,7 @@ pub fn leg_cut(trace: &Trace, there: EventId, is_sender: bool, stays: bool, more
 }
 
 /// The tooltip of a one-way message.
-fn one_way_story(trace: &Trace, times: Times<'_>, leg: Leg, id: MessageId) -> Vec<String> {
+fn one_way_tooltip(trace: &Trace, times: Times<'_>, leg: Leg, id: MessageId) -> Vec<String> {
     let sender = trace.event(leg.from);
     let method =
         sender.record().fields().find(|(name, ..)| *name == "method").map(|(.., value)| name(&value.to_string()));

@@ -9,7 +9,7 @@ use super::duration;
 use super::event_text;
 use super::messages::{rpc_of_event, rpc_steps};
 use super::names::{self, author};
-use super::stories::{hold_ended_by, role_begun_by, wait_ended_by};
+use super::tooltips::{hold_ended_by, role_begun_by, wait_ended_by};
 use crate::data::scene::Tie;
 use crate::time::axis::Times;
 
@@ -53,7 +53,7 @@ pub fn related(facts: &Facts<'_>, event: EventId) -> Vec<(String, EventId)> {
 }
 
 /// The tooltip of a tie: its cause, its effect, and the delay between them.
-pub fn tie_story(facts: &Facts<'_>, times: Times<'_>, tie: Tie) -> Vec<String> {
+pub fn tie_tooltip(facts: &Facts<'_>, times: Times<'_>, tie: Tie) -> Vec<String> {
     let describe = |event: EventId| format!("{} {}", author(facts.trace(), event), event_text(facts, event));
     let after = duration(times.at(tie.to).saturating_sub(times.at(tie.from)).max(0));
     vec![describe(tie.from), format!("{after} later, {}", describe(tie.to))]

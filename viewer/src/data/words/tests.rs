@@ -58,8 +58,8 @@ fn times(trace: &Trace) -> Times<'_> {
     Times::new(trace, i64::try_from(end).unwrap_or(i64::MAX))
 }
 
-fn story(trace: &Trace, subject: Subject, block: Block) -> String {
-    block_story(&Facts::new(trace, &[]), times(trace), &lane(subject), block).join("\n")
+fn tooltip(trace: &Trace, subject: Subject, block: Block) -> String {
+    block_tooltip(&Facts::new(trace, &[]), times(trace), &lane(subject), block).join("\n")
 }
 
 const PEER: Subject = Subject::Role(PeerId(0));
@@ -72,11 +72,11 @@ fn role_has_labels_of_several_lengths() {
         "candidate · term 1\ncandidate 1\ncandidate\nC"
     );
     assert_eq!(
-        story(&trace, PEER, block(0, Some(5), Look::Candidate)),
+        tooltip(&trace, PEER, block(0, Some(5), Look::Candidate)),
         "peer 0 is candidate in term 1\nlasted 5 µs\nbegan: becomes candidate in term 1\n\
          ended: becomes follower in term 2\nrecorded at raft.rs:7"
     );
-    assert!(story(&trace, PEER, block(5, None, Look::Follower)).contains("until the trace ends"));
+    assert!(tooltip(&trace, PEER, block(5, None, Look::Follower)).contains("until the trace ends"));
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn wait_names_its_target_holder_and_chain() {
          waits for Mutex<State>\nwaits: Mutex<State>\nwaits"
     );
     assert_eq!(
-        story(&trace, own, block(9, None, Look::WaitsForLock)),
+        tooltip(&trace, own, block(9, None, Look::WaitsForLock)),
         "task 2 of peer 0 waits for Mutex<State>\n\
          never ended: still in progress when the trace ends, 1.02 ms later\n\
          held then by ticker (1) of peer 0, for 7 µs already\n\
@@ -115,12 +115,12 @@ fn hold_is_labeled_by_holder_on_lock_lanes_and_by_lock_on_task_lanes() {
     assert_eq!(labels(&trace, Subject::Lock(LockId(1)), part), "ticker (1)\nticker");
     let whole = "log held by ticker (1) of peer 0\nlasted 5 µs\ncontended by task 3 of peer 0\n\
                  acquired at raft.rs:41\nreleased at raft.rs:44";
-    assert_eq!(story(&trace, Subject::Lock(LockId(1)), held), whole);
-    assert_eq!(story(&trace, Subject::Lock(LockId(1)), part), whole);
+    assert_eq!(tooltip(&trace, Subject::Lock(LockId(1)), held), whole);
+    assert_eq!(tooltip(&trace, Subject::Lock(LockId(1)), part), whole);
     let queue = Block { depth: 2, ..block(9, None, Look::Queue) };
     assert_eq!(labels(&trace, Subject::Lock(LockId(0)), queue), "2 wait\n2");
-    assert!(story(&trace, Subject::Lock(LockId(0)), queue).contains("until the trace ends: task 2"));
-    let open = story(&trace, Subject::Lock(LockId(0)), block(3, None, Look::HeldContended));
+    assert!(tooltip(&trace, Subject::Lock(LockId(0)), queue).contains("until the trace ends: task 2"));
+    let open = tooltip(&trace, Subject::Lock(LockId(0)), block(3, None, Look::HeldContended));
     assert!(open.contains("never ended") && open.contains("its holder waits for the reply of peer 1"), "{open}");
 }
 
@@ -153,7 +153,7 @@ fn stale_reply_is_described_as_stale_everywhere() {
         fate: Fate::StaleTerm,
     };
     assert_eq!(
-        leg_story(&facts, times(&trace), leg).join("\n"),
+        leg_tooltip(&facts, times(&trace), leg).join("\n"),
         "RequestVote · peer 1 → peer 0 (reply)\nsent by task 2 of peer 1\narrived after 4 µs, received by task 1 of peer 0\n\
          arrived after its caller had moved on to term 2: a stale reply\noutcome at the caller: ok\nrpc 7"
     );
@@ -178,16 +178,16 @@ fn simultaneous_holders_are_not_described_as_a_handoff() {
         "#,
     );
     assert_eq!(
-        story(&trace, Subject::Lock(LockId(0)), block(0, Some(1), Look::Held)),
+        tooltip(&trace, Subject::Lock(LockId(0)), block(0, Some(1), Look::Held)),
         "mu held by task 1 of peer 0\nlasted 10 µs\nreleased no later than when task 2 of peer 0 acquired the lock\n\
          its release is recorded later (#2 at a.rs:9): two tasks held the lock at once"
     );
-    let second = story(&trace, Subject::Lock(LockId(0)), block(1, Some(3), Look::Held));
+    let second = tooltip(&trace, Subject::Lock(LockId(0)), block(1, Some(3), Look::Held));
     assert_eq!(second, "mu held by task 2 of peer 0\nlasted 50 µs\nreleased at a.rs:7");
     let both = Block { depth: 2, ..block(1, Some(2), Look::HeldByTwo) };
     assert_eq!(labels(&trace, Subject::Lock(LockId(0)), both), "2 holders\n2");
     assert_eq!(
-        story(&trace, Subject::Lock(LockId(0)), both).lines().take(2).collect::<Vec<_>>(),
+        tooltip(&trace, Subject::Lock(LockId(0)), both).lines().take(2).collect::<Vec<_>>(),
         ["mu is held by task 1 of peer 0 and task 2 of peer 0 at once", "lasted 30 µs"]
     );
 }
@@ -219,7 +219,7 @@ fn reply_description_follows_the_outcome_of_the_call() {
         let facts = Facts::new(&trace, &[]);
         assert_eq!(rpc_fate(&facts, RpcId(0)), expected);
         let (to, was) = fate::of_reply(&trace, &facts.rpcs().get(RpcId(0)), EventId(2));
-        let description = leg_story(&facts, times(&trace), Leg { to, fate: was, ..reply }).join("\n");
+        let description = leg_tooltip(&facts, times(&trace), Leg { to, fate: was, ..reply }).join("\n");
         let taken = if outcome == "timeout" { "sent in time, but not received" } else { "arrived in time" };
         assert!(description.contains(taken), "{description}");
     }
@@ -232,7 +232,7 @@ fn reply_description_follows_the_outcome_of_the_call() {
     let facts = Facts::new(&trace, &[]);
     let was = fate::of_request(&facts.rpcs().get(RpcId(0)), None);
     let request = Leg { from: EventId(0), is_reply: false, fate: was, ..reply };
-    let description = leg_story(&facts, times(&trace), request).join("\n");
+    let description = leg_tooltip(&facts, times(&trace), request).join("\n");
     assert!(description.contains("its receipt was not recorded, but its reply was"), "{description}");
 }
 
@@ -242,7 +242,7 @@ fn open_block_in_a_truncated_trace_is_unfinished_not_endless() {
     let cut = Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() };
     let facts = Facts::new(&trace, std::slice::from_ref(&cut));
     let open = block(9, None, Look::WaitsForLock);
-    let description = block_story(&facts, times(&trace), &lane(Subject::Tasks(TaskId(2))), open);
+    let description = block_tooltip(&facts, times(&trace), &lane(Subject::Tasks(TaskId(2))), open);
     assert_eq!(description[1], "unfinished when the trace stops, 1.02 ms later; the trace is incomplete");
 }
 
@@ -407,14 +407,14 @@ fn text_from_the_trace_is_escaped_and_clipped() {
         [PEER, Subject::Tasks(TaskId(0)), Subject::Lock(LockId(0)), Subject::Test(None), Subject::Untasked(None)];
     for event in (0..trace.len() as u32).map(EventId) {
         let mut all_text = vec![event_text(&facts, event)];
-        all_text.extend(event_stories(&facts, times(&trace), event).into_iter().flatten());
+        all_text.extend(event_tooltips(&facts, times(&trace), event).into_iter().flatten());
         all_text.extend(related(&facts, event).into_iter().map(|(what, _)| what));
         all_text.extend(rpc_of_event(&facts, event).into_iter().flat_map(|rpc| rpc_lines(&facts, times(&trace), rpc)));
         for (look, subject) in looks.iter().chain(&more).flat_map(|look| subjects.map(|subject| (*look, subject))) {
             for end in [None, Some(event)] {
                 let block = Block { begin: event, end, look, depth: 255 };
                 all_text.extend(block_labels(&facts, &lane(subject), block));
-                all_text.extend(block_story(&facts, times(&trace), &lane(subject), block));
+                all_text.extend(block_tooltip(&facts, times(&trace), &lane(subject), block));
             }
         }
         let fields = event_fields(&facts, event);
@@ -448,8 +448,8 @@ fn a_wait_names_every_holder_with_the_longest_first() {
     let labels = labels(&trace, own, wait);
     assert!(labels.starts_with("waits for mu, held by slow for 50 ms and quick for 6 µs\n"), "{labels}");
     assert!(labels.contains("\nwaits for mu, held by slow and 1 more task\n"), "{labels}");
-    let story = story(&trace, own, wait);
-    assert!(story.contains("held by slow for 50 ms, from a.rs:7\nheld by quick for 6 µs\n"), "{story}");
+    let tooltip = tooltip(&trace, own, wait);
+    assert!(tooltip.contains("held by slow for 50 ms, from a.rs:7\nheld by quick for 6 µs\n"), "{tooltip}");
     let facts = Facts::new(&trace, &[]);
     assert_eq!(related(&facts, EventId(1))[0], ("the hold that it waits for".to_owned(), EventId(3)));
     assert_eq!(related(&facts, EventId(5))[1], ("the previous holder".to_owned(), EventId(3)));
@@ -471,7 +471,7 @@ fn a_value_in_a_channel_between_peers_is_one_named_arrow() {
     let [leg] = legs[..] else { panic!("{legs:?}") };
     assert_eq!(leg_name(&facts, leg).as_deref(), Some("orders"));
     assert_eq!(
-        leg_story(&facts, times(&trace), leg),
+        leg_tooltip(&facts, times(&trace), leg),
         ["orders · peer 0 → peer 1 (channel)", "sent by task 1 of peer 0", "received after 2 µs by task 2 of peer 1"]
     );
     assert_eq!(related(&facts, EventId(2))[0], ("its send".to_owned(), EventId(1)));

@@ -9,7 +9,7 @@ use peerscope_trace::vocabulary::{Body, OpCall, OpReturn};
 use super::event_text;
 use super::labels::over;
 use super::names::{self, author, channel_of, count, enumerate, name, named_peer, variable_of};
-use super::stories::{MAX_NAMED, lasted};
+use super::tooltips::{MAX_NAMED, lasted};
 use crate::data::lane::{Block, Look};
 use crate::time::axis::Times;
 
@@ -29,7 +29,7 @@ pub(super) fn waits(block: Block) -> String {
 }
 
 /// The tooltip of a channel block: the number of buffered values, or the tasks that wait to send or receive.
-pub(super) fn channel_story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
+pub(super) fn channel_tooltip(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let trace = facts.trace();
     let channel = channel_of(trace.event(block.begin));
     let name = channel.map_or_else(|| "the channel".into(), |id| names::thing("channel", &trace.tables().channels, id));
@@ -69,7 +69,7 @@ pub(super) fn value(write: Event<'_>) -> String {
 }
 
 /// The tooltip of a variable's value: the value, how long it lasted, and the task that wrote it.
-pub(super) fn value_story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
+pub(super) fn value_tooltip(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let write = facts.trace().event(block.begin);
     let variables = &facts.trace().tables().variables;
     let variable = variable_of(write).map_or_else(|| "a variable".into(), |id| names::thing("variable", variables, id));
@@ -106,7 +106,7 @@ fn result_text(response: &OpReturn<'_>, is_read: bool) -> String {
 }
 
 /// The tooltip of a client operation: the call and its result, the duration, the server and the calling task.
-pub(super) fn operation_story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
+pub(super) fn operation_tooltip(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let trace = facts.trace();
     let title = operation(facts, block).into_iter().next().unwrap_or_default();
     let mut lines = vec![format!("{}: {title}", client(trace.event(block.begin)))];

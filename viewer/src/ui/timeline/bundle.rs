@@ -13,8 +13,8 @@ type Cached = ((u64, Vec<Strand>, i64), Vec<String>);
 
 /// Returns the tooltip's lines. They take a scan of all the bundle's messages, possibly a million, so the last result
 /// is cached.
-pub(super) fn story(timeline: &Timeline<'_>, context: &Context, bundle: &Bundle) -> Vec<String> {
-    let id = Id::unique("story of a bundle");
+pub(super) fn tooltip(timeline: &Timeline<'_>, context: &Context, bundle: &Bundle) -> Vec<String> {
+    let id = Id::unique("tooltip of a bundle");
     let of = (timeline.loaded.scene.version(), bundle.strands.clone(), bundle.lasts);
     if let Some((_, lines)) = context.data(|data| data.get_temp::<Cached>(id)).filter(|(key, _)| *key == of) {
         return lines;
@@ -35,7 +35,7 @@ fn describe(timeline: &Timeline<'_>, bundle: &Bundle) -> Vec<String> {
         route.legs.fates_within(legs).into_iter().zip(&mut fates).for_each(|(more, fate)| *fate += more);
     }
     let trace = timeline.loaded.run.trace();
-    let mut lines = words::bundle_story(trace, bundle.between, &fates, bundle.lasts);
+    let mut lines = words::bundle_tooltip(trace, bundle.between, &fates, bundle.lasts);
     lines.extend(words::disorder(overtaken, copies));
     lines.push("Click to zoom in.".to_owned());
     lines

@@ -33,12 +33,12 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) 
     } else if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
         message(timeline, arrow)
     } else if let Some(bundle) = picture.bundle_at(at.x, at.y, NEAR_BUNDLE) {
-        bundle::story(timeline, &strip.ctx, bundle)
+        bundle::tooltip(timeline, &strip.ctx, bundle)
     } else if let Some(line) = picture.tie_at(at.x, at.y, NEAR_TIE) {
         let (loaded, tie) = (timeline.loaded, line.tie);
-        loaded.run.facts(|facts| words::tie_story(facts, loaded.scene.clock_times(facts.trace()), tie))
+        loaded.run.facts(|facts| words::tie_tooltip(facts, loaded.scene.clock_times(facts.trace()), tie))
     } else if let Some(block) = picture.block_at(at.x, at.y) {
-        story(timeline, block)
+        tooltip(timeline, block)
     } else {
         picture.hatches.iter().find(|hatch| is_in(hatch.rect, at.x, at.y)).map_or_else(Vec::new, |hatch| {
             let missing = timeline.loaded.scene.missing.get(hatch.missing as usize);
@@ -105,8 +105,8 @@ fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
     let route = timeline.loaded.scene.route(arrow.route);
     let Some((route, leg)) = route.and_then(|route| Some((route, worst(route, arrow)?))) else { return Vec::new() };
     let times = timeline.loaded.scene.clock_times(timeline.loaded.run.trace());
-    let mut story = timeline.loaded.run.facts(|facts| words::leg_story(facts, times, leg));
-    story.extend(arrow.cut.map(|_| "its other end is on a hidden lane: click to go there".to_owned()));
+    let mut tooltip = timeline.loaded.run.facts(|facts| words::leg_tooltip(facts, times, leg));
+    tooltip.extend(arrow.cut.map(|_| "its other end is on a hidden lane: click to go there".to_owned()));
     if arrow.piece.count <= 1 && arrow.others == 0 {
         let index = arrow.piece.first as usize;
         let overtook = match route.legs.overtook(index) {
@@ -115,7 +115,7 @@ fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
             count => Some(format!("overtaken by {count} messages that were sent later")),
         };
         let copy = route.legs.is_copy(index).then(|| "a duplicate of an earlier delivery".to_owned());
-        return story.into_iter().chain(overtook).chain(copy).collect();
+        return tooltip.into_iter().chain(overtook).chain(copy).collect();
     }
     let count = arrow.piece.count.saturating_add(arrow.others);
     // The other messages may be on other routes, so describe only one of this arrow's own.
@@ -124,7 +124,7 @@ fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
         _ => format!("The worst are {}. One of them:", words::fared(arrow.fate)),
     };
     let title = format!("{count} messages; zoom in to separate them. {fates}");
-    iter::once(title).chain(story).collect()
+    iter::once(title).chain(tooltip).collect()
 }
 
 /// The leg that represents a merged arrow: the longest if it has the arrow's outcome, otherwise the first that does.
@@ -151,21 +151,21 @@ fn fates(route: &Route, arrow: &Arrow) -> String {
     format!("{parts}{of}. {which}:")
 }
 
-fn story(timeline: &Timeline<'_>, placed: &Placed) -> Vec<String> {
+fn tooltip(timeline: &Timeline<'_>, placed: &Placed) -> Vec<String> {
     let lane = timeline.loaded.scene.lanes.get(placed.lane as usize);
     let track = lane.and_then(|lane| lane.tracks.get(usize::from(placed.track)));
     let (Some(lane), Some(track)) = (lane, track) else { return Vec::new() };
     let block = track.block(placed.piece.longest as usize);
-    let story = timeline
+    let tooltip = timeline
         .loaded
         .run
-        .facts(|facts| words::block_story(facts, timeline.loaded.scene.clock_times(facts.trace()), lane, block));
-    several(placed.piece.count, "blocks", story)
+        .facts(|facts| words::block_tooltip(facts, timeline.loaded.scene.clock_times(facts.trace()), lane, block));
+    several(placed.piece.count, "blocks", tooltip)
 }
 
-fn several(count: u32, what: &str, story: Vec<String>) -> Vec<String> {
+fn several(count: u32, what: &str, tooltip: Vec<String>) -> Vec<String> {
     if count <= 1 {
-        return story;
+        return tooltip;
     }
-    iter::once(format!("{count} {what}; zoom in to separate them. The longest:")).chain(story).collect()
+    iter::once(format!("{count} {what}; zoom in to separate them. The longest:")).chain(tooltip).collect()
 }

@@ -17,7 +17,7 @@ use super::{MAX_TITLE, WIDTH, finding, has_proven_error};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Style};
-use crate::report::values::{Place, Story, is_symptom};
+use crate::report::values::{Place, Provenance, is_symptom};
 use crate::report::{FindingNote, Group, Report};
 use crate::text::enumerate;
 
@@ -34,7 +34,7 @@ pub struct Digest<'a> {
     /// The index of its finding there.
     pub finding: usize,
     /// The statements that led to it.
-    pub story: Option<&'a Story>,
+    pub provenance: Option<&'a Provenance>,
     /// What the caller has written about it. The digest does not repeat that.
     pub said: &'a str,
     /// Whether to name the other findings of the run. The caller may have entries of their own for them.
@@ -48,7 +48,7 @@ pub struct Digest<'a> {
 pub struct LeftOut {
     /// The number of witnesses.
     pub steps: usize,
-    /// The number of places of its story.
+    /// The number of places of its provenance.
     pub statements: usize,
 }
 
@@ -86,8 +86,8 @@ impl Digest<'_> {
         if cause.is_none() || note.detector != TEST_FAILED {
             self.add_steps(&mut parts, note)?;
         }
-        if let Some(story) = self.story {
-            self.add_story(&mut parts, story)?;
+        if let Some(provenance) = self.provenance {
+            self.add_provenance(&mut parts, provenance)?;
         }
         if let Some(own) = bug.get(own) {
             let relatives = Relatives::of(self.report, &groups, own, &bug[0]);
@@ -136,7 +136,7 @@ impl Digest<'_> {
         let Some(last) = note.witnesses.len().checked_sub(1) else { return Ok(()) };
         let blamed = note.witnesses.iter().rposition(|witness| witness.is_responsible).unwrap_or(last);
         // The events before a failure of unknown cause say less than the statements that led to it.
-        let has_places = self.story.is_some_and(|story| !story.is_empty());
+        let has_places = self.provenance.is_some_and(|provenance| !provenance.is_empty());
         let are_context = has_places && note.detector == TEST_FAILED;
 
         for (index, witness) in note.witnesses.iter().enumerate() {
@@ -171,28 +171,28 @@ impl Digest<'_> {
         Ok(())
     }
 
-    fn add_story(&self, parts: &mut Parts, story: &Story) -> io::Result<()> {
+    fn add_provenance(&self, parts: &mut Parts, provenance: &Provenance) -> io::Result<()> {
         let line = |parts: &mut Parts, priority: Priority, ink: Ink, text: &str| {
             parts.add(priority, |pen| pen.hanging(ink, INDENT, WIDTH, &clip(text, MAX_TITLE)))
         };
         let title = &self.report.findings[self.finding].title;
-        let request = story.request.as_deref().filter(|request| request != title && self.is_new(request));
+        let request = provenance.request.as_deref().filter(|request| request != title && self.is_new(request));
         match request {
             Some(request) => line(parts, Priority::Essential, Ink::Strong, request)?,
-            None if story.places.is_empty() => {}
+            None if provenance.places.is_empty() => {}
             None => line(parts, Priority::Step(0), Ink::Strong, "values from a replay of this run:")?,
         }
-        add_places(parts, story.places.iter().map(|place| (place.rank, place)))?;
-        if let Some(health) = &story.raft {
+        add_places(parts, provenance.places.iter().map(|place| (place.rank, place)))?;
+        if let Some(health) = &provenance.raft {
             line(parts, Priority::Step(1), Ink::Faint, health)?;
         }
-        for message in &story.log {
+        for message in &provenance.log {
             line(parts, Priority::LeadUp, Ink::Faint, &format!("last logged: {message}"))?;
         }
-        if story.incomplete {
-            line(parts, Priority::Essential, Ink::Faint, Story::INCOMPLETE)?;
+        if provenance.incomplete {
+            line(parts, Priority::Essential, Ink::Faint, Provenance::INCOMPLETE)?;
         }
-        if let Some(stall) = &story.stall {
+        if let Some(stall) = &provenance.stall {
             line(parts, Priority::Essential, Ink::Strong, &format!("stall: {}", stall.summary))?;
             add_places(parts, stall.places.iter().enumerate())?;
         }

@@ -1,11 +1,12 @@
-//! Stores the places of a story beside its replay, so that diagrams can show them without reading the log of values.
+//! Stores the places of a provenance beside its replay, so that diagrams can show them without reading the log of
+//! values.
 
 use std::io::{self, Write};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Story, files};
+use super::{Provenance, files};
 use crate::model::{EventId, Trace};
 
 /// Its name in the folder of the replay.
@@ -28,9 +29,9 @@ pub(crate) struct Row {
     pub(crate) step: Option<u32>,
 }
 
-/// Writes the nearest places of `story`, which is about `trace`, as the contents of [`FILE`].
-pub fn save(story: &Story, trace: &Trace, out: &mut dyn Write) -> io::Result<()> {
-    let mut places = Vec::from_iter(story.places.iter().filter(|place| place.rank < MAX_ROWS));
+/// Writes the nearest places of `provenance`, which is about `trace`, as the contents of [`FILE`].
+pub fn save(provenance: &Provenance, trace: &Trace, out: &mut dyn Write) -> io::Result<()> {
+    let mut places = Vec::from_iter(provenance.places.iter().filter(|place| place.rank < MAX_ROWS));
     places.sort_by_key(|place| (place.event, place.step));
     let rows = places.into_iter().filter_map(|place| {
         let event = trace.event(place.event?);

@@ -1,4 +1,4 @@
-//! Statements that may be missing from a story's program.
+//! Statements that may be missing from a provenance's program.
 //!
 //! No value leads to a statement that was never written, so these leads go to its neighbors. Each looks for one shape
 //! near a step that already matters: a branch without an effect, a loop that ends early, a field that is left alone where

@@ -1,7 +1,8 @@
 //! "Why again and again?" for a run without a detailed replay, such as a Rust test's.
 //!
-//! A loop shows in a task's events as a source line that keeps coming back. The story is the count of its rounds, and the
-//! events of the last whole one. The tasks of peers are left out, because their timers and heartbeats loop in healthy runs too.
+//! A loop shows in a task's events as a source line that keeps coming back. The provenance is the count of its rounds,
+//! and the events of the last whole one. The tasks of peers are left out, because their timers and heartbeats loop in
+//! healthy runs too.
 
 use std::cmp::Reverse;
 use std::path::Path;
@@ -9,7 +10,7 @@ use std::path::Path;
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{PLACES, Place, Story, is_symptom};
+use super::{PLACES, Place, Provenance, is_symptom};
 use crate::facts::Facts;
 use crate::model::{Event, EventId, TaskId, Trace};
 use crate::report::escape::clip;
@@ -71,17 +72,19 @@ impl<'t> Loop<'t> {
     }
 }
 
-impl Story {
+impl Provenance {
     /// The loops that a failed test and its clients were still in, from the recorded events alone. It is empty if there are
     /// none, or if a rule proves a cause. Source lines are quoted from below `root`.
-    pub fn of_loops(facts: &Facts<'_>, report: &Report, root: Option<&Path>) -> Story {
+    pub fn of_loops(facts: &Facts<'_>, report: &Report, root: Option<&Path>) -> Provenance {
         let trace = facts.trace();
         // A trace can hold several tests, and `report` can be that of one.
         let first = report.groups().first().map(|group| &report.findings[group.shown]).filter(|it| is_symptom(it));
         let cited = first.and_then(|it| it.witnesses.first()).filter(|it| (it.event as usize) < trace.len());
         let test = cited.map(|witness| trace.event(EventId(witness.event)).test());
         let mut failures = facts.failures().iter().map(|it| it.event);
-        let Some(failure) = failures.find(|it| Some(trace.event(*it).test()) == test) else { return Story::default() };
+        let Some(failure) = failures.find(|it| Some(trace.event(*it).test()) == test) else {
+            return Provenance::default();
+        };
         let (failure, mut seen) = (trace.event(failure), FxHashSet::default());
         let recent = (0..=failure.id().0).rev().take(MAX_EVENTS).map(|id| trace.event(EventId(id)));
         let last = recent.filter(|event| event.test() == failure.test() && seen.insert(event.task()));
@@ -112,6 +115,6 @@ impl Story {
             }
         }
         places.truncate(PLACES);
-        Story { places, ..Story::default() }
+        Provenance { places, ..Provenance::default() }
     }
 }

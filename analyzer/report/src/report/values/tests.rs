@@ -23,15 +23,17 @@ fn sample() -> (Trace, Replay) {
 fn ask(trace: &Trace, replay: &Replay, question: &Question) -> Result<Vec<String>, String> {
     let facts = Facts::new(trace, &[]);
     let report = report::check_facts(&facts, &Options::default());
-    let story = replay.story((&facts, &report), question, 0..PLACES, Some(&root()))?;
-    Ok(story.places.iter().map(|place| format!("{} {}", place.src, place.facts())).collect())
+    let provenance = replay.story((&facts, &report), question, 0..PLACES, Some(&root()))?;
+    Ok(provenance.places.iter().map(|place| format!("{} {}", place.src, place.facts())).collect())
 }
 
 #[test]
-fn a_story_leads_through_a_channel_to_the_branch_that_decided() {
+fn a_provenance_leads_through_a_channel_to_the_branch_that_decided() {
     let (trace, replay) = sample();
-    let story = ask(&trace, &replay, &Question::Failure).unwrap();
-    let place = |start: &str| story.iter().position(|it| it.starts_with(start)).unwrap_or_else(|| panic!("{story:#?}"));
+    let provenance = ask(&trace, &replay, &Question::Failure).unwrap();
+    let place = |start: &str| {
+        provenance.iter().position(|it| it.starts_with(start)).unwrap_or_else(|| panic!("{provenance:#?}"))
+    };
     assert!(place("shop.go:35 answer.Status = \"\"") < place("shop.go:28 `Status` starts with its zero value"));
     assert!(place("shop.go:24") < place("shop.go:25 s.stock = 2, s.stock becomes 1"));
 }
@@ -48,16 +50,16 @@ fn lines_and_variables_can_be_asked_about() {
 }
 
 #[test]
-fn the_diagram_has_the_places_of_a_stored_story_unless_that_is_damaged() {
+fn the_diagram_has_the_places_of_a_stored_provenance_unless_that_is_damaged() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("shop.jsonl");
     std::fs::copy(root().join("values/shop.jsonl"), &file).unwrap();
     let trace = crate::read::read(&[file]).unwrap().0;
     let facts = Facts::new(&trace, &[]);
     let report = report::check_facts(&facts, &Options::default());
-    let story = sample().1.story((&facts, &report), &Question::Failure, 0..PLACES, Some(&root())).unwrap();
+    let provenance = sample().1.story((&facts, &report), &Question::Failure, 0..PLACES, Some(&root())).unwrap();
     let mut stored = Vec::new();
-    diagram::save(&story, &trace, &mut stored).unwrap();
+    diagram::save(&provenance, &trace, &mut stored).unwrap();
     let has_branch = |bytes: &[u8]| {
         std::fs::write(folder.path().join(diagram::FILE), bytes).unwrap();
         let drawn = Stories::new(&facts).of_finding(&report, report.groups()[0].shown, None).unwrap();
@@ -89,7 +91,7 @@ proptest! {
         let program = Program::parse(statements, include_str!("../../../tests/replay/values/values.types")).unwrap();
         if let Ok(log) = Log::parse(program, &records[..]) {
             let (trace, replay) = (sample().0, Replay { log, directory: root() });
-            prop_assert!(ask(&trace, &replay, &Question::Failure).is_ok_and(|story| story.len() <= PLACES));
+            prop_assert!(ask(&trace, &replay, &Question::Failure).is_ok_and(|provenance| provenance.len() <= PLACES));
             (0..100).for_each(|id| _ = replay.writer(&trace, StepId(id), 0));
         }
     }

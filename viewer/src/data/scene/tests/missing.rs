@@ -5,7 +5,7 @@ use peerscope_trace::model::SourceId;
 use peerscope_trace::read::{Problem, ProblemKind};
 
 use super::*;
-use crate::data::words::event_stories;
+use crate::data::words::event_tooltips;
 
 fn problem(kind: ProblemKind) -> Problem {
     Problem { source: Some(SourceId(0)), kind, offset: None, detail: String::new() }
@@ -97,7 +97,7 @@ fn torn(jsonl: &str, event: u32) -> (String, String) {
     let facts = Facts::new(&trace, &problems);
     let scene = Scene::new(&facts);
     let lines = |text: String| text.lines().map(str::trim).collect::<Vec<_>>().join("\n");
-    let description = event_stories(&facts, scene.times(&trace), EventId(event)).concat();
+    let description = event_tooltips(&facts, scene.times(&trace), EventId(event)).concat();
     (lines(render(&facts, &scene)), description.join("; "))
 }
 

@@ -189,7 +189,7 @@ fn operation_labels_give_the_call_and_its_result() {
     assert_eq!(words("client 2", 1), ["append x+=2 · fail", "append x+=2", "append"]);
     assert_eq!(words("client 2", 2), ["lock"]);
     let put = lane(&scene, "client 1").1;
-    let tooltip = crate::data::words::block_story(&facts, scene.times(&trace), put, put.tracks[0].block(0));
+    let tooltip = crate::data::words::block_tooltip(&facts, scene.times(&trace), put, put.tracks[0].block(0));
     assert_eq!(tooltip, ["client 1: put x=1", "lasted 2 ns", "served by peer 0", "called by task 1", "kv.rs:7"]);
     let text = |event: u32| crate::data::words::event_text(&facts, EventId(event));
     assert_eq!(

@@ -8,7 +8,7 @@ use peerscope_report::words::plumbing::is_search_field;
 use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::vocabulary::Kind;
 
-use super::rows::{Link, code, field, heading, story, title, weak};
+use super::rows::{Link, code, field, heading, title, titled_lines, weak};
 use crate::control::command::Command;
 use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
@@ -39,11 +39,11 @@ pub(super) fn show(
         weak(ui, "Available once the trace has loaded.");
         return;
     }
-    let stories = words::event_stories(facts, loaded.scene.clock_times(trace), event);
-    if !stories.is_empty() {
+    let tooltips = words::event_tooltips(facts, loaded.scene.clock_times(trace), event);
+    if !tooltips.is_empty() {
         heading(ui, "Part of");
-        for lines in stories {
-            story(ui, &lines);
+        for lines in tooltips {
+            titled_lines(ui, &lines);
         }
     }
     rpc(ui, facts, loaded, event, commands);
@@ -162,7 +162,7 @@ pub(super) fn source(ui: &mut Ui, loaded: &Loaded, src: Option<&str>) -> bool {
 fn rpc(ui: &mut Ui, facts: &Facts<'_>, loaded: &Loaded, event: EventId, commands: &mut Vec<Command>) {
     let Some(rpc) = words::rpc_of_event(facts, event) else { return };
     heading(ui, "RPC");
-    story(ui, &words::rpc_lines(facts, loaded.scene.clock_times(facts.trace()), rpc));
+    titled_lines(ui, &words::rpc_lines(facts, loaded.scene.clock_times(facts.trace()), rpc));
     for (what, step) in words::rpc_steps(facts, rpc) {
         link(ui, facts, loaded.scene.clock(), what, step, step == event, commands);
     }

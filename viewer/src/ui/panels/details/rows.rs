@@ -47,7 +47,7 @@ pub(super) fn weak(ui: &mut Ui, text: &str) {
 }
 
 /// A description: its first line as a title, and the other lines indented below.
-pub(super) fn story(ui: &mut Ui, lines: &[String]) {
+pub(super) fn titled_lines(ui: &mut Ui, lines: &[String]) {
     let Some((title, rest)) = lines.split_first() else { return };
     text(ui, title);
     for line in rest {

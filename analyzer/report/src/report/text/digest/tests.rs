@@ -18,7 +18,7 @@ fn check(events: &str) -> Report {
 
 fn digest(report: &Report, detector: &str, said: &str, room: usize) -> (String, LeftOut) {
     let finding = report.findings.iter().position(|it| it.detector == detector).expect("the finding");
-    let digest = Digest { report, finding, story: None, said, names_others: true, room };
+    let digest = Digest { report, finding, provenance: None, said, names_others: true, room };
     let mut text = Vec::new();
     digest.write_title(&mut text, Style::Plain).expect("a title");
     let left_out = digest.write(&mut text, Style::Plain).expect("a digest");

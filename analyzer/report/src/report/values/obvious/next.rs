@@ -7,7 +7,7 @@ use std::path::Path;
 
 use peerscope_format::vocabulary::Kind;
 
-use super::super::{Place, Story, is_symptom};
+use super::super::{Place, Provenance, is_symptom};
 use super::{Tester, is_absence};
 use crate::diagnose::request;
 use crate::model::{EventId, Trace};
@@ -23,8 +23,8 @@ pub struct Failure<'a> {
     pub report: &'a Report,
     /// The index of its finding there.
     pub finding: usize,
-    /// The story of the report's first finding.
-    pub story: Option<&'a Story>,
+    /// The provenance of the report's first finding.
+    pub provenance: Option<&'a Provenance>,
     /// The line of its deciding choice.
     pub choice: Option<&'a str>,
     /// Whether a course's tester has run it.
@@ -59,7 +59,7 @@ pub fn questions(failure: &Failure<'_>, read_trace: &dyn Fn() -> Option<Trace>) 
         questions.push(Question { command: "print", arguments: vec![format!("{file}:{line}")] });
         scope.push(function.map_or(file.clone(), |function| format!("{file}:{function}")));
     }
-    if let Some(stall) = failure.own_story().and_then(|story| story.stall.as_ref()) {
+    if let Some(stall) = failure.own_provenance().and_then(|provenance| provenance.stall.as_ref()) {
         let seconds = |ns: u64| format!("{:.3}s", ns as f64 / 1e9);
         scope.extend(["--time".into(), format!("..{}", seconds(stall.period.onset))]);
         scope.extend(["--time".into(), format!("{}..", seconds(stall.period.settled))]);
@@ -90,24 +90,24 @@ impl<'a> Failure<'a> {
         indexes.filter_map(|index| self.report.findings.get(index)).collect()
     }
 
-    /// A run can have several bugs, and only the first has a story.
-    fn own_story(&self) -> Option<&'a Story> {
+    /// A run can have several bugs, and only the first has a provenance.
+    fn own_provenance(&self) -> Option<&'a Provenance> {
         let first = self.report.groups().first()?.shown;
         let is_own = first == self.finding || self.report.findings[first].blames_no_line();
-        if is_own { self.story } else { None }
+        if is_own { self.provenance } else { None }
     }
 
     /// The lines that the report shows for `bug`, beginning with the one that it leads with.
     fn shown_lines(&self, bug: &[&'a FindingNote]) -> Vec<&'a str> {
         let finding = bug[0];
         let mut places = Vec::<&Place>::new();
-        if let Some(story) = self.own_story() {
-            places.extend(&story.places);
-            places.extend(story.stall.iter().flat_map(|stall| &stall.places));
+        if let Some(provenance) = self.own_provenance() {
+            places.extend(&provenance.places);
+            places.extend(provenance.stall.iter().flat_map(|stall| &stall.places));
         }
         // A line that reads nothing, such as `reply.Success = false`, would print the same each time.
         places.sort_by_key(|place| place.values.iter().all(|value| value.is_write));
-        let of_story = places.into_iter().map(|place| place.src.as_str());
+        let of_provenance = places.into_iter().map(|place| place.src.as_str());
 
         let mut lines = Vec::new();
         let names_cause = !is_symptom(finding) && !finding.blames_no_line();
@@ -115,7 +115,7 @@ impl<'a> Failure<'a> {
         if leads_with_finding {
             lines.extend(finding.src());
         }
-        lines.extend(of_story);
+        lines.extend(of_provenance);
         if !names_cause {
             lines.extend(self.choice);
         }

@@ -11,8 +11,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use serde::Serialize;
 
 use super::super::log::Number;
+use super::super::provenance::MAX_VALUES;
 use super::super::questions::{failed_request, subject};
-use super::super::story::MAX_VALUES;
 use super::super::{Place, Replay, StepId};
 use super::Tester;
 use crate::describe::Words;
@@ -31,7 +31,7 @@ const MIN_REPEATS: u64 = 3;
 const MIN_SPREAD_NS: u64 = 1_000_000;
 /// How many repeated lines, and how many lines that are no longer reached, are shown.
 const MAX_LINES: usize = 3;
-/// The same below the story of a request.
+/// The same below the provenance of a request.
 const MAX_LINES_OF_REQUEST: usize = 2;
 
 /// The times of a stall, in nanoseconds.
@@ -359,7 +359,7 @@ fn places(changes: Vec<Change<'_>>, period: &Period, input: &Input<'_>) -> Vec<P
         };
         let values = step_at(line, moment).map(|step| step.values).unwrap_or_default();
         places.push(place(line.src(), 0, moment.ts, note, values));
-        // The story of a request has its own branches.
+        // The provenance of a request has its own branches.
         if period.is_of_nodes()
             && let Some(branch) = above.and_then(|(line, moment)| step_at(line, moment))
             && let Some(outcome) = branch.outcome

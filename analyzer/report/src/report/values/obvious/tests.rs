@@ -112,7 +112,8 @@ fn questions(events: &str) -> Vec<String> {
     let read = || Some(trace_from_jsonl(&format!("{{\"peerscope\":1}}\n{events}")));
     let report = report::check_facts(&Facts::new(&read().unwrap(), &[]), &Options::default());
     let finding = report.groups()[0].shown;
-    let failure = Failure { report: &report, finding, story: None, choice: None, is_lab: false, root: root.path() };
+    let failure =
+        Failure { report: &report, finding, provenance: None, choice: None, is_lab: false, root: root.path() };
     let questions = next::questions(&failure, &read);
     questions.iter().map(|it| format!("{} {}", it.command, it.arguments.join(" "))).collect()
 }

@@ -1,4 +1,5 @@
-//! A story: the few statements that answer a [`Question`] about a run, each with its source line and values.
+//! The provenance of a failure or a value: the few statements that answer a [`Question`] about a run, each with its
+//! source line and values.
 //!
 //! `questions` picks where the search starts and `search` finds the statements. This file orders and prints them.
 
@@ -28,17 +29,17 @@ use crate::report::log::describe;
 use crate::report::style::{Ink, Pen};
 use crate::report::{Report, Style, duration};
 
-/// How many places a story has, unless more are asked for.
+/// How many places a provenance has, unless more are asked for.
 pub const PLACES: usize = 12;
-/// How many places of a request's story a report shows.
+/// How many places of a request's provenance a report shows.
 const REQUEST_PLACES: usize = 6;
 pub(super) const MAX_VALUES: usize = 6;
 const MAX_LOG_LINES: usize = 3;
 const MAX_INDENT: usize = 6;
-/// A report keeps this many new places of its story, however many its finding shows.
+/// A report keeps this many new places of its provenance, however many its finding shows.
 const MIN_NEW_PLACES: usize = 4;
 
-/// What a story starts from.
+/// What a provenance starts from.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Question {
@@ -87,7 +88,7 @@ pub struct Place {
 /// The statements that led to something. It states facts, and claims no cause.
 #[derive(Clone, Debug, Default, Serialize)]
 #[non_exhaustive]
-pub struct Story {
+pub struct Provenance {
     /// What happened to the request that it follows, in one sentence.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
@@ -120,7 +121,7 @@ impl Replay {
         question: &Question,
         places: std::ops::Range<usize>,
         root: Option<&Path>,
-    ) -> Result<Story, String> {
+    ) -> Result<Provenance, String> {
         let (log, trace) = (&self.log, facts.trace());
         let tester = Tester::of(trace);
         let is_tester = |src: &str| tester.has(src);
@@ -135,7 +136,7 @@ impl Replay {
         };
         // No value leads from a check of the nodes into their code.
         if let Some(period) = period.clone().filter(Period::is_of_nodes) {
-            return Ok(Story::of_stall(compare(period, &[])));
+            return Ok(Provenance::of_stall(compare(period, &[])));
         }
         let moment = self.ask(&mut search, (facts, report), question, request.as_ref())?;
         let mut excerpts = Excerpts::new(root);
@@ -151,7 +152,7 @@ impl Replay {
         let mut found = search.run(places.end.saturating_add(1));
         let continues = found.len() > places.end;
         found.truncate(places.end);
-        // The story leads with the branch at which the request parts from its control.
+        // The provenance leads with the branch at which the request parts from its control.
         let first = found.iter().take(REQUEST_PLACES / 2).position(|it| search.parts(it.step));
         first.into_iter().for_each(|first| found[first].parent = None);
         let place = |(index, depth): (usize, usize)| {
@@ -194,14 +195,14 @@ impl Replay {
         let stall = period.map(|period| compare(period, &packages));
         // The sizes need all packages, so a further replay without some of them would show less.
         let incomplete = search.is_cut_off && sized == 0;
-        Ok(Story { request, raft, places, log, continues, incomplete, stall, packages })
+        Ok(Provenance { request, raft, places, log, continues, incomplete, stall, packages })
     }
 
     /// The ranges of statements that another replay can leave out, so that its log reaches further back. They are in
     /// other packages than the tester and the first place in the user's code.
     #[doc(hidden)]
-    pub fn unrelated_to(&self, story: &Story) -> Vec<(u32, u32)> {
-        let Some(first) = story.places.iter().find(|place| !course::is_tester_file(&place.src)) else {
+    pub fn unrelated_to(&self, provenance: &Provenance) -> Vec<(u32, u32)> {
+        let Some(first) = provenance.places.iter().find(|place| !course::is_tester_file(&place.src)) else {
             return Vec::new();
         };
         let statements = Vec::from_iter(self.log.program.statements());
@@ -209,7 +210,7 @@ impl Replay {
         let has_run = |id| !self.log.steps_of_statement(id, 0..Number::MAX).is_empty();
         let others =
             packages.filter(|all| !all[0].1.package().is_empty() && all.iter().all(|it| it.1.src != first.src));
-        let others = others.filter(|all| story.packages.iter().all(|package| package != all[0].1.package()));
+        let others = others.filter(|all| provenance.packages.iter().all(|package| package != all[0].1.package()));
         others.filter(|all| all.iter().any(|it| has_run(it.0))).map(|all| (all[0].0, all[all.len() - 1].0)).collect()
     }
 }
@@ -266,12 +267,12 @@ impl Place {
     }
 }
 
-impl Story {
+impl Provenance {
     pub(crate) const INCOMPLETE: &str = "some values were written before the recorded part of the run";
 
     /// The path of `request`, from the recorded events alone. Source lines are quoted from below `root`.
     #[doc(hidden)]
-    pub fn of_request(trace: &Trace, request: FailedRequest, root: Option<&Path>) -> Story {
+    pub fn of_request(trace: &Trace, request: FailedRequest, root: Option<&Path>) -> Provenance {
         let (mut excerpts, mut places) = (Excerpts::new(root), Vec::<Place>::new());
         for Witness { event, text } in request.steps {
             let (event, rank) = (trace.event(event), places.len());
@@ -281,13 +282,13 @@ impl Story {
                 None => places.push(Place { rank, ..Place::of_event(event, excerpts.line(src), vec![text]) }),
             }
         }
-        Story { request: Some(request.summary), raft: request.health, places, ..Story::default() }
+        Provenance { request: Some(request.summary), raft: request.health, places, ..Provenance::default() }
     }
 
-    /// A story that has only the lines of a stall.
+    /// A provenance that has only the lines of a stall.
     #[doc(hidden, alias = "internal")]
-    pub fn of_stall(stall: Stall) -> Story {
-        Story { stall: Some(stall), ..Story::default() }
+    pub fn of_stall(stall: Stall) -> Provenance {
+        Provenance { stall: Some(stall), ..Provenance::default() }
     }
 
     /// Whether it has neither a place nor anything about a stall.
@@ -320,7 +321,7 @@ impl Story {
             .iter()
             .try_for_each(|message| pen.line(Ink::Faint, format_args!("  last logged: {}", Escaped(message))))?;
         if self.incomplete {
-            pen.line(Ink::Faint, format_args!("  {}", Story::INCOMPLETE))?;
+            pen.line(Ink::Faint, format_args!("  {}", Provenance::INCOMPLETE))?;
         }
         if let Some(stall) = &self.stall {
             pen.line(Ink::Strong, format_args!("stall: {}", Escaped(&stall.summary)))?;

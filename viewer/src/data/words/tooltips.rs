@@ -1,5 +1,5 @@
-//! Generates the description, or "story", of a block on the timeline, for tooltips and the details panel. It gives a
-//! title, the duration and, for a lock, the tasks that held it and waited for it.
+//! Generates the tooltip of a block on the timeline, which the details panel shows too. It gives a title, the duration
+//! and, for a lock, the tasks that held it and waited for it.
 
 use peerscope_detect::describe::in_term;
 use peerscope_detect::facts::{Blocker, Certainty, Facts, Hold, Mode, Outlook, Root, Stuck, Wait, WaitOn};
@@ -25,34 +25,34 @@ const MAX_CHAIN: usize = 6;
 
 /// Returns the lines of a block's tooltip. The first is the title. Another gives the duration, or states that the block
 /// never ended. The rest name holders, waiters, or what is being waited for.
-pub fn block_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
+pub fn block_tooltip(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let trace = facts.trace();
     match block.look {
         Look::Follower | Look::Candidate | Look::Leader | Look::PreCandidate | Look::Learner | Look::OtherRole => {
             let word = role_word(trace.event(block.begin), block.look);
             let term = lane.term(trace, block);
-            role_story(facts, times, &word, term, (block.begin, block.end), ends_at_gap(facts, term, block))
+            role_tooltip(facts, times, &word, term, (block.begin, block.end), ends_at_gap(facts, term, block))
         }
         Look::Alive => match (lane.subject, trace.event(block.begin).task()) {
-            (_, Some(task)) | (Subject::Tasks(task), None) => task_story(facts, times, task),
+            (_, Some(task)) | (Subject::Tasks(task), None) => task_tooltip(facts, times, task),
             _ => titled(facts, times, lane, block),
         },
         Look::WaitsForLock | Look::WaitsForReply | Look::WaitsForTask | Look::Sleeps | Look::WaitsForOther => {
             match facts.waits().began_at(block.begin) {
-                Some(wait) => wait_story(facts, times, &wait),
+                Some(wait) => wait_tooltip(facts, times, &wait),
                 None => titled(facts, times, lane, block),
             }
         }
         Look::Held | Look::HeldContended | Look::HeldShared => match hold_of_block(facts, lane, block) {
-            Some(hold) => hold_story(facts, times, &hold),
+            Some(hold) => hold_tooltip(facts, times, &hold),
             None => titled(facts, times, lane, block),
         },
-        Look::HeldByTwo => clash_story(facts, times, lane, block),
-        Look::Queue => queue_story(facts, times, lane, block),
-        Look::Stored | Look::WaitToSend | Look::WaitToReceive => things::channel_story(facts, times, block),
-        Look::LogLength | Look::Committed | Look::Applied => levels::story(facts, times, block),
-        Look::Value => things::value_story(facts, times, block),
-        Look::Operation | Look::OperationUnclear => things::operation_story(facts, times, block),
+        Look::HeldByTwo => clash_tooltip(facts, times, lane, block),
+        Look::Queue => queue_tooltip(facts, times, lane, block),
+        Look::Stored | Look::WaitToSend | Look::WaitToReceive => things::channel_tooltip(facts, times, block),
+        Look::LogLength | Look::Committed | Look::Applied => levels::tooltip(facts, times, block),
+        Look::Value => things::value_tooltip(facts, times, block),
+        Look::Operation | Look::OperationUnclear => things::operation_tooltip(facts, times, block),
         _ if block.end == Some(block.begin) => {
             let mut lines = vec![event_text(facts, block.begin), author(trace, block.begin)];
             lines.extend(trace.event(block.begin).src().map(names::name));
@@ -68,24 +68,24 @@ fn titled(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec
 }
 
 /// Describes each wait, hold, role and task that `event` began or ended.
-pub fn event_stories(facts: &Facts<'_>, times: Times<'_>, event: EventId) -> Vec<Vec<String>> {
+pub fn event_tooltips(facts: &Facts<'_>, times: Times<'_>, event: EventId) -> Vec<Vec<String>> {
     let trace = facts.trace();
-    let mut stories = Vec::new();
+    let mut tooltips = Vec::new();
     let wait = facts.waits().began_at(event).or_else(|| wait_ended_by(facts, event));
-    stories.extend(wait.map(|wait| wait_story(facts, times, &wait)));
+    tooltips.extend(wait.map(|wait| wait_tooltip(facts, times, &wait)));
     let hold = facts.holds().began_at(event).or_else(|| hold_ended_by(facts, event));
-    stories.extend(hold.map(|hold| hold_story(facts, times, &hold)));
-    stories.extend(role_begun_by(facts, event).map(|(word, end)| {
+    tooltips.extend(hold.map(|hold| hold_tooltip(facts, times, &hold)));
+    tooltips.extend(role_begun_by(facts, event).map(|(word, end)| {
         let last = || last_word_of_peer(trace, trace.event(event).peer()?, event, end);
         let known = if Known::new(facts).may_lack(trace.event(event)) { last() } else { None };
         let span = (event, known.or(end));
-        role_story(facts, times, &word, trace.event(event).term(), span, known.is_some())
+        role_tooltip(facts, times, &word, trace.event(event).term(), span, known.is_some())
     }));
     if let (Some(Kind::TaskBegin | Kind::TaskEnd), Some(task)) = (trace.event(event).kind(), trace.event(event).task())
     {
-        stories.push(task_story(facts, times, task));
+        tooltips.push(task_tooltip(facts, times, task));
     }
-    stories
+    tooltips
 }
 
 /// The wait that `event` ended. It began at the task's previous event, or at the send of the RPC that returns here.
@@ -154,7 +154,7 @@ fn at_source(trace: &Trace, what: &str, event: EventId) -> Option<String> {
 }
 
 /// Describes a role: its term, and how it began and ended. If `ends_at_gap`, `end` is only its last known event.
-fn role_story(
+fn role_tooltip(
     facts: &Facts<'_>,
     times: Times<'_>,
     word: &str,
@@ -181,7 +181,7 @@ fn role_story(
     lines
 }
 
-fn task_story(facts: &Facts<'_>, times: Times<'_>, id: TaskId) -> Vec<String> {
+fn task_tooltip(facts: &Facts<'_>, times: Times<'_>, id: TaskId) -> Vec<String> {
     let trace = facts.trace();
     let task = trace.lifetime(id);
     let of = task.peer.map_or_else(String::new, |peer| format!(" of {}", names::peer(trace, peer)));
@@ -213,7 +213,7 @@ fn hold_of_block(facts: &Facts<'_>, lane: &Lane, block: Block) -> Option<Hold> {
 }
 
 /// Describes a hold: its holder, its duration, its waiters, and where the lock was acquired and released.
-fn hold_story(facts: &Facts<'_>, times: Times<'_>, hold: &Hold) -> Vec<String> {
+fn hold_tooltip(facts: &Facts<'_>, times: Times<'_>, hold: &Hold) -> Vec<String> {
     let trace = facts.trace();
     let hold = &Known::new(facts).hold(trace, *hold);
     let holder = author(trace, hold.acquire);
@@ -241,7 +241,7 @@ fn hold_story(facts: &Facts<'_>, times: Times<'_>, hold: &Hold) -> Vec<String> {
 }
 
 /// Describes a period in which several tasks hold an exclusive lock at once.
-fn clash_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
+fn clash_tooltip(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
     /// How many earlier holds are searched, and how many holders are described in full.
     const MAX_HOLDS: usize = 1_000;
     const MAX_DESCRIBED: usize = 2;
@@ -257,7 +257,7 @@ fn clash_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -
         lasted(facts, times, block.begin, block.end),
     ];
     for hold in holds.iter().take(MAX_DESCRIBED) {
-        lines.extend(hold_story(facts, times, hold));
+        lines.extend(hold_tooltip(facts, times, hold));
     }
     lines
 }
@@ -305,7 +305,7 @@ fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
     (!names.is_empty()).then(|| format!("contended by {}{more}", enumerate(&names, MAX_NAMED)))
 }
 
-fn queue_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
+fn queue_tooltip(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let trace = facts.trace();
     let Some(lock) = lock_of_block(facts, lane, block) else { return titled(facts, times, lane, block) };
     let tasks = if block.depth == 1 { "1 task waits" } else { &format!("{} tasks wait", block.depth) };
@@ -361,7 +361,7 @@ fn holders_during(facts: &Facts<'_>, times: Times<'_>, lock: LockId, wait: &Wait
 }
 
 /// Describes a wait: its target, the holders of its lock, and the chain of waits if it never ended.
-fn wait_story(facts: &Facts<'_>, times: Times<'_>, wait: &Wait) -> Vec<String> {
+fn wait_tooltip(facts: &Facts<'_>, times: Times<'_>, wait: &Wait) -> Vec<String> {
     let trace = facts.trace();
     let mut lines = vec![format!("{} {}", author(trace, wait.begin), waits_for_any(facts, wait))];
     let wait = &Known::new(facts).wait(trace, *wait);
