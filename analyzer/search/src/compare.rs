@@ -6,6 +6,7 @@
 //!
 //! If the new version then has another failure, `ease` looks for that in the old one. All steps share one limit of time.
 
+mod costs;
 mod ease;
 mod known;
 mod new;
@@ -119,17 +120,38 @@ impl Paused {
 }
 
 impl Evidence {
+    /// The positions of the two versions in `set_aside`.
+    pub(crate) const OLD: usize = 0;
+    pub(crate) const NEW: usize = 1;
+
+    /// Whether the new version has shown this `saved` failure, or another one of its bug.
+    pub(crate) fn has_recurred(&self, saved: &Saved) -> bool {
+        self.recurred.iter().any(|recurred| recurred.saved.is_same_bug(saved))
+    }
+
     /// Whether the change to the tests is what has removed a failure, if that is gone.
     pub(crate) fn is_about_tests(&self, known: &Known) -> bool {
-        self.has_same_program
-            || known.observed.fails_with_old_tests
-            || known.observed.edited_assertion.is_some()
-            || self.passes_with_new_tests && !known.may_be_in_program()
+        let program_still_has_it = self.has_same_program || known.observed.fails_with_old_tests;
+        let has_edited_assertion = known.observed.edited_assertion.is_some();
+        let new_tests_suffice = self.passes_with_new_tests && !known.may_be_in_program();
+        program_still_has_it || has_edited_assertion || new_tests_suffice
     }
 }
 
 /// The first run of each failure of the new version, with whether the old version is known to have that.
 pub(crate) type FailedRuns = Vec<(Done, bool)>;
+
+/// A general search of several tests, which is not directed at any failure.
+struct GeneralSearch<'a> {
+    tests: Vec<TestId>,
+    /// The name of its directory.
+    name: &'a str,
+    seed: u64,
+    /// When it ends at the latest, by the clock of its target.
+    end: Duration,
+    runs_per_test: u64,
+    until_failure: bool,
+}
 
 /// The results of a search of several tests.
 struct Searched {
@@ -156,6 +178,18 @@ fn share(target: &dyn Target, end: Duration, share: f64) -> Duration {
     now + end.saturating_sub(now).mul_f64(share)
 }
 
+/// Tells the user of each test that has neither passed nor failed in `suite`, with the reason.
+fn note_open_verdicts(suite: &Suite<'_>, session: &Session) {
+    let observer = session.options.observer;
+    for test in &suite.state().tests {
+        if let (TestResult::Undecided, Some(blame)) = (test.result(), test.verdict().blame) {
+            observer.note(&format!("{} is undecided: {}", test.id, blame.reason()));
+        } else if let Some(question) = test.verdict().question {
+            observer.note(&format!("{} is unfinished: {}", test.id, question.reason()));
+        }
+    }
+}
+
 impl Comparison {
     /// Does a `step` with `target`, and charges its time. All runs stop when the whole time is over.
     pub fn timed<R>(&mut self, target: &dyn Target, step: impl FnOnce(&Comparison) -> R) -> R {
@@ -174,6 +208,7 @@ impl Comparison {
         Comparison { directory: self.directory.join(name), ..self.clone() }
     }
 
+    /// Returns a provoker for runs of `target`, in which the failures of `aims` are expected.
     fn provoker(&self, target: &dyn Target, aims: &[Aim]) -> Provoker {
         let provoker = Provoker::new(
             target.session(),
@@ -186,48 +221,38 @@ impl Comparison {
         provoker.expecting(aims)
     }
 
+    /// Starts a series of runs in the directory `name`. It sets aside the directed runs that cannot be simulated.
     fn series<'t>(&self, target: &'t dyn Target, name: &str, provoker: Provoker) -> Series<'t> {
         let seed = target.session().options.simulate.then_some(self.seed);
         let series = Series::new(target, provoker, self.directory.join(name), Run { seed, ..Run::default() });
         series.with(self.workers, self.most_runs).setting_aside()
     }
 
+    /// Locates a `known` failure in the version of `session`, for directed runs with the longest pause that counts.
     fn aim(&self, known: &Known, session: &Session, change: &Change) -> Aim {
         locate(&known.saved, Some(&known.origin), session, change).pausing(longest_pause_ns(ns(self.pause)))
     }
 
-    /// Searches each of the `tests` until `end`, or for `runs` runs.
-    fn search(
-        &self,
-        (target, tests): (&dyn Target, Vec<TestId>),
-        (name, seed): (&str, u64),
-        end: Duration,
-        (runs, until_failure): (u64, bool),
-    ) -> Result<Searched, Error> {
+    /// Runs a general `search` in one version, as `peerscope search` would.
+    fn search(&self, target: &dyn Target, search: GeneralSearch<'_>) -> Result<Searched, Error> {
         let options = suite::Options {
-            time: end.saturating_sub(target.now()),
+            time: search.end.saturating_sub(target.now()),
             workers: self.workers,
-            most_runs: runs.min(self.most_runs as u64),
-            until_failure,
+            most_runs: search.runs_per_test.min(self.most_runs as u64),
+            until_failure: search.until_failure,
             // Only the command of a Rust lab has our scenarios among its tests.
-            leaves_out_stubs: tests.iter().any(TestId::is_scenario),
-            seed,
+            leaves_out_stubs: search.tests.iter().any(TestId::is_scenario),
+            seed: search.seed,
             pause: self.pause,
             faults: self.faults.clone(),
-            directory: self.directory.join(name),
+            directory: self.directory.join(search.name),
             ..suite::Options::default()
         };
-        let suite = Suite::new(target, tests, &[], options);
+        let suite = Suite::new(target, search.tests, &[], options);
         suite.search(&|| {})?;
+
         let runs = suite.state().tests.iter().map(|test| test.runs()).sum();
-        let note = |text: String| target.session().options.observer.note(&text);
-        for test in &suite.state().tests {
-            if let (TestResult::Undecided, Some(blame)) = (test.result(), test.verdict().blame) {
-                note(format!("{} is undecided: {}", test.id, blame.reason()));
-            } else if let Some(question) = test.verdict().question {
-                note(format!("{} is unfinished: {}", test.id, question.reason()));
-            }
-        }
+        note_open_verdicts(&suite, target.session());
         let failures = suite.take_failures();
         let tests = &suite.state().tests;
         let unfinished = tests.iter().filter(|test| test.result() == TestResult::Unfinished && test.is_listed(tests));

@@ -1,6 +1,7 @@
 //! Takes `confirm` through its steps, and builds each version only when a step needs it.
 
 pub mod build;
+mod old_version;
 mod open;
 mod thorough;
 mod wrapped;
@@ -11,20 +12,25 @@ use std::time::Duration;
 
 use peerscope_explore::change::Change;
 use peerscope_explore::schedule::Schedule;
-use peerscope_explore::tuning::confirm as tuning;
 use peerscope_run::launcher::detailed::When;
-use peerscope_run::session::was_any_interrupted;
+use peerscope_run::session::{Session, was_any_interrupted};
 use peerscope_run::{Error, cache, go, wrapper};
 
-use self::build::Version;
+use self::build::{DocTests, Version};
+use self::old_version::OldVersion;
+use self::open::Listed;
 use super::results::fix::{Answer, NewFailure};
 use crate::bugs::{self, List};
-use crate::compare::{Comparison, Evidence, FailedRuns, Progress};
+use crate::campaign::Done;
+use crate::compare::{Comparison, FailedRuns, Progress};
 use crate::judge::fix::{self, Status};
 use crate::saved::{self, Saved};
 use crate::versions::{Files, Versions};
 
 pub use self::build::Setup;
+
+/// An estimate of up to this many seconds is given in seconds, and a longer one in minutes.
+const MOST_SECONDS: u64 = 90;
 
 /// Compares two versions of the tests. `given` is a failure to start from, in place of the open bugs.
 pub fn run(setup: &Setup, comparison: &Comparison, versions: Versions, given: Option<Saved>) -> Result<Answer, Error> {
@@ -37,23 +43,32 @@ pub fn run(setup: &Setup, comparison: &Comparison, versions: Versions, given: Op
     }
 }
 
+/// Compares two versions under one `go test` or `cargo test` command.
 fn compare(setup: &Setup, comparison: &Comparison, versions: &Versions, given: Option<Saved>) -> Result<Answer, Error> {
     let here = go::Project::of(&setup.command).source_root();
     let list = if setup.uses_list { List::load(&here, setup.observer)? } else { List::default() };
-    let searched = setup.has_default_old.then(|| versions.searched(&list.searched())).flatten();
+    // Unless the user has named the old version, it is the one in which a search saw the open bugs.
+    let searched = if setup.has_default_old { versions.searched(&list.searched()) } else { None };
     let versions = searched.as_ref().unwrap_or(versions);
+
     let answer = Answer { names: versions.names.clone(), pause: comparison.pause, ..Answer::default() };
     let mut steps = Steps { setup, comparison: comparison.clone(), versions, answer };
     let mut result = steps.take_all(list, &here, given);
     if setup.is_thorough && result.is_ok() {
         result = steps.repeat_with_race_detector(&here);
     }
-    steps.answer.took = steps.comparison.used;
+
+    let mut answer = steps.answer;
+    answer.took = steps.comparison.used;
     // A signal can arrive during any step. It also makes a build fail, which is then no error of the user's.
-    steps.answer.is_interrupted = was_any_interrupted();
-    if steps.answer.is_interrupted { Ok(steps.answer) } else { result.map(|()| steps.answer) }
+    answer.is_interrupted = was_any_interrupted();
+    if !answer.is_interrupted {
+        result?;
+    }
+    Ok(answer)
 }
 
+/// One comparison on its way. Each step adds to its `answer`.
 pub struct Steps<'s> {
     pub setup: &'s Setup,
     pub comparison: Comparison,
@@ -62,28 +77,30 @@ pub struct Steps<'s> {
 }
 
 impl<'s> Steps<'s> {
-    /// `list` is that of the project around `here`.
+    /// Takes all steps of a comparison. `list` has the bugs of the project around `here`, and `given` is a failure to
+    /// start from in their place.
     pub(crate) fn take_all(&mut self, mut list: List, here: &Path, given: Option<Saved>) -> Result<(), Error> {
         let Steps { setup, versions, .. } = *self;
         if versions.new.is_empty() {
             self.answer.evidence.are_versions_equal = true;
             return Ok(());
         }
-        let new = self.build_new(false)?;
-        let (target, root) = (new.launcher.target(), new.source_root.clone());
+
+        // Build the new version. Only that shows in which project the command runs.
+        let new = self.build_new(DocTests::Skip)?;
+        let target = new.launcher.target();
+        let root = new.source_root.clone();
         if setup.uses_list && bugs::project_of(&root) != bugs::project_of(here) {
             list = List::load(&root, setup.observer)?;
         }
-        let listed = open::failures(&list, versions, target, &root)?;
-        let runnable = Vec::from_iter(listed.iter().filter(|it| open::is_run(&it.0, target)).map(|it| it.1.clone()));
-        let applies = |number| listed.iter().any(|it| it.0.bug == Some(number));
-        self.answer.open = list.open().iter().map(|bug| (bug.number, bug.cause.clone(), applies(bug.number))).collect();
+
+        // Collect the known failures, with the runs that an unfinished comparison has had for them.
+        let listed = Listed::new(&list, versions, target, &root)?;
+        let checked = listed.run_by(target);
+        self.answer.open = listed.open_bugs();
         let mut saved = match given {
             Some(given) => vec![given],
-            None => {
-                let open = listed.iter().map(|it| it.0.clone()).collect();
-                [open, saved::find(target.session())?, saved::accepted(target.session())?].concat()
-            }
+            None => known_failures(&listed, target.session())?,
         };
         let circumstances = bugs::circumstances(&setup.command);
         let progress = self.progress(&root, &circumstances)?;
@@ -91,49 +108,59 @@ impl<'s> Steps<'s> {
             progress.add_to(&mut saved);
         }
 
-        // Step 1.
-        let mut pending = self.replay(new, saved)?;
+        // Step 1: replay them in the new version.
+        let pending = self.replay(new, saved)?;
 
-        // Step 2.
-        let forms = versions.old_forms();
-        let mut old = &forms[..];
+        // Step 2: measure the old version, unless all have recurred. That also decides which of its forms is used.
+        let all_forms = versions.old_forms();
+        let mut forms = &all_forms[..];
         let have_all_recurred = pending.is_empty() && !self.answer.evidence.recurred.is_empty();
         if !have_all_recurred && self.may_go_on() {
-            let mut prepared = |form: &Files| {
-                open::add_examinations(&mut pending, (&list, &listed), (versions, form), &root, &circumstances);
-                let mut saved = pending.clone();
-                // Only the runs of the first form are kept between calls.
-                if *form != forms[0] {
-                    saved.iter_mut().for_each(|it| it.counted = None);
-                }
-                saved
-            };
-            old = slice::from_ref(self.examine_old(&forms, &mut prepared)?);
+            let old = OldVersion { forms, pending, listed: &listed, circumstances: &circumstances };
+            forms = slice::from_ref(self.examine_old(old)?);
         }
-        let Evidence { known, recurred, .. } = &self.answer.evidence;
-        let first = known.first().map(|it| &it.saved).or(recurred.first().map(|it| &it.saved.schedule));
-        if let Some(first) = first.filter(|_| setup.save) {
-            saved::save(&root, first, setup.observer)?;
+        if setup.save {
+            self.save_first_failure(&root)?;
         }
 
-        // Step 3.
-        let change = versions.change(&old[0], &root);
-        if !known.is_empty() && self.may_go_on() {
-            let new = self.build_new(true)?;
-            let (target, evidence) = (new.launcher.target(), &mut self.answer.evidence);
-            let failures = self.comparison.timed(target, |it| it.examine_new(target, &change, evidence))?;
-            self.add_failures(new, failures)?;
-            if setup.is_thorough {
-                self.try_old_tests(&change)?;
-                self.look_for_data_races(&change)?;
-            }
+        // Step 3: try the new version. If it has other failures, the old one may have those too.
+        let change = versions.change(&forms[0], &root);
+        if !self.answer.evidence.known.is_empty() && self.may_go_on() {
+            self.examine_new(&change)?;
         }
-        self.look_in_old(old, &change)?;
+        self.look_in_old(forms, &change)?;
 
+        // Complete the answer, and leave its results to later commands. Only the runs of the first form are kept.
         self.add_facts(&change);
-        self.advise(progress.as_ref().filter(|_| old[0] == forms[0] && !was_any_interrupted()))?;
+        let may_keep_runs = forms[0] == all_forms[0] && !was_any_interrupted();
+        self.advise(if may_keep_runs { progress.as_ref() } else { None })?;
         if setup.uses_list && !setup.is_patch && !was_any_interrupted() {
-            open::update(&mut self.answer, versions, &root, &runnable, setup.observer)?;
+            open::update(&mut self.answer, versions, &root, &checked, setup.observer)?;
+        }
+        Ok(())
+    }
+
+    /// Carries out `--save`: saves the first failure of the old version below `root`, or else the first that has recurred.
+    fn save_first_failure(&self, root: &Path) -> Result<(), Error> {
+        let evidence = &self.answer.evidence;
+        let measured = evidence.known.first().map(|known| &known.saved);
+        let recurred = evidence.recurred.first().map(|recurred| &recurred.saved.schedule);
+        if let Some(first) = measured.or(recurred) {
+            saved::save(root, first, self.setup.observer)?;
+        }
+        Ok(())
+    }
+
+    /// Builds the new version with all its tests, and tries the measured failures there. `--thorough` adds its checks.
+    fn examine_new(&mut self, change: &Change) -> Result<(), Error> {
+        let new = self.build_new(DocTests::Run)?;
+        let target = new.launcher.target();
+        let evidence = &mut self.answer.evidence;
+        let failures = self.comparison.timed(target, |comparison| comparison.examine_new(target, change, evidence))?;
+        self.add_failures(new, failures)?;
+        if self.setup.is_thorough {
+            self.try_old_tests(change)?;
+            self.look_for_data_races(change)?;
         }
         Ok(())
     }
@@ -141,8 +168,11 @@ impl<'s> Steps<'s> {
     /// Returns the place for the runs of these two versions. With a seed, the result must not depend on earlier runs.
     fn progress(&self, root: &Path, circumstances: &str) -> Result<Option<Progress>, Error> {
         let Steps { setup, versions, comparison, .. } = self;
-        // `versions` has only the files that differ.
-        let Some(revision) = crate::versions::revision().filter(|_| setup.uses_list) else { return Ok(None) };
+        // The key needs the revision too, because `versions` has only the files that differ.
+        let Some(revision) = crate::versions::revision() else { return Ok(None) };
+        if !setup.uses_list {
+            return Ok(None);
+        }
         let options = (&setup.repeated, comparison.pause, &comparison.faults);
         let subject = cache::key((circumstances, root, options, revision, &versions.old, &versions.new));
         Ok(Some(Progress::of(&bugs::project_of(root), subject)?))
@@ -165,55 +195,69 @@ impl<'s> Steps<'s> {
 
     /// Says how to get more runs. If those are all that is missing, keeps the runs so far for the next call.
     fn advise(&mut self, progress: Option<&Progress>) -> Result<(), Error> {
-        let Answer { evidence, advice, failures, .. } = &mut self.answer;
-        *advice = self.comparison.advice().into();
-        let lacks_runs = evidence.known.iter().any(|it| fix::status(it, evidence) == Status::TOO_FEW_RUNS);
-        let is_unfinished = lacks_runs && failures.is_empty() && fix::gone(evidence).next().is_none();
-        let needed = self.comparison.time_still_needed(&evidence.known).filter(|_| is_unfinished);
-        match (needed, progress) {
-            (Some(needed), Some(progress)) => {
-                progress.keep(&evidence.known)?;
-                *advice = format!("they need about {} more, and the same command continues from here", roughly(needed));
+        self.answer.advice = self.comparison.advice().into();
+        let Some(needed) = self.time_for_missing_runs() else {
+            if let Some(progress) = progress {
+                progress.forget();
             }
-            (Some(needed), None) if self.comparison.most_runs == usize::MAX => {
-                *advice = format!("they need about --for {}", roughly(needed + self.comparison.used));
-            }
-            (None, Some(progress)) => progress.forget(),
-            _ => {}
+            return Ok(());
+        };
+        let has_limit_of_runs = self.comparison.most_runs != usize::MAX;
+        if let Some(progress) = progress {
+            progress.keep(&self.answer.evidence.known)?;
+            self.answer.advice =
+                format!("they need about {} more, and the same command continues from here", roughly(needed));
+        } else if !has_limit_of_runs {
+            self.answer.advice = format!("they need about --for {}", roughly(needed + self.comparison.used));
         }
         Ok(())
+    }
+
+    /// Estimates the time for more runs, if the lack of those is the only reason why there is no answer.
+    fn time_for_missing_runs(&self) -> Option<Duration> {
+        let Answer { evidence, failures, .. } = &self.answer;
+        let lacks_runs = evidence.known.iter().any(|known| fix::status(known, evidence) == Status::TOO_FEW_RUNS);
+        let has_answer = !failures.is_empty() || fix::gone(evidence).next().is_some();
+        if has_answer || !lacks_runs {
+            return None;
+        }
+        self.comparison.time_still_needed(&evidence.known)
     }
 
     pub(crate) fn may_go_on(&self) -> bool {
         !was_any_interrupted() && !self.comparison.left().is_zero()
     }
 
-    fn build_new(&self, runs_doc_tests: bool) -> Result<Version<'s>, Error> {
-        Ok(self.setup.build(self.versions, "new", slice::from_ref(&self.versions.new), runs_doc_tests)?.0)
+    fn build_new(&self, doc_tests: DocTests) -> Result<Version<'s>, Error> {
+        let (version, _form) =
+            self.setup.build(self.versions, "new", slice::from_ref(&self.versions.new), doc_tests)?;
+        Ok(version)
     }
 
     /// Replays the `saved` failures in the `new` version. Returns those that the old version has to decide.
     fn replay(&mut self, new: Version<'_>, mut saved: Vec<Saved>) -> Result<Vec<Saved>, Error> {
-        let (target, change) = (new.launcher.target(), self.versions.change(&self.versions.old, &new.source_root));
+        let target = new.launcher.target();
+        let change = self.versions.change(&self.versions.old, &new.source_root);
         let evidence = &mut self.answer.evidence;
-        let runs = self.comparison.timed(target, |it| it.replay(target, &saved, &change, evidence))?;
+        let runs = self.comparison.timed(target, |comparison| comparison.replay(target, &saved, &change, evidence))?;
         self.add_failures(new, runs)?;
-        self.answer.evidence.has_same_program = change.has_same_program();
-        self.answer.evidence.saved.clone_from(&saved);
-        saved.retain(|it| !self.answer.evidence.recurred.iter().any(|other| other.saved.is_same_bug(it)));
+
+        let evidence = &mut self.answer.evidence;
+        evidence.has_same_program = change.has_same_program();
+        evidence.saved.clone_from(&saved);
+        saved.retain(|failure| !evidence.has_recurred(failure));
         Ok(saved)
     }
 
-    /// Adds failed runs of the `new` version, each with whether it was known before.
+    /// Adds failed runs of the `new` version to the front of the answer, each with whether it was known before.
     fn add_failures(&mut self, new: Version<'_>, runs: FailedRuns) -> Result<(), Error> {
         let mut added = Vec::<NewFailure>::new();
         for (done, is_known) in runs {
-            // The later run may have been examined.
-            self.answer.failures.retain(|it| !it.verdict.is_same_bug(&done.verdict));
-            let usual =
-                if is_known || done.verdict.is_proved() || !self.may_go_on() { When::Never } else { When::Auto };
-            let is_first = added.iter().all(|it| it.is_known != is_known);
-            let values = if is_first { self.setup.values.unwrap_or(usual) } else { When::Never };
+            // The later run of a bug replaces the earlier one, because it may have been examined.
+            self.answer.failures.retain(|earlier| !earlier.verdict.is_same_bug(&done.verdict));
+            // Only the first known failure and the first unknown one can get a replay with values.
+            let is_first_of_kind = added.iter().all(|earlier| earlier.is_known != is_known);
+            let values = if is_first_of_kind { self.values_for(&done, is_known) } else { When::Never };
             let describe = |_: &Comparison| NewFailure::new(done, &new, values, is_known);
             added.push(self.comparison.timed(new.launcher.target(), describe)?);
         }
@@ -221,75 +265,44 @@ impl<'s> Steps<'s> {
         Ok(())
     }
 
-    /// Measures the failures of the old version, and returns which of its `forms` has shown them. `saved` returns the
-    /// failures to start from in a form.
-    fn examine_old<'f>(
-        &mut self,
-        forms: &'f [Files],
-        saved: &mut dyn FnMut(&Files) -> Vec<Saved>,
-    ) -> Result<&'f Files, Error> {
-        let Steps { setup, versions, .. } = *self;
-        let may_search = self.answer.evidence.recurred.is_empty();
-        // A commit can change the program too, while its fix is in the tests.
-        let with_old_tests = forms.iter().position(|it| *it == versions.old).filter(|at| *at > 0);
-        // If the old tests may get a search too, the two share its time.
-        let searches = if with_old_tests.is_some() { 2 } else { 1 };
-        let search_time = self.comparison.time.mul_f64(tuning::FIND_SHARE) / searches;
-        let mut examine = |some: &'f [Files], name: &str| {
-            let (old, form) = setup.build(versions, "old", some, false)?;
-            let (target, change) = (old.launcher.target(), versions.change(form, &old.source_root));
-            let saved = saved(form);
-            // If the new tests do not show an open bug, the old tests will.
-            let has_second_try =
-                with_old_tests.is_some() && *form == forms[0] && saved.iter().any(|it| it.bug.is_some());
-            let search_time = if may_search && !has_second_try { search_time } else { Duration::ZERO };
-            let examine = |whole: &Comparison| whole.within(name).examine_old(target, &saved, search_time, &change);
-            let mut evidence = self.comparison.timed(target, examine)?;
-            evidence.unbuilt_tests =
-                old.earlier_error.clone().filter(|_| with_old_tests.is_some() && *form == versions.old);
-            Ok::<_, Error>((form, evidence))
-        };
-        let (mut form, mut evidence) = examine(forms, "")?;
-        // New tests that always fail with the old program may only need what the change adds for them, such as a fake clock.
-        let is_unclear =
-            evidence.known.first().is_none_or(|it| it.is_unconditional() && it.bug.is_none() && !it.is_in_lab());
-        if let Some(at) = with_old_tests.filter(|_| is_unclear && *form == forms[0] && !was_any_interrupted()) {
-            let mut other = examine(&forms[at..], "old-tests")?;
-            if evidence.known.is_empty() || other.1.known.first().is_some_and(|it| !it.is_unconditional()) {
-                other.1.passes_with_new_tests = evidence.known.is_empty();
-                (form, evidence) = other;
-            }
+    /// Returns when to replay a failed run with its values. Unless the user has chosen, that is only for an unknown
+    /// failure that no detector has proved, and only if there is time.
+    fn values_for(&self, done: &Done, is_known: bool) -> When {
+        if let Some(chosen) = self.setup.values {
+            return chosen;
         }
-        if let Some(error) = evidence.unbuilt_tests.as_ref().filter(|_| !evidence.known.is_empty() || !may_search) {
-            evidence
-                .notes
-                .push(format!("the new tests do not build with the old program ({error}), so it ran with its own"));
-        }
-        evidence.saved.splice(..0, self.answer.evidence.saved.drain(..));
-        evidence.recurred.append(&mut self.answer.evidence.recurred);
-        evidence.added_waits.append(&mut self.answer.evidence.added_waits);
-        evidence.set_aside[1] = std::mem::take(&mut self.answer.evidence.set_aside[1]);
-        self.answer.evidence = evidence;
-        Ok(form)
+        let is_explained = is_known || done.verdict.is_proved();
+        if is_explained || !self.may_go_on() { When::Never } else { When::Auto }
     }
 
-    /// Finds out whether the old version has the other failures of the new one too.
+    /// Finds out whether the old version, in the first of these `forms` that builds, has the other failures of the new one.
     fn look_in_old(&mut self, forms: &[Files], change: &Change) -> Result<(), Error> {
         // If a test has failed in every run of the old version, that hides whatever would have come later in it.
         let test_of = |saved: &Schedule| saved.failure().map(|failure| failure.test.clone());
-        let always_failed = self.answer.evidence.known.iter().filter(|known| known.is_unconditional());
-        let ended_early =
-            Vec::from_iter(always_failed.filter(|known| known.ends_its_test()).map(|it| test_of(&it.saved)));
-        let is_due =
-            |it: &NewFailure| !it.is_known && it.saved.as_ref().is_some_and(|it| !ended_early.contains(&test_of(it)));
+        let mut ended_early = Vec::new();
+        for known in &self.answer.evidence.known {
+            if known.is_unconditional() && known.ends_its_test() {
+                ended_early.push(test_of(&known.saved));
+            }
+        }
+        let is_due = |failure: &NewFailure| {
+            let Some(saved) = &failure.saved else { return false };
+            !failure.is_known && !ended_early.contains(&test_of(saved))
+        };
         if !self.answer.failures.iter().any(is_due) || !self.may_go_on() {
             return Ok(());
         }
-        let old = self.setup.build(self.versions, "old", forms, false)?.0;
-        let (target, back) = (old.launcher.target(), change.reversed());
-        for failure in self.answer.failures.iter_mut().filter(|it| is_due(it)) {
-            let Some(saved) = failure.saved.as_ref().filter(|_| !self.comparison.left().is_zero()) else { continue };
+
+        let (old, _form) = self.setup.build(self.versions, "old", forms, DocTests::Skip)?;
+        let target = old.launcher.target();
+        let back = change.reversed();
+        for failure in self.answer.failures.iter_mut().filter(|failure| is_due(failure)) {
+            if self.comparison.left().is_zero() {
+                break;
+            }
+            let Some(saved) = &failure.saved else { continue };
             failure.is_in_old = self.comparison.timed(target, |it| it.has_failure(target, saved, &back))?;
+            // One failure that the old version lacks already decides the answer.
             if failure.is_in_old == Some(false) {
                 break;
             }
@@ -298,8 +311,17 @@ impl<'s> Steps<'s> {
     }
 }
 
+/// Returns the failures of the open bugs, and then those that the user has saved or accepted.
+fn known_failures(listed: &Listed<'_>, session: &Session) -> Result<Vec<Saved>, Error> {
+    Ok([listed.saved(), saved::find(session)?, saved::accepted(session)?].concat())
+}
+
 /// Rounds up to a time that `--for` accepts.
 fn roughly(time: Duration) -> String {
     let seconds = time.as_secs() + 1;
-    if seconds <= 90 { format!("{}s", seconds.next_multiple_of(10)) } else { format!("{}min", seconds.div_ceil(60)) }
+    if seconds <= MOST_SECONDS {
+        format!("{}s", seconds.next_multiple_of(10))
+    } else {
+        format!("{}min", seconds.div_ceil(60))
+    }
 }

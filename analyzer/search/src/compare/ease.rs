@@ -12,13 +12,14 @@ use peerscope_explore::schedule::Schedule;
 use peerscope_explore::tuning::confirm as tuning;
 use peerscope_explore::tuning::experiment::longest_pause_ns;
 use peerscope_run::supervisor::{End, ns};
-use peerscope_run::target::{Allowance, Target};
+use peerscope_run::target::{Allowance, Target, TestId};
 use peerscope_run::{Error, cache};
 
-use super::Comparison;
-use crate::causes::{self, independent};
+use super::{Comparison, GeneralSearch};
+use crate::campaign::Done;
+use crate::causes::{self, Cause, independent};
 use crate::judge::gate::{self, Sighting};
-use crate::series::{Tally, Try};
+use crate::series::{Series, Tally, Try};
 use crate::{identity, schedules};
 
 impl Comparison {
@@ -51,11 +52,13 @@ impl Comparison {
     /// Counts how often the version that has shown `failure` has it without delays or preemptions.
     pub(crate) fn rate_in_new(&self, new: &dyn Target, failure: &Schedule) -> Result<Count, Error> {
         let runs = tuning::MEASURED_RUNS.min(self.most_runs as u64);
-        self.rate(new, (failure, &Change::default()), runs, tuning::RECHECK_SHARE / 2.0)
+        self.rate(new, failure, &Change::default(), runs, tuning::RECHECK_SHARE / 2.0)
     }
 
-    /// Counts the same in the old version, to which `back` leads, and then looks for the failure there. The new version
-    /// has had it in `new` runs by itself, and has `needed` this pause in the search.
+    /// Counts how often the `old` version has a `failure` without delays or preemptions. If it never does, looks for the
+    /// failure there with them. `back` is the change that leads to that version.
+    ///
+    /// The new version has had the failure in `new` runs by itself, and has `needed` this pause in the search.
     pub(crate) fn ease_in_old(
         &self,
         old: &dyn Target,
@@ -65,7 +68,7 @@ impl Comparison {
     ) -> Result<(Count, Sighting), Error> {
         // No rate is lower than zero.
         let runs = if new.failed > 0 { new.runs } else { 0 };
-        let count = self.rate(old, (failure, back), runs, tuning::RECHECK_SHARE)?;
+        let count = self.rate(old, failure, back, runs, tuning::RECHECK_SHARE)?;
         if count.failed > 0 {
             return Ok((count, Sighting::Shown));
         }
@@ -75,106 +78,150 @@ impl Comparison {
 
     /// Looks for a `failure` of one version in the `other` one, to which `change` leads.
     fn look_for(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<Sighting, Error> {
-        let (mut failure, sources) = (failure.clone(), schedules::sources(other.session().source_root()));
+        // 1. Find its lines and its test in that version.
+        let sources = schedules::sources(other.session().source_root());
+        let mut failure = failure.clone();
         failure.follow_change(change, &sources);
-        let aim = &Aim::new(&failure, &sources, change).pausing(longest_pause_ns(ns(self.pause)));
-        if identity::lacks_test(aim, other) {
+        let aim = Aim::new(&failure, &sources, change).pausing(longest_pause_ns(ns(self.pause)));
+        if identity::lacks_test(&aim, other) {
             return Ok(Sighting::NoTest);
         }
+
+        // 2. Try to make it happen.
         let name = format!("again-{}", cache::key(failure.to_text()));
         let series = self.series(other, &name, self.provoker(other, &[]));
         // The question is only whether the simulation fails in the same way, so these runs get no second opinion.
         let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
-        if failure.failure().and_then(|it| it.detector.as_deref()).is_some_and(|it| !causes::is_assertion(it)) {
+        let detector = failure.failure().and_then(|failure| failure.detector.as_deref());
+        let is_proved = detector.is_some_and(|detector| !causes::is_assertion(detector));
+        if is_proved {
             series.provoker.stop_examining();
         }
         let observer = other.session().options.observer;
-        let end = || other.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
-        // The tally also counts a run in which another bug of that version is the root cause.
-        let mut is_in_tally = false;
-        let attempt = || {
-            series.add(series.run(Try::Exact(aim))?);
-            let is_enough = |_, tally: &Tally| {
-                series.has_shown(aim) || tally.same.failed > 0 || tally.any.runs >= tuning::RECHECK_RUNS
-            };
-            let tallies = series.direct(end(), (slice::from_ref(aim), &[]), &is_enough)?;
-            is_in_tally = tallies[0].same.failed > 0;
-            if let Some(why) = series.ledger().set_aside.first.clone().filter(|_| tallies[0].is_hopeless()) {
-                return Err(Error::Refused(why));
-            }
-            if is_in_tally {
-                return Ok(());
-            }
-            // The lines of the schedule may be new, while the same failure has other ways to happen.
-            let mut tests = other.tests()?;
-            let top = aim.test().and_then(|name| name.split('/').next());
-            tests.retain(|test| test.name.as_deref() == top && top.is_some() && !series.has_shown(aim));
-            tests.retain(|test| identity::is_in_package_of(aim.failure.as_ref(), test, other));
-            tests.iter_mut().for_each(|test| test.name = aim.test().map(str::to_owned));
-            let found = self.search(
-                (other, tests),
-                (&format!("{name}-search"), self.seed),
-                end(),
-                (tuning::RECHECK_RUNS, false),
-            )?;
-            found.failures.into_iter().for_each(|(done, _)| series.add(done));
-            Ok(())
-        };
-        let result = observer.phase("trying the failure in another version", attempt);
+        let result = observer.phase("trying the failure in another version", || self.provoke(&series, &aim, &name));
+
+        // 3. Say what the runs have shown.
         let runs = series.begun() - series.ledger().set_aside.runs;
+        let needed_runs = tuning::MEASURED_RUNS.min(self.most_runs as u64);
         match result {
-            Ok(()) | Err(Error::Refused(_)) if is_in_tally || series.has_shown(aim) => Ok(Sighting::Shown),
-            Ok(()) if runs < tuning::MEASURED_RUNS.min(self.most_runs as u64) => Ok(Sighting::TooFewRuns(runs)),
-            Ok(()) => Ok(Sighting::NotShown),
+            Ok(tally) if tally.same.failed > 0 => Ok(Sighting::Shown),
+            Ok(_) | Err(Error::Refused(_)) if series.has_shown(&aim) => Ok(Sighting::Shown),
+            Ok(_) if runs < needed_runs => Ok(Sighting::TooFewRuns(runs)),
+            Ok(_) => Ok(Sighting::NotShown),
             Err(Error::Refused(cause)) => Ok(Sighting::NotRun(cause)),
             Err(error) => Err(error),
         }
     }
 
+    /// Tries the failure of `aim` in the series with this `name`: its schedule, then directed runs, then a general search.
+    ///
+    /// Returns the tally of the directed runs. That also counts a run in which another bug is the root cause.
+    fn provoke(&self, series: &Series<'_>, aim: &Aim, name: &str) -> Result<Tally, Error> {
+        let target = series.target;
+        let time_for_each = self.time.mul_f64(tuning::RECHECK_SHARE);
+        series.add(series.run(Try::Exact(aim))?);
+
+        let is_enough = |_, tally: &Tally| {
+            let has_happened = series.has_shown(aim) || tally.same.failed > 0;
+            has_happened || tally.any.runs >= tuning::RECHECK_RUNS
+        };
+        let tally = series.direct(target.now() + time_for_each, slice::from_ref(aim), &[], &is_enough)?.swap_remove(0);
+        if tally.same.failed > 0 {
+            return Ok(tally);
+        }
+        if tally.is_hopeless()
+            && let Some(why) = series.ledger().set_aside.first.clone()
+        {
+            return Err(Error::Refused(why));
+        }
+
+        // The lines of the schedule may be new, while the same failure has other ways to happen.
+        let search = GeneralSearch {
+            tests: tests_to_search(series, aim)?,
+            name: &format!("{name}-search"),
+            seed: self.seed,
+            end: target.now() + time_for_each,
+            runs_per_test: tuning::RECHECK_RUNS,
+            until_failure: false,
+        };
+        for (done, _) in self.search(target, search)?.failures {
+            series.add(done);
+        }
+        Ok(tally)
+    }
+
+    /// Counts in how many of these `runs` a `failure` happens without delays or preemptions. `change` leads to `target`.
+    ///
     /// Every call uses the same seeds, so equal code gets equal counts. No run starts after this `share` of the time.
     fn rate(
         &self,
         target: &dyn Target,
-        (failure, change): (&Schedule, &Change),
+        failure: &Schedule,
+        change: &Change,
         runs: u64,
         share: f64,
     ) -> Result<Count, Error> {
         let session = target.session();
-        let (mut failure, sources) = (failure.clone(), schedules::sources(session.source_root()));
+        let sources = schedules::sources(session.source_root());
+        let mut failure = failure.clone();
         failure.follow_change(change, &sources);
         let aim = Aim::new(&failure, &sources, change);
         let mut count = Count::default();
         if identity::lacks_test(&aim, target) {
             return Ok(count);
         }
+
         let series = self.series(target, "rate", self.provoker(target, &[]).screening());
         let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
         let end = target.now() + self.time.mul_f64(share);
         for _ in 0..runs {
-            // A scenario does nothing without its steps.
-            let mut plan = Vec::from_iter(aim.exact().into_iter().filter(Injection::is_step));
-            plan.extend(choices::all(series.next_seed()));
-            let mut job = series.job(Try::Fresh(&aim, &plan));
-            if !aim.is_simulated {
-                job.plan = None;
-            }
-            let folder = job.folder.clone();
-            let done = job.execute(target, None);
-            let _ = fs::remove_dir_all(folder);
-            match done {
-                Ok(done) if done.outcome.end != End::Interrupted => {
-                    let causes = independent::causes_of(&done.outcome, session.checks());
-                    count.add(
-                        causes.iter().map(|cause| cause.finding()).any(|(detector, src)| aim.is_same(detector, src)),
-                    );
-                }
-                Ok(_) | Err(Error::Refused(_)) => {}
-                Err(error) => return Err(error),
+            if let Some(done) = run_undisturbed(&series, &aim)? {
+                let causes = independent::causes_of(&done.outcome, session.checks());
+                let has_failure = causes.iter().map(Cause::finding).any(|(detector, src)| aim.is_same(detector, src));
+                count.add(has_failure);
             }
             if target.now() > end || session.is_interrupted() {
                 break;
             }
         }
         Ok(count)
+    }
+}
+
+/// Returns the test of `aim` for a general search. Returns none if `series` has already shown that failure.
+fn tests_to_search(series: &Series<'_>, aim: &Aim) -> Result<Vec<TestId>, Error> {
+    let mut tests = series.target.tests()?;
+    let Some(name) = aim.test() else { return Ok(Vec::new()) };
+    if series.has_shown(aim) {
+        return Ok(Vec::new());
+    }
+    // A target lists no subtests, so the parent is looked up and then narrowed to the subtest.
+    let parent = name.split('/').next();
+    tests.retain(|test| test.name.as_deref() == parent);
+    tests.retain(|test| identity::is_in_package_of(aim.failure.as_ref(), test, series.target));
+    for test in &mut tests {
+        test.name = Some(name.to_owned());
+    }
+    Ok(tests)
+}
+
+/// Runs the test of `aim` with the next seed, without delays or preemptions, and removes the files of that run.
+///
+/// Returns `None` if the run was stopped, or cannot be simulated.
+fn run_undisturbed(series: &Series<'_>, aim: &Aim) -> Result<Option<Done>, Error> {
+    // A scenario does nothing without its steps.
+    let mut plan = Vec::from_iter(aim.exact().into_iter().filter(Injection::is_step));
+    plan.extend(choices::all(series.next_seed()));
+    let mut job = series.job(Try::Fresh(aim, &plan));
+    if !aim.is_simulated {
+        job.plan = None;
+    }
+    let folder = job.folder.clone();
+    let result = job.execute(series.target, None);
+    let _ = fs::remove_dir_all(folder);
+    match result {
+        Ok(done) if done.outcome.end != End::Interrupted => Ok(Some(done)),
+        Ok(_) | Err(Error::Refused(_)) => Ok(None),
+        Err(error) => Err(error),
     }
 }

@@ -13,19 +13,14 @@ use regex::Regex;
 
 use super::observations::Observations;
 use crate::campaign::Done;
-use crate::causes::{self, Cause};
+use crate::causes;
 use crate::identity::Owner;
 use crate::profile::Profile;
-use crate::report::FindingNote;
 use crate::report::twin::{self, CauseKind};
 use crate::saved::{Examination, Saved};
 use crate::schedules;
 use crate::series::Tally;
 use crate::verdict::Provocation;
-
-/// How many changed lines of a test the answer shows, and how many warnings.
-const MAX_EDITS: usize = 12;
-const MAX_WARNINGS: usize = 5;
 
 /// A failure of the old version.
 pub struct Known {
@@ -40,7 +35,7 @@ pub struct Known {
     pub(crate) is_in_program: bool,
     pub(super) profile: Profile,
     /// The lines whose events violate one of the project's own rules, if that is the failure.
-    lines_of_rule: Vec<String>,
+    pub(super) lines_of_rule: Vec<String>,
     /// Its directed runs in each version.
     pub old: Tally,
     pub new: Tally,
@@ -58,45 +53,68 @@ pub struct Known {
 /// Returns the lines that have started the tasks in the `text` of a cause. Without an exact pair, only that names them.
 fn starts(text: &str) -> impl Iterator<Item = &str> {
     static START: LazyLock<Regex> = LazyLock::new(|| Regex::new(r" started at (.+?:[0-9]+)").expect("a valid pattern"));
-    START.captures_iter(text).map(|it| it.extract::<1>().1[0])
+    START.captures_iter(text).map(|captures| {
+        let (_, [line]) = captures.extract();
+        line
+    })
+}
+
+/// Whether a failed run and its `deciding` choice place the bug in the program, and not in its tests.
+fn is_bug_of_program(done: &Done, deciding: Option<&twin::Cause>, session: &Session) -> bool {
+    let sources = schedules::sources(session.source_root());
+    let is_program_line = |at: &str| !is_test_code(at, &sources);
+
+    if let Some((cause, _)) = &done.verdict.failure {
+        let (_, line) = cause.finding();
+        if !cause.is_assertion() && line.is_some_and(is_program_line) {
+            return true;
+        }
+    }
+
+    // A hang or an assertion can follow the panic of another task. Without a cause, that is the best evidence.
+    let mut findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+    let has_crashed = findings.any(|it| it.detector == "task-panicked" && it.src().is_some_and(is_program_line));
+    let Some(deciding) = deciding else { return has_crashed };
+    if !deciding.is_race_in_program {
+        return false;
+    }
+
+    // The program need not promise when its own tasks run.
+    let is_race_of_calls = deciding.kind == CauseKind::Order && !starts(&deciding.text).any(is_program_line);
+    has_crashed || deciding.kind == CauseKind::Pause || is_race_of_calls
+}
+
+/// Returns the lines whose events violate one of the project's own rules, if that is why the run has failed.
+fn lines_of_rule(done: &Done, session: &Session) -> Vec<String> {
+    let Some((cause, _)) = &done.verdict.failure else { return Vec::new() };
+    let (Some(detector), _) = cause.finding() else { return Vec::new() };
+    if session.checks().thresholds.find_custom(detector).is_none() {
+        return Vec::new();
+    }
+    let mut findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+    let Some(violation) = findings.find(|finding| finding.detector == detector) else { return Vec::new() };
+    violation.witnesses.iter().filter_map(|witness| witness.src.clone()).collect()
 }
 
 impl Known {
     /// Returns `None` if the run did not fail. With the `earlier` examination of a search, it is only a replay.
     pub(super) fn new(done: &Done, earlier: Option<&Examination>, session: &Session) -> Result<Option<Known>, Error> {
-        let (cause, provocation, origin) =
-            (done.verdict.cause(), done.verdict.provocation.clone(), done.origin(session));
-        let (old, new) = Default::default();
-        let sources = schedules::sources(session.source_root());
-        let is_in_program = |at: &str| !is_test_code(at, &sources);
-        let is_proved = |cause: &Cause| !cause.is_assertion() && cause.finding().1.is_some_and(is_in_program);
-        let is_proved_in_program = done.verdict.failure.as_ref().is_some_and(|(cause, _)| is_proved(cause));
-        // A hang or an assertion can follow the panic of another task. Without a cause, that is the best evidence.
-        let is_crash = |it: &FindingNote| it.detector == "task-panicked" && it.src().is_some_and(is_in_program);
-        let has_crashed = done.outcome.reports.iter().flat_map(|report| &report.findings).any(is_crash);
-        let deciding = earlier.map_or_else(|| done.verdict.deciding.clone(), Examination::deciding);
-        let race = deciding.as_ref().filter(|it| it.is_race_in_program);
-        let is_proved_in_program = is_proved_in_program
-            || has_crashed && (deciding.is_none() || race.is_some())
-            || race.is_some_and(|it| it.kind == CauseKind::Pause);
-        // The program need not promise when its own tasks run.
-        let is_race_of_calls =
-            race.is_some_and(|it| it.kind == CauseKind::Order && !starts(&it.text).any(is_in_program));
-        let detector = done.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().0);
-        let rule = detector.filter(|name| session.checks().thresholds.find_custom(name).is_some());
-        let violation = done.outcome.reports.iter().flat_map(|it| &it.findings).find(|it| Some(it.detector) == rule);
-        let lines_of_rule = violation.iter().flat_map(|it| &it.witnesses).filter_map(|it| it.src.clone()).collect();
-        Ok(done.to_any_saved(session)?.map(|saved| Known {
+        let Some(saved) = done.to_any_saved(session)? else { return Ok(None) };
+        let deciding = match earlier {
+            Some(examination) => examination.deciding(),
+            None => done.verdict.deciding.clone(),
+        };
+        Ok(Some(Known {
             saved,
-            origin,
-            cause,
-            provocation,
+            origin: done.origin(session),
+            cause: done.verdict.cause(),
+            provocation: done.verdict.provocation.clone(),
+            is_in_program: is_bug_of_program(done, deciding.as_ref(), session),
             deciding,
             profile: Profile::of(&done.outcome),
-            is_in_program: is_proved_in_program || is_race_of_calls,
-            lines_of_rule,
-            old,
-            new,
+            lines_of_rule: lines_of_rule(done, session),
+            old: Tally::default(),
+            new: Tally::default(),
             is_counted_by_search: false,
             has_recurred: false,
             has_same_symptom: false,
@@ -107,13 +125,22 @@ impl Known {
 
     /// Whether its cause suggests that a change to tests alone cannot fix it.
     pub(crate) fn may_be_in_program(&self) -> bool {
-        self.is_in_program || self.deciding.as_ref().map_or(!self.is_outside_points(), |it| it.is_race_in_program)
+        if self.is_in_program {
+            return true;
+        }
+        match &self.deciding {
+            Some(deciding) => deciding.is_race_in_program,
+            None => !self.is_outside_points(),
+        }
     }
 
+    /// Whether `saved` is this very failure, or another one of its bug.
     pub fn is(&self, saved: &Saved) -> bool {
-        let [own, other] = [&self.saved, &saved.schedule].map(|it| it.failure().map(|it| it.identity()));
+        let own = self.saved.failure().map(|failure| failure.identity());
+        let other = saved.schedule.failure().map(|failure| failure.identity());
         let is_same_failure = own == other && !self.is_in_other_package(&saved.schedule);
-        is_same_failure || self.bug.is_some() && self.bug == saved.bug
+        let is_same_bug = self.bug.is_some() && self.bug == saved.bug;
+        is_same_failure || is_same_bug
     }
 
     fn is_in_other_package(&self, other: &Schedule) -> bool {
@@ -133,10 +160,13 @@ impl Known {
 
     /// Whether it was simulated, and may come from the order of tasks, unlike a test that is merely short of time.
     pub(crate) fn is_race(&self) -> bool {
+        let is_lab_without_injections = self.profile.relies_on_detectors && self.provocation.needed == 0;
+        let needs_no_order = self.is_unconditional() || is_lab_without_injections;
+        if !self.saved.is_simulated || needs_no_order {
+            return false;
+        }
         let may_be_order = self.deciding.is_none() || self.is_order();
-        let needs_no_order =
-            self.is_unconditional() || self.profile.relies_on_detectors && self.provocation.needed == 0;
-        self.saved.is_simulated && !needs_no_order && (may_be_order || self.may_be_in_program())
+        may_be_order || self.may_be_in_program()
     }
 
     pub(crate) fn is_order(&self) -> bool {
@@ -158,18 +188,18 @@ impl Known {
         !self.has_recurred && self.old.gone_in(&self.new).is_some()
     }
 
-    /// Whether a search has told it from `other`, or they are in different packages, or different detectors
-    /// have proved them, or they need no choice and are in different tests.
-    ///
-    /// Otherwise they may be two symptoms of one bug.
+    /// Whether this failure and `other` are certainly two bugs. Otherwise they may be two symptoms of one.
     pub(crate) fn is_other_bug_than(&self, other: &Known) -> bool {
-        let [own_test, other_test] = [self, other].map(|it| it.saved.failure().map(|it| &it.test));
-        self.bug.zip(other.bug).is_some_and(|(one, other)| one != other)
-            || self.is_in_other_package(&other.saved)
-            || self.proved_by().zip(other.proved_by()).is_some_and(|(one, other)| one != other)
-            || self.is_unconditional() && own_test != other_test
+        // A search has told them apart.
+        let has_other_number = self.bug.zip(other.bug).is_some_and(|(own, other)| own != other);
+        let has_other_detector = self.proved_by().zip(other.proved_by()).is_some_and(|(own, other)| own != other);
+        let own_test = self.saved.failure().map(|failure| &failure.test);
+        let other_test = other.saved.failure().map(|failure| &failure.test);
+        let always_fails_in_other_test = self.is_unconditional() && own_test != other_test;
+        has_other_number || has_other_detector || always_fails_in_other_test || self.is_in_other_package(&other.saved)
     }
 
+    /// Returns the detector that has proved it. A failed assertion or a panic has none.
     pub(super) fn proved_by(&self) -> Option<&str> {
         self.saved.failure()?.detector.as_deref().filter(|detector| !causes::is_assertion(detector))
     }
@@ -195,62 +225,6 @@ impl Known {
         self.observed.unreached_line = aim.bypassed(seen).map(str::to_owned);
         let unchecked_rule = self.proved_by().and_then(|rule| seen.gap_of(rule));
         self.observed.unchecked = unchecked_rule.or_else(|| seen.unchecked_part());
-    }
-
-    /// What the change may cost or hide, even if the runs show a fix.
-    pub(crate) fn costs(&self, change: &Change) -> Vec<String> {
-        let edited = self.saved.failure().and_then(|it| it.at.as_deref()).and_then(|at| {
-            let what = if change.edits_assertion(at) { "assertion" } else { "test around the assertion" };
-            let lines =
-                String::from_iter(change.edits_around(at).iter().take(MAX_EDITS).map(|line| format!("\n{line}")));
-            let is_shown = change.edits_assertion(at) || !lines.is_empty();
-            is_shown.then(|| format!("the {what} at {at} has changed; check that it still tests what it should{lines}"))
-        });
-        let describe = |warning: &FindingNote| {
-            let (FindingNote { detector, title, .. }, at) = (warning, warning.src().unwrap_or("?"));
-            // A rare warning may be missing from the old runs by chance, and a run that fails may end before it.
-            let now = Count { failed: self.new.detectors.get(detector).copied().unwrap_or(0), ..self.new.any };
-            let old_passes = self.old.any.runs - self.old.any.failed;
-            let is_in_every_run = now.failed == now.runs && old_passes > 0;
-            let is_new = is_in_every_run || now.is_gone_in(Count { failed: 0, runs: old_passes });
-            match self.old.detectors.contains_key(detector) {
-                false if !is_new && change.touched_lines().contains(at) => {
-                    Some(format!("a changed function has a warning: {detector} at {at}: {title}"))
-                }
-                false if !is_new => None,
-                false => Some(format!("new warning: {detector} at {at}: {title}")),
-                true => change.adds_line(at).then(|| format!("the {detector} warning has moved to {at}: {title}")),
-            }
-        };
-        let warnings = self.new.warnings.values().filter_map(describe).take(MAX_WARNINGS);
-        // No run shows these two: a simulation has one memory ordering, and Go's recovered panics are not recorded.
-        let ordering = change.adds_word(&["Relaxed", "Acquire", "Release", "AcqRel"]).filter(|at| at.contains(".rs:"));
-        let ordering = ordering.map(|at| format!("{at} has a weak memory ordering, which the search does not explore"));
-        let recovery = change.adds_word(&["recover", "catch_unwind"]);
-        let recovery =
-            recovery.map(|at| format!("panics are now recovered at {at}, so what caused them may still happen"));
-        let is_same_program = change.has_same_program() || self.observed.fails_with_old_tests;
-        let unknown = (is_same_program && self.deciding.is_none())
-            .then(|| "the cause of the old failure is unknown, so the program may still have it".into());
-        let order = (is_same_program && self.is_order())
-            .then(|| "the program still allows the order that failed; fix it too, if it promises the other one".into());
-        let silenced = self.lines_of_rule.iter().find(|at| change.reversed().adds_line(at)).map(|at| {
-            format!(
-                "the change edits or removes {at}, whose event the rule checks; make sure that it is still recorded"
-            )
-        });
-        let bypassed = self.observed.unreached_line.as_ref().filter(|_| self.is_order());
-        let bypassed =
-            bypassed.map(|at| format!("the operation at {at} took part in the race, and no run reaches it now"));
-        let old_tests =
-            self.observed.fails_with_old_tests.then(|| "the old test still fails with the new program".into());
-        // A function that the change has edited may run without recording anything.
-        let unreached = self.observed.unreached_function.as_ref().filter(|_| change.has_same_program());
-        let unreached = unreached.map(|name| format!("no run reaches `{name}` now, which took part in the failure"));
-        let hidden =
-            change.hides_races().map(|file| format!("the change hides a function in {file} from the race detector"));
-        let of_tests = [silenced, bypassed, unreached, old_tests, unknown, order, edited].into_iter().flatten();
-        of_tests.chain(warnings).chain(ordering).chain(recovery).chain(hidden).collect()
     }
 }
 

@@ -11,11 +11,15 @@ use peerscope_run::supervisor::End;
 use peerscope_run::target::{Target, TestId};
 
 use super::whole::run_suite;
-use super::{Comparison, Evidence, FailedRuns, Known, recurrence, share};
+use super::{Comparison, Evidence, FailedRuns, GeneralSearch, Known, recurrence, share};
 use crate::campaign::Done;
 use crate::report::verdicts::Verdict;
+use crate::saved::Saved;
 use crate::series::{Series, Tally, Try, shows};
 use crate::{identity, schedules};
+
+/// Other failures hide a known one if only about one run in this many gets far enough to show it.
+const HIDDEN_FACTOR: u64 = 4;
 
 /// The runs of the new version.
 struct Runs<'a> {
@@ -25,6 +29,8 @@ struct Runs<'a> {
     aims: Vec<Aim>,
     /// For each of those, the other failures of its bug.
     symptoms: Vec<Vec<Aim>>,
+    /// Each saved failure of the evidence, in the new source.
+    saved: Vec<Aim>,
     is_lab: bool,
 }
 
@@ -47,80 +53,105 @@ impl Comparison {
         evidence: &mut Evidence,
     ) -> Result<FailedRuns, Error> {
         let end = new.now() + self.left();
-        let saved = self.aims(&evidence.saved, new, change);
-        let runs = Runs::new(self, new, change, evidence, &saved);
-        let (series, aims) = (&runs.series, &runs.aims);
-        let place = |done: &Done| aims.iter().chain(&saved).position(|aim| shows(done, aim));
-        // One failure that the old version lacks already decides the answer.
-        let is_open = |evidence: &Evidence| {
-            let has_new_failure = series.ledger().failures.iter().any(|done| place(done).is_none());
-            !has_new_failure && evidence.known.iter().any(|known| !known.has_recurred)
-        };
+        let runs = Runs::new(self, new, change, evidence);
 
+        // 1. Try the failures of the old version.
         runs.repeat_schedules(&mut evidence.known)?;
-        let halftime = share(new, end, tuning::DIRECTED_SHARE);
-        runs.direct(&mut evidence.known, halftime, Goal::Ample)?;
-        let has_run_out_of_time = new.now() >= halftime;
+        let end_of_directed = share(new, end, tuning::DIRECTED_SHARE);
+        runs.direct(&mut evidence.known, end_of_directed, Goal::Ample)?;
+        let has_run_out_of_time = new.now() >= end_of_directed;
         runs.outlast_added_waits(evidence)?;
-        if is_open(evidence) {
+
+        // 2. Look for what the change has broken.
+        if runs.is_answer_open(evidence) {
             runs.search_all_tests(evidence)?;
         }
-        if has_run_out_of_time && is_open(evidence) {
+
+        // 3. If the directed runs were too few, they get the rest of the time.
+        if has_run_out_of_time && runs.is_answer_open(evidence) {
             runs.direct(&mut evidence.known, end, Goal::Sufficient)?;
         }
 
-        for (known, aim) in evidence.known.iter_mut().zip(aims) {
-            known.observe_code(aim, change, series.provoker.search().seen());
-        }
-        if evidence.known.iter().any(|known| !known.saved.is_simulated) {
-            evidence.notes.push("this test cannot be simulated, so its runs were in real time and not directed".into());
-        }
-        let mut shown = recurrence::shown_in(series, &evidence.saved, &saved);
-        shown.retain(|it| !evidence.recurred.iter().any(|earlier| earlier.saved.is_same_bug(&it.saved)));
-        evidence.recurred.extend(shown);
-        evidence.excused = mem::take(&mut series.ledger().excused);
-        evidence.set_aside[1].merge(mem::take(&mut series.ledger().set_aside));
-        let mut failures = Vec::from_iter(series.ledger().failures.drain(..).map(|done| (place(&done), done)));
-        failures.sort_by_key(|(place, _)| place.unwrap_or(usize::MAX));
-        Ok(failures.into_iter().map(|(place, done)| (done, place.is_some())).collect())
+        runs.add_observations(change, evidence);
+        Ok(runs.take_failures())
     }
 }
 
 impl<'a> Runs<'a> {
-    /// `saved` has an aim for each of the saved failures in `evidence`.
-    fn new(
-        comparison: &'a Comparison,
-        target: &'a dyn Target,
-        change: &Change,
-        evidence: &Evidence,
-        saved: &[Aim],
-    ) -> Runs<'a> {
+    /// Locates the failures of `evidence` in `target`, which is the result of `change`, and prepares a series for them.
+    fn new(comparison: &'a Comparison, target: &'a dyn Target, change: &Change, evidence: &Evidence) -> Runs<'a> {
+        let saved = comparison.aims(&evidence.saved, target, change);
+        let saved_aims_where = |is_wanted: &dyn Fn(&Saved) -> bool| {
+            let wanted = evidence.saved.iter().zip(&saved).filter(|(failure, _)| is_wanted(failure));
+            Vec::from_iter(wanted.map(|(_, aim)| aim.clone()))
+        };
+
         let sources = schedules::sources(target.session().source_root());
-        let aim_at = |known: &Known| {
-            let aim = comparison.aim(known, target.session(), change);
-            let has_passed = known.old.any.failed < known.old.any.runs;
-            evidence.old_waits.iter().fold(aim, |aim, waits| aim.after_waits(waits, has_passed, &sources))
-        };
-        let aims = Vec::from_iter(evidence.known.iter().map(aim_at));
-        let of_bug = |known: &Known| {
-            let same = evidence.saved.iter().zip(saved).filter(|(it, _)| known.bug.is_some() && it.bug == known.bug);
-            Vec::from_iter(same.map(|(_, aim)| aim.clone()))
-        };
-        let symptoms = evidence.known.iter().map(of_bug).collect();
+        let mut aims = Vec::new();
+        let mut symptoms = Vec::new();
+        for known in &evidence.known {
+            let mut aim = comparison.aim(known, target.session(), change);
+            if let Some(old_waits) = &evidence.old_waits {
+                let has_passed = known.old.any.failed < known.old.any.runs;
+                aim = aim.after_waits(old_waits, has_passed, &sources);
+            }
+            aims.push(aim);
+            symptoms.push(saved_aims_where(&|failure| known.bug.is_some() && failure.bug == known.bug));
+        }
 
         // Only what the user has saved counts beyond the usual pause.
-        let named = evidence.saved.iter().zip(saved).filter(|(it, _)| !it.name.is_empty());
-        let provoker = comparison.provoker(target, &aims).knowing(named.map(|(_, aim)| aim.clone()).collect());
+        let named = saved_aims_where(&|failure| !failure.name.is_empty());
+        let provoker = comparison.provoker(target, &aims).knowing(named);
         // These have their report from the replay.
-        let recurred = Vec::from_iter(evidence.recurred.iter().map(|it| it.saved.clone()));
+        let recurred = Vec::from_iter(evidence.recurred.iter().map(|recurred| recurred.saved.clone()));
         let provoker = provoker.sparing(comparison.aims(&recurred, target, change)).assuming_flaky();
         let series = comparison.series(target, "new", provoker);
+
         let is_lab = evidence.known.iter().any(|known| known.profile.relies_on_detectors);
         // A run of a lab takes too long to shrink its failure here.
         if is_lab {
             series.provoker.stop_examining();
         }
-        Runs { comparison, series, aims, symptoms, is_lab }
+        Runs { comparison, series, aims, symptoms, saved, is_lab }
+    }
+
+    /// Returns which failure of the old version a run has had, if any. The measured ones are numbered before the saved ones.
+    fn position_of(&self, done: &Done) -> Option<usize> {
+        self.aims.iter().chain(&self.saved).position(|aim| shows(done, aim))
+    }
+
+    /// Whether more runs can still change the answer. One failure that the old version lacks already decides it.
+    fn is_answer_open(&self, evidence: &Evidence) -> bool {
+        let has_new_failure = self.series.ledger().failures.iter().any(|done| self.position_of(done).is_none());
+        let have_all_recurred = evidence.known.iter().all(|known| known.has_recurred);
+        !has_new_failure && !have_all_recurred
+    }
+
+    /// Adds to `evidence` what the runs have shown besides their counts: the code that they reach, the saved failures
+    /// that have recurred, and the runs that do not count.
+    fn add_observations(&self, change: &Change, evidence: &mut Evidence) {
+        let series = &self.series;
+        for (known, aim) in evidence.known.iter_mut().zip(&self.aims) {
+            known.observe_code(aim, change, series.provoker.search().seen());
+        }
+        if evidence.known.iter().any(|known| !known.saved.is_simulated) {
+            evidence.notes.push("this test cannot be simulated, so its runs were in real time and not directed".into());
+        }
+        let mut shown = recurrence::shown_in(series, &evidence.saved, &self.saved);
+        shown.retain(|recurred| !evidence.has_recurred(&recurred.saved));
+        evidence.recurred.extend(shown);
+        evidence.excused = mem::take(&mut series.ledger().excused);
+        evidence.set_aside[Evidence::NEW].merge(mem::take(&mut series.ledger().set_aside));
+    }
+
+    /// Takes the failed runs out of the series. Those with a failure of the old version come first.
+    fn take_failures(&self) -> FailedRuns {
+        let mut failures = Vec::new();
+        for done in self.series.ledger().failures.drain(..) {
+            failures.push((self.position_of(&done), done));
+        }
+        failures.sort_by_key(|(position, _)| position.unwrap_or(usize::MAX));
+        failures.into_iter().map(|(position, done)| (done, position.is_some())).collect()
     }
 
     /// Whether a run has had the known failure with this index, or another failure of its bug.
@@ -129,6 +160,7 @@ impl<'a> Runs<'a> {
         failures.any(|aim| self.series.cause_of(aim).is_some())
     }
 
+    /// Marks each known failure that a run of the new version has had so far.
     fn note_recurrences(&self, all: &mut [Known]) {
         for (index, known) in all.iter_mut().enumerate() {
             known.has_same_symptom = self.series.cause_of(&self.aims[index]).is_some() || known.new.same.failed > 0;
@@ -141,14 +173,11 @@ impl<'a> Runs<'a> {
         for (known, aim) in all.iter_mut().zip(&self.aims) {
             let mut is_missing = identity::lacks_test(aim, self.series.target);
             if !is_missing && let Some(done) = self.series.run_or_set_aside(Try::Exact(aim))? {
-                let has_run = done.outcome.tests.iter().any(|test| test.verdict != Verdict::Skipped);
-                // A script, such as that of the MapReduce lab, is one test without a name.
-                let is_script = aim.test().is_none();
-                is_missing =
-                    !has_run && !is_script && !done.verdict.has_failed() && done.outcome.end != End::Interrupted;
+                is_missing = has_run_no_test(&done);
                 self.series.add(done);
             }
-            known.observed.missing_test = aim.test().filter(|_| is_missing).map(str::to_owned);
+            // A script, such as that of the MapReduce lab, is one test without a name. It is never missing.
+            known.observed.missing_test = if is_missing { aim.test().map(str::to_owned) } else { None };
             known.new = known.old.for_other_version(known.new.counts());
         }
         Ok(())
@@ -158,29 +187,9 @@ impl<'a> Runs<'a> {
     fn direct(&self, all: &mut [Known], until: Duration, goal: Goal) -> Result<(), Error> {
         let target = self.series.target;
         let end_of_extras = target.now() + self.comparison.time.mul_f64(tuning::EXTRA_SHARE);
-        let is_enough = |index: usize, new: &Tally| {
-            let (known, old) = (&all[index], &all[index].old);
-            if self.has_recurred(index) || new.same.failed > 0 || known.observed.missing_test.is_some() {
-                return true;
-            }
-            let has_time_for_extras = goal == Goal::Ample && target.now() <= end_of_extras;
-            let may_have_extras = has_time_for_extras && new.any.runs < old.same.runs_to_confirm();
-            // Another failure has ended most runs before this one could happen.
-            let is_hidden = new.any.runs >= 4 * (new.same.runs + 1);
-            // The time belongs to the first failure, unless a later one has been measured too.
-            let lacks_measure = old.same.failed == 0 || index > 0 && !old.same.is_measured();
-            if is_hidden || lacks_measure {
-                return !may_have_extras;
-            }
-            // Further runs of a flaky test force its deciding choice in more ways.
-            let wants_extras = may_have_extras && !self.is_lab && !known.is_unconditional();
-            match goal {
-                Goal::Ample => old.is_decided_by(new) && !wants_extras,
-                Goal::Sufficient => old.gone_in(new).is_some(),
-            }
-        };
+        let is_enough = |index: usize, new: &Tally| self.has_enough_runs(index, &all[index], new, goal, end_of_extras);
         let so_far = Vec::from_iter(all.iter().map(|known| known.new.clone()));
-        let direct = || self.series.direct(until, (&self.aims, &so_far), &is_enough);
+        let direct = || self.series.direct(until, &self.aims, &so_far, &is_enough);
         let tallies = self.series.showing("trying the new version", direct)?;
         for (known, tally) in all.iter_mut().zip(tallies) {
             known.new = tally;
@@ -189,25 +198,59 @@ impl<'a> Runs<'a> {
         Ok(())
     }
 
+    /// Whether the `known` failure with this `index` needs no more directed runs than those in `new`.
+    ///
+    /// Extra runs are those that the answer does not need. None begins after `end_of_extras`.
+    fn has_enough_runs(&self, index: usize, known: &Known, new: &Tally, goal: Goal, end_of_extras: Duration) -> bool {
+        let has_recurred = self.has_recurred(index) || new.same.failed > 0;
+        if has_recurred || known.observed.missing_test.is_some() {
+            return true;
+        }
+        let old = &known.old;
+        let has_time_for_extras = goal == Goal::Ample && self.series.target.now() <= end_of_extras;
+        let may_have_extras = has_time_for_extras && new.any.runs < old.same.runs_to_confirm();
+
+        // Another failure has ended most runs before this one could happen.
+        let is_hidden = new.any.runs >= HIDDEN_FACTOR * (new.same.runs + 1);
+        // The time belongs to the first failure, unless a later one has been measured too.
+        let lacks_measure = old.same.failed == 0 || (index > 0 && !old.same.is_measured());
+        if is_hidden || lacks_measure {
+            return !may_have_extras;
+        }
+
+        // Further runs of a flaky test force its deciding choice in more ways.
+        let wants_extras = may_have_extras && !self.is_lab && !known.is_unconditional();
+        match goal {
+            Goal::Ample => old.is_decided_by(new) && !wants_extras,
+            Goal::Sufficient => old.gone_in(new).is_some(),
+        }
+    }
+
     /// Notes the waits that the change has added to the program, and pauses tasks for longer than those.
     fn outlast_added_waits(&self, evidence: &mut Evidence) -> Result<(), Error> {
         let target = self.series.target;
         let sources = schedules::sources(target.session().source_root());
-        let Some(any) = self.aims.first() else { return Ok(()) };
-        evidence.added_waits = any.waits_of_change(self.series.provoker.search().seen(), &sources);
+        let Some(any_aim) = self.aims.first() else { return Ok(()) };
+        evidence.added_waits = any_aim.waits_of_change(self.series.provoker.search().seen(), &sources);
         // A lab that gets further than before reaches its own timers, such as that of the next election.
-        evidence.added_waits.retain(|wait| !self.is_lab || wait.is_edited || wait.before_ns.is_some());
+        if self.is_lab {
+            evidence.added_waits.retain(|wait| wait.is_edited || wait.before_ns.is_some());
+        }
 
-        let is_open = |known: &Known| !known.has_recurred && known.observed.missing_test.is_none();
-        let open = evidence.known.iter().zip(&self.aims).filter(|(known, aim)| is_open(known) && aim.is_simulated);
-        let open = Vec::from_iter(open.map(|(_, aim)| aim));
-        let time = self.comparison.time.mul_f64(tuning::PAUSES_SHARE) / open.len().max(1) as u32;
+        let mut open = Vec::new();
+        for (known, aim) in evidence.known.iter().zip(&self.aims) {
+            let seems_gone = !known.has_recurred && known.observed.missing_test.is_none();
+            if seems_gone && aim.is_simulated {
+                open.push(aim);
+            }
+        }
+        let time_for_each = self.comparison.time.mul_f64(tuning::PAUSES_SHARE) / open.len().max(1) as u32;
         for aim in open {
             let lengths = aim.lengths_of_pauses(&evidence.added_waits);
             if lengths.is_empty() {
                 continue;
             }
-            let pause = || self.comparison.try_pauses(&self.series, aim, &lengths, target.now() + time);
+            let pause = || self.comparison.try_pauses(&self.series, aim, &lengths, target.now() + time_for_each);
             let paused = target.session().options.observer.phase("pausing its tasks", pause)?;
             evidence.paused.get_or_insert_default().merge(paused);
         }
@@ -217,37 +260,66 @@ impl<'a> Runs<'a> {
 
     /// Looks for anything that the change has broken. The tests of a lab take too long to wait for all.
     fn search_all_tests(&self, evidence: &mut Evidence) -> Result<(), Error> {
-        let Runs { comparison, series, is_lab, .. } = self;
+        let Runs { comparison, series, .. } = self;
         let new = series.target;
-        let has_run = |test: &TestId| {
-            let is_its = |known: &&Known| {
-                let failure = known.saved.failure();
-                failure.is_some_and(|it| it.test == test.name) && identity::is_in_package_of(failure, test, new)
-            };
-            evidence.known.iter().filter(is_its).any(|known| known.new.any.runs > 0)
-        };
         let mut tests = new.tests()?;
+        let has_run = |test: &TestId| has_directed_runs(test, &evidence.known, new);
         let mut have_all_run = tests.iter().all(has_run) && new.doc_tests().is_none();
-        tests.retain(|test| !is_lab || have_all_run || test.is_scenario() || !has_run(test));
-        if !is_lab && !have_all_run && !new.session().is_interrupted() {
-            let done = series.showing("running all tests", || run_suite(series, &mut evidence.notes))?;
-            have_all_run = done.outcome.end != End::Interrupted;
-            evidence.is_suite_unfinished = !have_all_run;
-            series.add(done);
+
+        // 1. Each test should run once. A lab has no time for that, so its search gets only the tests that have not
+        // run yet, and our scenarios.
+        if !have_all_run {
+            if self.is_lab {
+                tests.retain(|test| test.is_scenario() || !has_run(test));
+            } else if !new.session().is_interrupted() {
+                let done = series.showing("running all tests", || run_suite(series, &mut evidence.notes))?;
+                have_all_run = done.outcome.end != End::Interrupted;
+                evidence.is_suite_unfinished = !have_all_run;
+                series.add(done);
+            }
         }
-        let end = new.now() + comparison.time.mul_f64(tuning::GENERAL_SHARE);
-        let search = || comparison.search((new, tests), ("suite", comparison.seed), end, (tuning::GENERAL_RUNS, false));
-        let searched = new.session().options.observer.phase("searching the new version", search)?;
+
+        // 2. Search the tests briefly.
+        let search = GeneralSearch {
+            tests,
+            name: "suite",
+            seed: comparison.seed,
+            end: new.now() + comparison.time.mul_f64(tuning::GENERAL_SHARE),
+            runs_per_test: tuning::GENERAL_RUNS,
+            until_failure: false,
+        };
+        let observer = new.session().options.observer;
+        let searched = observer.phase("searching the new version", || comparison.search(new, search))?;
         for (done, _) in searched.failures {
             series.add(done);
         }
         evidence.suite_runs = searched.runs;
-        if let Some((first, more)) = searched.unfinished.split_first().filter(|_| !have_all_run) {
-            let more = if more.is_empty() { String::new() } else { format!(" and {} more tests", more.len()) };
-            let note = format!("not checked: whether the change breaks {first}{more}; `peerscope search` shows that");
-            evidence.notes.push(note);
+        if !have_all_run {
+            evidence.notes.extend(note_on_unfinished(&searched.unfinished));
         }
         self.note_recurrences(&mut evidence.known);
         Ok(())
     }
+}
+
+/// Whether a run has ended without a failure, but only because it had no test or has skipped all.
+fn has_run_no_test(done: &Done) -> bool {
+    let has_skipped_all = done.outcome.tests.iter().all(|test| test.verdict == Verdict::Skipped);
+    has_skipped_all && !done.verdict.has_failed() && done.outcome.end != End::Interrupted
+}
+
+/// Whether `test` has had directed runs in the `new` version, for one of the known failures.
+fn has_directed_runs(test: &TestId, all: &[Known], new: &dyn Target) -> bool {
+    all.iter().any(|known| {
+        let Some(failure) = known.saved.failure() else { return false };
+        let is_of_test = failure.test == test.name && identity::is_in_package_of(Some(failure), test, new);
+        is_of_test && known.new.any.runs > 0
+    })
+}
+
+/// Returns a note on the tests that have not finished any run, if there are some.
+fn note_on_unfinished(tests: &[TestId]) -> Option<String> {
+    let (first, others) = tests.split_first()?;
+    let more = if others.is_empty() { String::new() } else { format!(" and {} more tests", others.len()) };
+    Some(format!("not checked: whether the change breaks {first}{more}; `peerscope search` shows that"))
 }

@@ -9,18 +9,22 @@ use peerscope_explore::plan::{Injection, Rule};
 use peerscope_explore::schedule::{Failure, Schedule};
 use peerscope_explore::tuning::confirm as tuning;
 use peerscope_run::Error;
+use peerscope_run::session::Session;
 use peerscope_run::supervisor::End;
-use peerscope_run::target::{Presence, Target};
+use peerscope_run::target::Target;
 
 use super::whole::run_whole;
-use super::{Comparison, Evidence, Known, Searched, share};
+use super::{Comparison, Evidence, GeneralSearch, Known, Searched, share};
+use crate::campaign::Done;
 use crate::identity::{self, Owner};
-use crate::saved::{self, Counted, Saved};
+use crate::saved::{self, Counted, Examination, Saved};
 use crate::schedules;
 use crate::series::{Series, Tally, retry};
 
 /// If a search had this many runs of a test, and all failed alike, they stand for the directed ones.
 const CERTAIN_RUNS: u64 = 3;
+/// The share of a search's time for its survey, which goes on after a failure.
+const SURVEY_SHARE: f64 = 0.5;
 
 impl Comparison {
     /// Finds and measures the failures of the old version, which `change` turns into the new one. It starts from the
@@ -32,108 +36,102 @@ impl Comparison {
         search_time: Duration,
         change: &Change,
     ) -> Result<Evidence, Error> {
-        let session = old.session();
         let end = old.now() + self.left();
         let may_search = !search_time.is_zero();
         let mut evidence = Evidence { has_same_program: change.has_same_program(), ..Evidence::default() };
-        let mut series = self.retry((old, "old"), saved, change, &mut evidence)?;
-        let is_searched = series.ledger().failures.is_empty() && may_search;
-        if is_searched {
+
+        // 1. Make the old version fail.
+        let mut series = self.retry(old, "old", saved, change, &mut evidence)?;
+        let needs_search = may_search && series.ledger().failures.is_empty();
+        if needs_search {
             series = self.find(old, old.now() + search_time, change, &mut evidence)?;
         }
+
+        // 2. Measure each failure. What those runs show of other failures is looked at in the next round.
         series.provoker.stop_examining();
-        // What the measurement of one failure shows of others is looked at in the next round.
-        let mut measured = 0;
-        loop {
-            if is_searched || evidence.known.is_empty() && may_search {
+        for index in 0.. {
+            let lacks_failure = may_search && evidence.known.is_empty();
+            if needs_search || lacks_failure {
                 self.follow_others(&series, change, &mut evidence)?;
             }
-            let (earlier, rest) = evidence.known.split_at_mut(measured);
-            let Some(known) = rest.first_mut() else { break };
-            let aim = self.aim(known, session, &change.reversed());
-            let is_first_touched = aim.is_touched() && !earlier.iter().any(|it| it.old.same.is_measured());
-            let until = if measured == 0 || is_first_touched {
-                share(old, end, tuning::MEASURE_SHARE)
-            } else {
-                old.now() + self.time.mul_f64(tuning::EXTRA_SHARE)
-            };
-            self.measure(&series, known, &aim, until)?;
-            measured += 1;
+            let Some(known) = evidence.known.get(index) else { break };
+            let aim = self.aim(known, old.session(), &change.reversed());
+            let until = self.end_of_measuring(old, &aim, &evidence.known[..index], end);
+            measure(&series, &mut evidence.known[index], &aim, until)?;
         }
-        let aims = saved::aims(saved, session);
-        for known in evidence.known.iter_mut().filter(|known| known.bug.is_none()) {
-            let Some(own) = known.saved.failure() else { continue };
-            let (detector, line) = (own.detector.as_deref(), own.at.as_deref());
-            let shares_it = |other: &Failure| Owner::of(other).shares_bug(&Owner::of(own), detector, line);
-            let same =
-                aims.iter().position(|aim| aim.is_same(detector, line) && aim.failure.as_ref().is_some_and(shares_it));
-            known.bug = same.and_then(|index| saved[index].bug);
-        }
-        for done in series.ledger().failures.iter() {
-            evidence.saved.extend(done.to_any_saved(session)?.map(|it| Saved::new(String::new(), it, None)));
-        }
-        evidence.set_aside[0].merge(mem::take(&mut series.ledger().set_aside));
-        if evidence.known.is_empty() {
-            evidence.excused = mem::take(&mut series.ledger().excused);
-        }
-        let as_delay = |(at, ns): (&String, &u64)| Rule { at: Some(at.clone()), duration_ns: *ns, ..Rule::default() };
-        let waits = Vec::from_iter(series.provoker.search().seen().waits().map(as_delay).map(Injection::from));
-        evidence.old_waits = Some(Schedule::of(0, true, &waits, &schedules::sources(session.source_root())));
+
+        // 3. Keep what the later steps need.
+        number_bugs(&mut evidence.known, saved, old.session());
+        take_results(&series, &mut evidence)?;
         Ok(evidence)
     }
 
-    /// Repeats each of the `saved` bugs, beginning with those that the change touches.
+    /// Returns until when the failure of `aim` may be measured, after the `earlier` ones. The comparison stops at `end`.
+    ///
+    /// The first failure gets a large share of the time. So does one that the change touches, if no earlier one could be measured.
+    fn end_of_measuring(&self, old: &dyn Target, aim: &Aim, earlier: &[Known], end: Duration) -> Duration {
+        let has_measured_one = earlier.iter().any(|known| known.old.same.is_measured());
+        let may_decide_answer = earlier.is_empty() || (aim.is_touched() && !has_measured_one);
+        if may_decide_answer {
+            share(old, end, tuning::MEASURE_SHARE)
+        } else {
+            old.now() + self.time.mul_f64(tuning::EXTRA_SHARE)
+        }
+    }
+
+    /// Repeats each of the `saved` bugs in the `old` version, beginning with those that the change touches. Those that
+    /// happen become known failures in `evidence`. The runs are in the directory `name`.
     fn retry<'t>(
         &self,
-        (old, name): (&'t dyn Target, &str),
+        old: &'t dyn Target,
+        name: &str,
         saved: &[Saved],
         change: &Change,
         evidence: &mut Evidence,
     ) -> Result<Series<'t>, Error> {
         let aims = self.aims(saved, old, &change.reversed());
+        let touches_any = aims.iter().any(Aim::is_touched);
         let mut order = Vec::from_iter(saved.iter().zip(&aims));
         order.sort_by_key(|(_, aim)| !aim.is_touched());
-        let examined = order.iter().filter(|it| it.0.examination.is_some()).map(|it| it.1.clone()).collect();
-        let series =
-            self.series(old, name, self.provoker(old, &[]).knowing(aims.clone()).sparing(examined).assuming_flaky());
-        let is_focused = aims.iter().any(Aim::is_touched);
+
+        // What a search has examined needs no second examination.
+        let examined = order.iter().filter(|(saved, _)| saved.examination.is_some());
+        let examined = examined.map(|(_, aim)| Aim::clone(aim)).collect();
+        let provoker = self.provoker(old, &[]).knowing(aims.clone()).sparing(examined).assuming_flaky();
+        let series = self.series(old, name, provoker);
+
         for (saved, aim) in order {
-            let count = evidence.known.len();
             let is_skipped = match saved.bug {
-                Some(bug) => evidence.known.iter().any(|it| it.bug == Some(bug)),
+                // Each bug is measured by the first of its failures that happens.
+                Some(bug) => evidence.known.iter().any(|known| known.bug == Some(bug)),
                 None => {
-                    series.has_shown(aim)
-                        || count >= tuning::MAX_FAILURES
-                        || count > 0 && is_focused && !aim.is_touched()
+                    let has_enough = evidence.known.len() >= tuning::MAX_FAILURES;
+                    let is_beside_change = touches_any && !aim.is_touched() && !evidence.known.is_empty();
+                    series.has_shown(aim) || has_enough || is_beside_change
                 }
             };
-            if is_skipped || old.session().is_interrupted() {
-                continue;
+            if !is_skipped && !old.session().is_interrupted() {
+                self.retry_one(&series, saved, aim, evidence)?;
             }
-            let lines =
-                series.showing("repeating a failure in the old version", || self.repeat(&series, saved, aim))?;
-            let note = lines.first().map(|it| format!("in the old version, {it}"));
-            let ledger = series.ledger();
-            let Some(done) = ledger.failures.iter().find(|done| done.verdict.is(aim)) else {
-                match saved.bug {
-                    Some(bug) => evidence.unmeasured.extend(note.map(|note| (bug, note))),
-                    None => evidence.notes.extend(note.filter(|_| !saved.name.is_empty())),
-                }
-                continue;
-            };
-            let Some(mut known) = Known::new(done, saved.examination.as_ref(), old.session())? else { continue };
-            if let Some(runs) = saved.examination.as_ref().map(|it| it.certain_runs).filter(|it| *it >= CERTAIN_RUNS) {
-                known.old = Tally::of_certain(runs, done, aim);
-                known.is_counted_by_search = true;
-            }
-            if let Some(Counted { old, new }) = saved.counted {
-                known.old = Tally::continuing(old);
-                known.new = Tally::continuing(new);
-            }
-            known.bug = saved.bug;
-            evidence.known.push(known);
         }
         Ok(series)
+    }
+
+    /// Repeats one `saved` failure. It becomes a known failure in `evidence`, or else a note there says why not.
+    fn retry_one(&self, series: &Series<'_>, saved: &Saved, aim: &Aim, evidence: &mut Evidence) -> Result<(), Error> {
+        let lines = series.showing("repeating a failure in the old version", || self.repeat(series, saved, aim))?;
+        let ledger = series.ledger();
+        if let Some(done) = ledger.failures.iter().find(|done| done.verdict.is(aim)) {
+            evidence.known.extend(as_known(done, saved, aim, series.target.session())?);
+        } else if let Some(line) = lines.first() {
+            let note = format!("in the old version, {line}");
+            if let Some(bug) = saved.bug {
+                evidence.unmeasured.push((bug, note));
+            } else if !saved.name.is_empty() {
+                evidence.notes.push(note);
+            }
+        }
+        Ok(())
     }
 
     /// Makes one `saved` failure happen again, if it can. Returns lines on what happened.
@@ -145,9 +143,9 @@ impl Comparison {
             };
         }
         // A failure in real time has no replay. Its test runs until it fails.
-        if identity::presence(aim.failure.as_ref(), series.target).is_none_or(|it| it == Presence::Selected) {
+        if !identity::lacks_test(aim, series.target) {
             let until = series.target.now() + self.time.mul_f64(tuning::FIND_SHARE);
-            series.direct(until, (slice::from_ref(aim), &[]), &|_, tally| tally.any.failed > 0)?;
+            series.direct(until, slice::from_ref(aim), &[], &|_, tally| tally.any.failed > 0)?;
         }
         Ok(Vec::new())
     }
@@ -161,77 +159,182 @@ impl Comparison {
         evidence: &mut Evidence,
     ) -> Result<Series<'t>, Error> {
         let session = old.session();
-        let search = || {
-            let until = share(old, end, 0.5);
-            let survey =
-                self.search((old, old.tests()?), ("survey", self.seed), until, (tuning::SURVEY_RUNS, false))?;
-            if !survey.failures.is_empty() || self.most_runs as u64 <= tuning::SURVEY_RUNS.min(survey.runs) {
-                return Ok(survey);
-            }
-            let seed = self.seed.wrapping_add(tuning::SURVEY_RUNS);
-            let more = self.search((old, old.tests()?), ("search", seed), end, (tuning::MOST_OLD_RUNS, true))?;
-            Ok::<_, Error>(Searched { runs: survey.runs + more.runs, ..more })
-        };
-        let Searched { failures, runs, unfinished } =
-            session.options.observer.phase("searching the old version", search)?;
-        evidence.old_runs = runs;
-        let (simulated, real): (Vec<_>, Vec<_>) = failures.into_iter().partition(|(done, _)| done.run.seed.is_some());
+        let searched = session.options.observer.phase("searching the old version", || self.search_old(old, end))?;
+        evidence.old_runs = searched.runs;
+
         let mut found = Vec::new();
-        for (done, examination) in simulated {
-            let lacks_cause =
-                done.verdict.provocation.lacked_time && done.verdict.deciding.is_none() && !done.outcome.is_lab;
-            let saved = done.to_saved(session)?.map(|it| Saved::new(String::new(), it, Some(done.origin(session))));
-            found.extend(saved.map(|saved| Saved { examination: (!lacks_cause).then_some(examination), ..saved }));
-            let _ = fs::remove_dir_all(done.folder);
-        }
-        let series = self.retry((old, "found"), &found, change, evidence)?;
-        // A failure in real time cannot be replayed.
-        real.into_iter().filter(|_| found.is_empty()).for_each(|(done, _)| series.add(done));
-        evidence.saved = found;
-        // If the search has not finished each test, one run of all would take longer than the search may.
-        let is_short = unfinished.is_empty() || runs == 0;
-        if series.ledger().failures.is_empty() && is_short && !session.is_interrupted() {
-            // The tests may fail only when all of them run, or may not be recorded.
-            let whole = run_whole(&series)?;
-            if whole.outcome.reports.is_empty() && whole.outcome.end != End::Interrupted {
-                let why = match old.tests()?.is_empty() && old.doc_tests().is_some() {
-                    true => Some("the command selects no test other than doc tests, which are not compared".into()),
-                    false => whole.outcome.unrecorded.first().map(ToString::to_string),
-                };
-                evidence.unrecorded = Some(why.unwrap_or_else(|| whole.outcome.end.to_string()));
+        let mut in_real_time = Vec::new();
+        for (done, examination) in searched.failures {
+            if done.run.seed.is_some() {
+                found.extend(as_saved(&done, examination, session)?);
+                let _ = fs::remove_dir_all(done.folder);
             } else {
-                series.add(whole);
+                in_real_time.push(done);
             }
+        }
+        let series = self.retry(old, "found", &found, change, evidence)?;
+        // A failure in real time cannot be replayed, so it is used only if there is no other.
+        if found.is_empty() {
+            for done in in_real_time {
+                series.add(done);
+            }
+        }
+        evidence.saved = found;
+
+        // If the search has not finished each test, one run of all would take longer than the search may.
+        let is_short = searched.unfinished.is_empty() || searched.runs == 0;
+        let has_failed = !series.ledger().failures.is_empty();
+        if !has_failed && is_short && !session.is_interrupted() {
+            try_all_together(&series, evidence)?;
         }
         Ok(series)
     }
 
+    /// Gives each test of the `old` version a few runs, to see all frequent failures. If none fails, the search goes on
+    /// until the first failure or until `end`.
+    fn search_old(&self, old: &dyn Target, end: Duration) -> Result<Searched, Error> {
+        let end_of_survey = share(old, end, SURVEY_SHARE);
+        let survey = GeneralSearch {
+            tests: old.tests()?,
+            name: "survey",
+            seed: self.seed,
+            end: end_of_survey,
+            runs_per_test: tuning::SURVEY_RUNS,
+            until_failure: false,
+        };
+        let surveyed = self.search(old, survey)?;
+        let has_used_all_runs = self.most_runs as u64 <= tuning::SURVEY_RUNS.min(surveyed.runs);
+        if !surveyed.failures.is_empty() || has_used_all_runs {
+            return Ok(surveyed);
+        }
+        let search = GeneralSearch {
+            tests: old.tests()?,
+            name: "search",
+            seed: self.seed.wrapping_add(tuning::SURVEY_RUNS),
+            end,
+            runs_per_test: tuning::MOST_OLD_RUNS,
+            until_failure: true,
+        };
+        let searched = self.search(old, search)?;
+        Ok(Searched { runs: surveyed.runs + searched.runs, ..searched })
+    }
+
     /// Adds the further failures of `series` to the known ones, if there is none yet or the change touches them.
     fn follow_others(&self, series: &Series<'_>, change: &Change, evidence: &mut Evidence) -> Result<(), Error> {
-        let (session, all) = (series.target.session(), &mut evidence.known);
-        for done in series.ledger().failures.iter() {
-            let is_known = |known: &Known| {
-                known.cause == done.verdict.cause() && known.saved.failure().is_some_and(|it| done.verdict.may_have(it))
+        let session = series.target.session();
+        for done in &series.ledger().failures {
+            let is_same = |known: &Known| {
+                let may_have_it = known.saved.failure().is_some_and(|failure| done.verdict.may_have(failure));
+                may_have_it && known.cause == done.verdict.cause()
             };
-            if all.len() < tuning::MAX_FAILURES
-                && !all.iter().any(is_known)
-                && let Some(known) = Known::new(done, None, session)?
-                && (all.is_empty()
-                    || done.verdict.is_proved() && self.aim(&known, session, &change.reversed()).is_touched())
-            {
-                all.push(known);
+            if evidence.known.len() >= tuning::MAX_FAILURES || evidence.known.iter().any(is_same) {
+                continue;
+            }
+            let Some(known) = Known::new(done, None, session)? else { continue };
+            let is_touched = || self.aim(&known, session, &change.reversed()).is_touched();
+            if evidence.known.is_empty() || (done.verdict.is_proved() && is_touched()) {
+                evidence.known.push(known);
             }
         }
         Ok(())
     }
+}
 
-    fn measure(&self, series: &Series<'_>, known: &mut Known, aim: &Aim, until: Duration) -> Result<(), Error> {
-        if known.is_counted_by_search {
-            return Ok(());
-        }
-        let is_enough = |_, tally: &Tally| tally.same.is_measured() || tally.any.runs >= tuning::MOST_OLD_RUNS;
-        let direct = || series.direct(until, (slice::from_ref(aim), slice::from_ref(&known.old)), &is_enough);
-        known.old = series.showing("measuring the old version", direct)?.swap_remove(0);
-        Ok(())
+/// Returns the failure of a simulated run of a search as one to repeat, with what its `examination` has shown.
+fn as_saved(done: &Done, examination: Examination, session: &Session) -> Result<Option<Saved>, Error> {
+    let Some(schedule) = done.to_saved(session)? else { return Ok(None) };
+    let mut saved = Saved::new(String::new(), schedule, Some(done.origin(session)));
+    // If the search had no time to find the cause, the repetition examines the failure again.
+    let lacks_cause = done.verdict.provocation.lacked_time && done.verdict.deciding.is_none() && !done.outcome.is_lab;
+    if !lacks_cause {
+        saved.examination = Some(examination);
     }
+    Ok(Some(saved))
+}
+
+/// Turns a run that has repeated a `saved` failure into a known one, with the runs that earlier commands have counted.
+fn as_known(done: &Done, saved: &Saved, aim: &Aim, session: &Session) -> Result<Option<Known>, Error> {
+    let Some(mut known) = Known::new(done, saved.examination.as_ref(), session)? else { return Ok(None) };
+    known.bug = saved.bug;
+    if let Some(examination) = &saved.examination
+        && examination.certain_runs >= CERTAIN_RUNS
+    {
+        known.old = Tally::of_certain(examination.certain_runs, done, aim);
+        known.is_counted_by_search = true;
+    }
+    if let Some(Counted { old, new }) = saved.counted {
+        known.old = Tally::continuing(old);
+        known.new = Tally::continuing(new);
+    }
+    Ok(Some(known))
+}
+
+/// Runs the whole command once, because the tests may fail only when all of them run. If that records nothing,
+/// `evidence` gets the reason.
+fn try_all_together(series: &Series<'_>, evidence: &mut Evidence) -> Result<(), Error> {
+    let whole = run_whole(series)?;
+    let is_unrecorded = whole.outcome.reports.is_empty() && whole.outcome.end != End::Interrupted;
+    if !is_unrecorded {
+        series.add(whole);
+        return Ok(());
+    }
+    let has_only_doc_tests = series.target.tests()?.is_empty() && series.target.doc_tests().is_some();
+    let why = if has_only_doc_tests {
+        "the command selects no test other than doc tests, which are not compared".into()
+    } else if let Some(first) = whole.outcome.unrecorded.first() {
+        first.to_string()
+    } else {
+        whole.outcome.end.to_string()
+    };
+    evidence.unrecorded = Some(why);
+    Ok(())
+}
+
+/// Directs runs of the old version at a `known` failure, until its rate is measured or the time is `until`.
+fn measure(series: &Series<'_>, known: &mut Known, aim: &Aim, until: Duration) -> Result<(), Error> {
+    if known.is_counted_by_search {
+        return Ok(());
+    }
+    let is_enough = |_, tally: &Tally| tally.same.is_measured() || tally.any.runs >= tuning::MOST_OLD_RUNS;
+    let direct = || series.direct(until, slice::from_ref(aim), slice::from_ref(&known.old), &is_enough);
+    known.old = series.showing("measuring the old version", direct)?.swap_remove(0);
+    Ok(())
+}
+
+/// Gives each known failure without a number that of the first `saved` failure which is the same bug.
+fn number_bugs(all: &mut [Known], saved: &[Saved], session: &Session) {
+    let aims = saved::aims(saved, session);
+    for known in all.iter_mut().filter(|known| known.bug.is_none()) {
+        let Some(own) = known.saved.failure() else { continue };
+        let detector = own.detector.as_deref();
+        let line = own.at.as_deref();
+        let shares_bug = |other: &Failure| Owner::of(other).shares_bug(&Owner::of(own), detector, line);
+        let is_same_bug = |aim: &Aim| aim.is_same(detector, line) && aim.failure.as_ref().is_some_and(shares_bug);
+        if let Some(index) = aims.iter().position(is_same_bug) {
+            known.bug = saved[index].bug;
+        }
+    }
+}
+
+/// Moves what the runs of the old version have left in `series` to `evidence`: all failures, the runs that do not
+/// count, and the program's waits.
+fn take_results(series: &Series<'_>, evidence: &mut Evidence) -> Result<(), Error> {
+    let session = series.target.session();
+    for done in &series.ledger().failures {
+        if let Some(schedule) = done.to_any_saved(session)? {
+            evidence.saved.push(Saved::new(String::new(), schedule, None));
+        }
+    }
+    evidence.set_aside[Evidence::OLD].merge(mem::take(&mut series.ledger().set_aside));
+    if evidence.known.is_empty() {
+        evidence.excused = mem::take(&mut series.ledger().excused);
+    }
+
+    // As delays in a schedule, the waits can be found again after their lines have moved.
+    let mut waits = Vec::new();
+    for (at, ns) in series.provoker.search().seen().waits() {
+        waits.push(Injection::from(Rule { at: Some(at.clone()), duration_ns: *ns, ..Rule::default() }));
+    }
+    evidence.old_waits = Some(Schedule::of(0, true, &waits, &schedules::sources(session.source_root())));
+    Ok(())
 }

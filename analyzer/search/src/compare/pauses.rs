@@ -70,11 +70,16 @@ impl Strategy for Pauses<'_> {
     /// The length of the pause.
     type Key = u64;
 
+    /// Returns a run that pauses one task. The turns go through the lengths again and again.
     fn next(&self, turn: usize) -> Result<Next<u64>, Error> {
         let is_due = turn < self.most_runs && self.series.ledger().failures.is_empty();
-        let Some(ns) = self.lengths.iter().cycle().nth(turn).filter(|_| is_due) else { return Ok(Next::End) };
-        let plan = self.search.plan_holding(self.aim, self.series.next_seed(), *ns);
-        Ok(Next::Run(*ns, self.series.job(Try::Fresh(self.aim, &plan)).into()))
+        if !is_due || self.lengths.is_empty() {
+            return Ok(Next::End);
+        }
+        let ns = self.lengths[turn % self.lengths.len()];
+        let plan = self.search.plan_holding(self.aim, self.series.next_seed(), ns);
+        let job = self.series.job(Try::Fresh(self.aim, &plan));
+        Ok(Next::Run(ns, job.into()))
     }
 
     fn finished(&self, ns: u64, done: Result<Done, Error>) -> Result<(), Error> {

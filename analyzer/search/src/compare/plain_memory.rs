@@ -6,8 +6,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use peerscope_explore::aim::Aim;
 use peerscope_explore::change::Change;
 use peerscope_explore::tuning::confirm as tuning;
+use peerscope_run::outcome::Outcome;
 use peerscope_run::supervisor::End;
 use peerscope_run::target::{Allowance, Target};
 use peerscope_run::{Error, cache};
@@ -23,10 +25,12 @@ impl Comparison {
     /// Looks for a data race at a line that `change` has added, or at which `known` was reported.
     /// `new` must be built with the race detector.
     pub(crate) fn data_race(&self, new: &dyn Target, known: &Known, change: &Change) -> Result<Races, Error> {
-        let (aim, time) = (self.aim(known, new.session(), change), self.time.mul_f64(tuning::RECHECK_SHARE));
-        let series =
-            self.series(new, &format!("races-{}", cache::key(&known.cause)), self.provoker(new, &[]).ignoring_others());
-        let series = series.allowing(Allowance { each: time, until: Duration::MAX });
+        let aim = self.aim(known, new.session(), change);
+        let name = format!("races-{}", cache::key(&known.cause));
+        let series = self.series(new, &name, self.provoker(new, &[]).ignoring_others());
+        let time_for_each = self.time.mul_f64(tuning::RECHECK_SHARE);
+        let series = series.allowing(Allowance { each: time_for_each, until: Duration::MAX });
+
         let end = new.now() + self.time.mul_f64(tuning::EXTRA_SHARE);
         let mut result = Races::Unchecked("no run with `-race` has finished");
         for _ in 0..MOST_RUNS.min(self.most_runs) {
@@ -37,24 +41,33 @@ impl Comparison {
                 Err(Error::Refused(_)) => break,
                 done => done?,
             };
-            // The detector also reports a send that races with a close. The simulation has tried both orders of those.
-            let kinds = [Kind::ChanSend, Kind::ChanSent, Kind::ChanClose];
-            let operations = done.outcome.traces.iter().flat_map(|trace| trace.events_of(&kinds));
-            let channels = BTreeSet::from_iter(operations.filter_map(|event| event.src()));
-            let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
-            let found = findings.filter(|it| it.detector == "data-race").find_map(|race| {
-                let lines = BTreeSet::from_iter(race.witnesses.iter().filter_map(|it| it.src.as_deref()));
-                let is_relevant = lines.iter().any(|line| aim.is_new_or_failing(line)) && !lines.is_subset(&channels);
-                is_relevant.then(|| Vec::from_iter(lines).join(" and "))
-            });
+            let race = relevant_race(&done.outcome, &aim);
             if done.outcome.end != End::Interrupted {
                 result = Races::NoneKnown;
             }
             series.add(done);
-            if let Some(lines) = found {
+            if let Some(lines) = race {
                 return Ok(Races::Found(lines));
             }
         }
         Ok(result)
     }
+}
+
+/// Returns the lines of a data race in a run, if one of them is new or is where the failure of `aim` was reported.
+fn relevant_race(outcome: &Outcome, aim: &Aim) -> Option<String> {
+    // The detector also reports a send that races with a close. The simulation has tried both orders of those.
+    let kinds = [Kind::ChanSend, Kind::ChanSent, Kind::ChanClose];
+    let operations = outcome.traces.iter().flat_map(|trace| trace.events_of(&kinds));
+    let channel_lines = BTreeSet::from_iter(operations.filter_map(|event| event.src()));
+
+    let findings = outcome.reports.iter().flat_map(|report| &report.findings);
+    for race in findings.filter(|finding| finding.detector == "data-race") {
+        let lines = BTreeSet::from_iter(race.witnesses.iter().filter_map(|witness| witness.src.as_deref()));
+        let is_relevant = lines.iter().any(|line| aim.is_new_or_failing(line));
+        if is_relevant && !lines.is_subset(&channel_lines) {
+            return Some(Vec::from_iter(lines).join(" and "));
+        }
+    }
+    None
 }

@@ -57,6 +57,7 @@ impl Progress {
         saved.splice(..0, earlier);
     }
 
+    /// Stores the `known` failures with their counts of runs, in place of whatever the file had.
     pub fn keep(&self, known: &[Known]) -> Result<(), Error> {
         let failure = |known: &Known| Failure {
             schedule: known.saved.to_text(),

@@ -1,6 +1,7 @@
 //! Step 1 of a comparison: finds out which known failures the new version still has. That needs no run of the old one.
 
 use std::mem;
+use std::time::Duration;
 
 use peerscope_explore::aim::Aim;
 use peerscope_explore::change::Change;
@@ -11,7 +12,6 @@ use peerscope_run::supervisor::ns;
 use peerscope_run::target::{Presence, Target};
 
 use super::{Comparison, Evidence, FailedRuns, locate};
-use crate::campaign::Done;
 use crate::saved::Saved;
 use crate::series::{Series, Tally, Try, shows};
 use crate::{identity, schedules};
@@ -28,7 +28,9 @@ pub(crate) struct Recurred {
 pub(super) fn shown_in(series: &Series<'_>, saved: &[Saved], aims: &[Aim]) -> Vec<Recurred> {
     let mut all = Vec::<Recurred>::new();
     for (saved, aim) in saved.iter().zip(aims) {
-        if let Some(cause) = series.cause_of(aim).filter(|_| !all.iter().any(|it| it.saved.is_same_bug(saved))) {
+        let Some(cause) = series.cause_of(aim) else { continue };
+        let is_listed = all.iter().any(|earlier| earlier.saved.is_same_bug(saved));
+        if !is_listed {
             all.push(Recurred { saved: saved.clone(), cause });
         }
     }
@@ -36,9 +38,11 @@ pub(super) fn shown_in(series: &Series<'_>, saved: &[Saved], aims: &[Aim]) -> Ve
 }
 
 impl Comparison {
+    /// Locates each of the `saved` failures in `target`, to which `change` has led.
     pub(super) fn aims(&self, saved: &[Saved], target: &dyn Target, change: &Change) -> Vec<Aim> {
-        let aim = |it: &Saved| locate(&it.schedule, it.origin.as_ref(), target.session(), change);
-        saved.iter().map(|it| aim(it).pausing(longest_pause_ns(ns(self.pause)))).collect()
+        let pause_ns = longest_pause_ns(ns(self.pause));
+        let aim_at = |saved: &Saved| locate(&saved.schedule, saved.origin.as_ref(), target.session(), change);
+        saved.iter().map(|saved| aim_at(saved).pausing(pause_ns)).collect()
     }
 
     /// Replays the `saved` failures in the `new` version. Notes those that recur in `evidence`, and returns the runs
@@ -51,62 +55,122 @@ impl Comparison {
         evidence: &mut Evidence,
     ) -> Result<FailedRuns, Error> {
         let aims = self.aims(saved, new, change);
-        let series = self.series(new, "replays", self.provoker(new, &aims).knowing(aims.clone()).assuming_flaky());
+        let provoker = self.provoker(new, &aims).knowing(aims.clone()).assuming_flaky();
+        let series = self.series(new, "replays", provoker);
         series.provoker.stop_examining();
-        let has_recurred = |index: usize| {
-            saved
-                .iter()
-                .zip(&aims)
-                .any(|(other, aim)| other.is_same_bug(&saved[index]) && series.cause_of(aim).is_some())
-        };
-        let mut order = Vec::from_iter(0..aims.len());
-        order.retain(|it| {
-            aims[*it].is_simulated && identity::presence(aims[*it].failure.as_ref(), new) == Some(Presence::Selected)
-        });
-        order.sort_by_key(|index| !aims[*index].is_touched());
+
+        // 1. Run the exact schedules, and then directed runs for the failures that no later step measures.
+        let replays = Replays { series: &series, saved, aims: &aims };
+        let order = replays.order();
         series.showing("replaying the known failures", || {
-            let mut tried = Vec::<usize>::new();
-            for index in order {
-                // A shared assertion or rule can fail for another reason in each test. For a line of a Raft, one is enough.
-                let root =
-                    |index: usize| aims[index].failure.as_ref().map(|it| (it.detector.as_deref(), it.at.as_deref()));
-                let blames_raft = root(index).is_some_and(|(detector, line)| identity::blames_raft(detector, line));
-                let is_same = |it: &usize| saved[*it].is_same_bug(&saved[index]) && root(*it) == root(index);
-                let is_tried = blames_raft && tried.iter().any(is_same);
-                if is_tried || has_recurred(index) || new.session().is_interrupted() {
-                    continue;
-                }
-                let Some(done) = series.run_or_set_aside(Try::Exact(&aims[index]))? else { continue };
-                series.add(done);
-                tried.push(index);
-            }
-            // A bug that the change is not about is probably still there, and one failure shows that.
-            // Otherwise the later steps measure it, but in only one of its tests.
-            let is_focused = tried.iter().any(|index| aims[*index].is_touched());
-            let earlier = tried.clone();
-            tried.retain(|index| {
-                let first = earlier.iter().find(|other| saved[**other].is_same_bug(&saved[*index]));
-                let is_further_test = first != Some(index);
-                is_further_test || is_focused && !aims[*index].is_touched()
-            });
-            if !tried.is_empty() {
-                let others = Vec::from_iter(tried.iter().map(|index| aims[*index].clone()));
-                let is_enough =
-                    |it: usize, tally: &Tally| has_recurred(tried[it]) || tally.any.runs >= tuning::RECURRENCE_RUNS;
-                series.direct(new.now() + self.time.mul_f64(tuning::RECURRENCE_SHARE), (&others, &[]), &is_enough)?;
-            }
-            Ok::<_, Error>(())
+            let tried = replays.run_schedules(order)?;
+            let unmeasured = replays.not_measured_later(&tried);
+            replays.direct(&unmeasured, self.time.mul_f64(tuning::RECURRENCE_SHARE))
         })?;
+
+        // 2. Collect what they have shown.
         evidence.recurred = shown_in(&series, saved, &aims);
-        evidence.set_aside[1] = mem::take(&mut series.ledger().set_aside);
-        if let Some(any) = aims.first() {
+        evidence.set_aside[Evidence::NEW] = mem::take(&mut series.ledger().set_aside);
+        if let Some(any_aim) = aims.first() {
             let sources = schedules::sources(new.session().source_root());
-            evidence.added_waits = any.waits_of_change(series.provoker.search().seen(), &sources);
+            evidence.added_waits = any_aim.waits_of_change(series.provoker.search().seen(), &sources);
         }
-        let judge = |done: Done| {
+        let mut failures = FailedRuns::new();
+        for done in series.ledger().failures.drain(..) {
             let is_known = aims.iter().any(|aim| shows(&done, aim));
-            (done, is_known)
+            failures.push((done, is_known));
+        }
+        Ok(failures)
+    }
+}
+
+/// The replays of the saved failures. A failure is named by its index in `saved`, which is also that in `aims`.
+struct Replays<'a> {
+    series: &'a Series<'a>,
+    saved: &'a [Saved],
+    aims: &'a [Aim],
+}
+
+impl Replays<'_> {
+    /// Returns the failures that this command can replay. Those that the change touches come first.
+    fn order(&self) -> Vec<usize> {
+        let mut order = Vec::new();
+        for (index, aim) in self.aims.iter().enumerate() {
+            if !aim.is_simulated {
+                continue;
+            }
+            if identity::presence(aim.failure.as_ref(), self.series.target) == Some(Presence::Selected) {
+                order.push(index);
+            }
+        }
+        order.sort_by_key(|index| !self.aims[*index].is_touched());
+        order
+    }
+
+    /// Runs the schedule of each failure in `order`, unless its bug has had its answer. Returns those that have run.
+    fn run_schedules(&self, order: Vec<usize>) -> Result<Vec<usize>, Error> {
+        let mut tried = Vec::new();
+        for index in order {
+            let is_answered = self.is_covered_by(index, &tried) || self.has_recurred(index);
+            if is_answered || self.series.target.session().is_interrupted() {
+                continue;
+            }
+            let Some(done) = self.series.run_or_set_aside(Try::Exact(&self.aims[index]))? else { continue };
+            self.series.add(done);
+            tried.push(index);
+        }
+        Ok(tried)
+    }
+
+    /// Whether one of the failures that were `tried` stands for the one with this `index`.
+    ///
+    /// A shared assertion or rule can fail for another reason in each test. For a line of a Raft, one test is enough.
+    fn is_covered_by(&self, index: usize, tried: &[usize]) -> bool {
+        let root_cause = |index: usize| {
+            let failure = self.aims[index].failure.as_ref()?;
+            Some((failure.detector.as_deref(), failure.at.as_deref()))
         };
-        Ok(series.ledger().failures.drain(..).map(judge).collect())
+        let blames_raft = root_cause(index).is_some_and(|(detector, line)| identity::blames_raft(detector, line));
+        let is_same = |other: &usize| self.is_same_bug(*other, index) && root_cause(*other) == root_cause(index);
+        blames_raft && tried.iter().any(is_same)
+    }
+
+    fn is_same_bug(&self, one: usize, other: usize) -> bool {
+        self.saved[one].is_same_bug(&self.saved[other])
+    }
+
+    /// Whether a run has had the failure with this `index`, or another failure of its bug.
+    fn has_recurred(&self, index: usize) -> bool {
+        let mut of_bug = (0..self.saved.len()).filter(|other| self.is_same_bug(*other, index));
+        of_bug.any(|other| self.series.cause_of(&self.aims[other]).is_some())
+    }
+
+    /// Returns those of the `tried` failures that need their directed runs now, and not in the later steps.
+    fn not_measured_later(&self, tried: &[usize]) -> Vec<usize> {
+        let touches_any = tried.iter().any(|index| self.aims[*index].is_touched());
+        let mut unmeasured = Vec::new();
+        for (position, &index) in tried.iter().enumerate() {
+            // A bug that the change is not about is probably still there, and one failure shows that.
+            let is_beside_change = touches_any && !self.aims[index].is_touched();
+            // The later steps measure a bug in only one of its tests.
+            let is_further_test = tried[..position].iter().any(|earlier| self.is_same_bug(*earlier, index));
+            if is_beside_change || is_further_test {
+                unmeasured.push(index);
+            }
+        }
+        unmeasured
+    }
+
+    /// Gives these `failures` a few directed runs within `time`. Each gets no more once its bug has recurred.
+    fn direct(&self, failures: &[usize], time: Duration) -> Result<(), Error> {
+        if failures.is_empty() {
+            return Ok(());
+        }
+        let aims = Vec::from_iter(failures.iter().map(|index| self.aims[*index].clone()));
+        let is_enough = |position: usize, tally: &Tally| {
+            self.has_recurred(failures[position]) || tally.any.runs >= tuning::RECURRENCE_RUNS
+        };
+        self.series.direct(self.series.target.now() + time, &aims, &[], &is_enough)?;
+        Ok(())
     }
 }

@@ -22,14 +22,19 @@ pub(super) fn run_whole(series: &Series<'_>) -> Result<Done, Error> {
 /// Runs all tests once without injections, including those that cannot be simulated.
 pub(super) fn run_suite(series: &Series<'_>, notes: &mut Vec<String>) -> Result<Done, Error> {
     let mut done = run_whole(series)?;
-    if !done.verdict.has_failed() && done.run.seed.is_some() {
-        let place = Place::new(Some(&done.folder), Path::new("")).map_err(Error::Other)?;
-        series.target.complete(&place, &Run::default(), &mut done.outcome)?;
-        let Done { outcome, verdict, .. } = &mut done;
-        verdict.failure = causes::of_outcome(outcome, series.target.session().checks());
-        verdict.owner = Owner::in_run(series.target, &Run::default(), outcome, verdict.root_cause());
-        notes.extend(outcome.real_time.iter().map(|tests| format!("run once, in real time: {tests}")));
-        notes.extend(outcome.unrecorded.iter().chain(&outcome.left_out).map(|tests| format!("not checked: {tests}")));
+    let was_simulated = done.run.seed.is_some();
+    if done.verdict.has_failed() || !was_simulated {
+        return Ok(done);
     }
+
+    // The tests that the simulation has left out run now, so the verdict has to be made again.
+    let place = Place::new(Some(&done.folder), Path::new("")).map_err(Error::Other)?;
+    series.target.complete(&place, &Run::default(), &mut done.outcome)?;
+    let Done { outcome, verdict, .. } = &mut done;
+    verdict.failure = causes::of_outcome(outcome, series.target.session().checks());
+    verdict.owner = Owner::in_run(series.target, &Run::default(), outcome, verdict.root_cause());
+
+    notes.extend(outcome.real_time.iter().map(|tests| format!("run once, in real time: {tests}")));
+    notes.extend(outcome.unrecorded.iter().chain(&outcome.left_out).map(|tests| format!("not checked: {tests}")));
     Ok(done)
 }

@@ -37,8 +37,19 @@ pub struct Setup {
     pub observer: &'static dyn Observer,
 }
 
-/// Why a version does not build, with the messages of its compiler.
-type NotBuilt = (Error, Option<Tail>);
+/// Whether a build also has the doc tests of its command.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum DocTests {
+    Run,
+    Skip,
+}
+
+/// Why a version does not build.
+pub(super) struct NotBuilt {
+    error: Error,
+    /// The messages of its compiler.
+    messages: Option<Tail>,
+}
 
 /// A version that is built and ready to run.
 pub struct Version<'v> {
@@ -58,69 +69,82 @@ impl Drop for Version<'_> {
     }
 }
 
+/// Returns the line with the first error among the `messages` of Go's or Rust's compiler.
+fn first_error(messages: &Tail) -> String {
+    let first = messages.0.lines().find(|line| line.contains(".go:") || line.starts_with("error"));
+    first.unwrap_or("the build fails").trim().into()
+}
+
 impl Setup {
-    /// As [`Setup::try_build`], but prints the compiler's messages if no form builds.
-    pub fn build<'v, 'f>(
+    /// Builds the first of the `forms` of a version that compiles, and returns it with that form. If none does, prints
+    /// the compiler's messages and fails. `role` is "old" or "new".
+    pub(super) fn build<'v, 'f>(
         &self,
         versions: &'v Versions,
         role: &str,
         forms: &'f [Files],
-        runs_doc_tests: bool,
+        doc_tests: DocTests,
     ) -> Result<(Version<'v>, &'f Files), Error> {
-        self.try_build(versions, role, forms, runs_doc_tests)?.map_err(|(failure, messages)| {
-            let _ = messages.map(|messages| messages.write(&mut self.observer.echo()));
-            failure
-        })
+        match self.try_build(versions, role, forms, doc_tests)? {
+            Ok(built) => Ok(built),
+            Err(NotBuilt { error, messages }) => {
+                if let Some(messages) = messages {
+                    let _ = messages.write(&mut self.observer.echo());
+                }
+                Err(error)
+            }
+        }
     }
 
-    /// Builds the first of the `forms` of a version that compiles.
-    pub(crate) fn try_build<'v, 'f>(
+    /// Builds the first of the `forms` of a version that compiles. The inner error says why none does.
+    pub(super) fn try_build<'v, 'f>(
         &self,
         versions: &'v Versions,
         role: &str,
         forms: &'f [Files],
-        runs_doc_tests: bool,
+        doc_tests: DocTests,
     ) -> Result<Result<(Version<'v>, &'f Files), NotBuilt>, Error> {
-        let mut failure = Error::Other(format!("the {role} version does not build; fix the errors above"));
-        let (mut messages, mut earlier_error) = (None::<Tail>, None);
+        let error = Error::Other(format!("the {role} version does not build; fix the errors above"));
+        let mut not_built = NotBuilt { error, messages: None };
+        let mut earlier_error = None;
         for form in forms {
             let entered = versions.enter(role, form, &self.command)?;
-            let (stall, time_limit, repeated) = (self.stall, Some(self.time_limit), self.repeated.clone());
-            let options = Options {
-                stall,
-                time_limit,
-                first: None,
-                simulate: !go::map_reduce::is_command(&self.command),
-                date: self.date,
-                repeated,
-                runs_doc_tests,
-                observer: self.observer,
-            };
-            let mut settings = self.settings.clone();
-            settings.options.predict |= self.go.project(&self.command).is_none();
-            let launcher = match Launcher::new(self.command.clone(), self.go, settings, options) {
+            let launcher = match self.launcher(doc_tests) {
                 Ok(launcher) => launcher,
                 Err(error) => {
                     earlier_error.get_or_insert_with(|| error.to_string());
-                    (failure, messages) = (error, None);
+                    not_built = NotBuilt { error, messages: None };
                     continue;
                 }
             };
             let source_root = entered.original(launcher.session().source_root().unwrap_or(Path::new(".")))?;
             let version = Version { launcher, source_root, earlier_error: earlier_error.clone(), _entered: entered };
+
             // A script or `go run` shows only in its first run whether it builds.
             if version.launcher.session().is_go() && !go::is_test(&self.command) {
                 return Ok(Ok((version, form)));
             }
-            match version.launcher.build_failure()? {
-                None => return Ok(Ok((version, form))),
-                Some(own) => {
-                    let first = own.0.lines().find(|line| line.contains(".go:") || line.starts_with("error"));
-                    earlier_error.get_or_insert_with(|| first.unwrap_or("the build fails").trim().into());
-                    messages = Some(own);
-                }
-            }
+            let Some(messages) = version.launcher.build_failure()? else { return Ok(Ok((version, form))) };
+            earlier_error.get_or_insert_with(|| first_error(&messages));
+            not_built.messages = Some(messages);
         }
-        Ok(Err((failure, messages)))
+        Ok(Err(not_built))
+    }
+
+    /// Prepares the command in the working directory.
+    fn launcher(&self, doc_tests: DocTests) -> Result<Launcher, Error> {
+        let options = Options {
+            stall: self.stall,
+            time_limit: Some(self.time_limit),
+            first: None,
+            simulate: !go::map_reduce::is_command(&self.command),
+            date: self.date,
+            repeated: self.repeated.clone(),
+            runs_doc_tests: doc_tests == DocTests::Run,
+            observer: self.observer,
+        };
+        let mut settings = self.settings.clone();
+        settings.options.predict |= self.go.project(&self.command).is_none();
+        Launcher::new(self.command.clone(), self.go, settings, options)
     }
 }

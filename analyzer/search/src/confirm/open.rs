@@ -5,60 +5,83 @@ use std::path::Path;
 use peerscope_run::target::{Presence, Target};
 use peerscope_run::{Error, Observer};
 
-use crate::bugs::{self, List, Occurrence};
+use crate::bugs::{self, List, Occurrence, Revision};
 use crate::identity;
 use crate::results::fix::Answer;
-use crate::saved::Saved;
+use crate::saved::{Examination, Saved};
 use crate::versions::{self, Files, Versions};
 
-/// Returns the failures of the open bugs in the packages of `new`, whose source root in the working tree is `root`.
-/// Without any, it returns those of the closed bugs of the old version, so that a repeated command has the same answer.
-pub fn failures<'l>(
+/// The failures on the project's list that concern one command.
+pub(super) struct Listed<'l> {
     list: &'l List,
-    versions: &Versions,
-    new: &dyn Target,
-    root: &Path,
-) -> Result<Vec<(Saved, &'l Occurrence)>, Error> {
-    let mut all = bugs::failures_in(&list.open(), new, root)?;
-    if all.is_empty() {
-        all = bugs::failures_in(&Vec::from_iter(&list.bugs), new, root)?;
-        let latest =
-            all.last().and_then(|it| list.revision_of(it.1)).filter(|it| versions.is_revision(&versions.old, it));
-        all.retain(|it| latest.is_some() && list.revision_of(it.1) == latest);
+    /// The source root of the command, in the working tree.
+    root: &'l Path,
+    /// Each failure in the current source, with its entry in the list.
+    failures: Vec<(Saved, &'l Occurrence)>,
+}
+
+impl<'l> Listed<'l> {
+    /// Selects the failures of the open bugs in the packages of `new`, whose source root in the working tree is `root`.
+    /// Without any, it takes those of the closed bugs of the old version, so that a repeated command has the same answer.
+    pub fn new(list: &'l List, versions: &Versions, new: &dyn Target, root: &'l Path) -> Result<Listed<'l>, Error> {
+        let mut failures = bugs::failures_in(&list.open(), new, root)?;
+        if failures.is_empty() {
+            failures = bugs::failures_in(&Vec::from_iter(&list.bugs), new, root)?;
+            let latest = failures.last().and_then(|(_, entry)| list.revision_of(entry));
+            let is_old_version = latest.is_some_and(|revision| versions.is_revision(&versions.old, revision));
+            failures.retain(|(_, entry)| is_old_version && list.revision_of(entry) == latest);
+        }
+        // Cargo does not say whether a test that it leaves out still exists.
+        if new.session().is_go() {
+            failures.retain(|(saved, _)| is_run(saved, new));
+        }
+        Ok(Listed { list, root, failures })
     }
-    // Cargo does not say whether a test that it leaves out still exists.
-    all.retain(|(saved, _)| !new.session().is_go() || is_run(saved, new));
-    Ok(all)
+
+    pub fn saved(&self) -> Vec<Saved> {
+        self.failures.iter().map(|(saved, _)| saved.clone()).collect()
+    }
+
+    /// Returns the entries of the failures whose tests the command of `new` runs.
+    pub fn run_by(&self, new: &dyn Target) -> Vec<Occurrence> {
+        let run = self.failures.iter().filter(|(saved, _)| is_run(saved, new));
+        run.map(|(_, entry)| Occurrence::clone(entry)).collect()
+    }
+
+    /// Returns the number and the cause of each open bug, and whether the command may run one of its tests.
+    pub fn open_bugs(&self) -> Vec<(u32, String, bool)> {
+        let applies = |number| self.failures.iter().any(|(saved, _)| saved.bug == Some(number));
+        self.list.open().iter().map(|bug| (bug.number, bug.cause.clone(), applies(bug.number))).collect()
+    }
+
+    /// Adds to the `saved` failures what a search has learned, if it has tested the version with these `files`.
+    /// Its counts of runs hold only in the same `circumstances`.
+    pub fn add_examinations(&self, saved: &mut [Saved], versions: &Versions, files: &Files, circumstances: &str) {
+        let mut revisions = Vec::from_iter(self.failures.iter().filter_map(|(_, entry)| self.list.revision_of(entry)));
+        revisions.dedup();
+        revisions.retain(|revision| versions.is_revision(files, revision));
+        // An earlier comparison has brought its own examination.
+        for saved in saved.iter_mut().filter(|saved| saved.counted.is_none()) {
+            saved.examination = self.examination_of(saved, &revisions, circumstances);
+        }
+    }
+
+    /// Returns what a search has learned about a `saved` failure, if it has tested one of these `revisions`.
+    fn examination_of(&self, saved: &Saved, revisions: &[&Revision], circumstances: &str) -> Option<Examination> {
+        let (_, entry) = self.failures.iter().find(|(listed, _)| listed.schedule == saved.schedule)?;
+        let revision = self.list.revision_of(entry)?;
+        if entry.root != self.root || !revisions.contains(&revision) {
+            return None;
+        }
+        let examination = entry.examination.clone()?;
+        let has_same_circumstances = entry.circumstances.as_deref() == Some(circumstances);
+        Some(if has_same_circumstances { examination } else { examination.without_runs() })
+    }
 }
 
 /// Whether the command runs the test of a failure, or would if that still existed.
-pub(crate) fn is_run(saved: &Saved, new: &dyn Target) -> bool {
+fn is_run(saved: &Saved, new: &dyn Target) -> bool {
     identity::presence(saved.schedule.failure(), new) != Some(Presence::LeftOut)
-}
-
-/// Adds to the `saved` failures what a search has learned, if it has tested the version with these `files`.
-/// Its counts of runs hold only in the same `circumstances`.
-pub(crate) fn add_examinations(
-    saved: &mut [Saved],
-    (list, failures): (&List, &[(Saved, &Occurrence)]),
-    (versions, files): (&Versions, &Files),
-    root: &Path,
-    circumstances: &str,
-) {
-    let mut revisions = Vec::from_iter(failures.iter().filter_map(|it| list.revision_of(it.1)));
-    revisions.dedup();
-    revisions.retain(|revision| versions.is_revision(files, revision));
-    // An earlier comparison has brought its own examination.
-    for saved in saved.iter_mut().filter(|it| it.counted.is_none()) {
-        let failure = failures.iter().find(|it| it.0.schedule == saved.schedule).map(|it| it.1);
-        let is_of_version =
-            |it: &&Occurrence| it.root == root && list.revision_of(it).is_some_and(|it| revisions.contains(&it));
-        saved.examination = failure.filter(is_of_version).and_then(|it| {
-            let examination = it.examination.clone()?;
-            let has_same_circumstances = it.circumstances.as_deref() == Some(circumstances);
-            Some(if has_same_circumstances { examination } else { examination.without_runs() })
-        });
-    }
 }
 
 /// Closes the bugs that are gone from the working tree, and numbers its failures that are not on the list yet.
@@ -71,30 +94,48 @@ pub fn update(
     observer: &dyn Observer,
 ) -> Result<(), Error> {
     List::update(root, observer, |list| {
-        for number in Vec::from_iter(answer.gone().iter().filter_map(|known| known.bug)) {
-            let failures = list.bugs.iter().filter(|bug| bug.number == number).flat_map(|bug| &bug.failures);
-            let revisions = Vec::from_iter(failures.filter_map(|it| list.revision_of(it)));
-            if !revisions.is_empty() && revisions.iter().all(|it| versions.is_on_other_branch(it)) {
-                answer.evidence.notes.push(format!("bug {number} stays open, because it was found on another branch"));
-                continue;
-            }
-            let Some(bug) = list.get(number) else { continue };
-            bug.close_in(checked);
-            if !bug.is_closed {
-                let tests = bug.tests().join(", ");
-                answer
-                    .evidence
-                    .notes
-                    .push(format!("bug {number} stays open for {tests}, which this command does not run"));
-            }
-        }
-        for failure in &mut answer.failures {
-            let is_beside_known =
-                failure.is_known && answer.evidence.recurred.iter().all(|it| it.cause != failure.cause);
-            let Some(entry) = failure.entry.take().filter(|_| !is_beside_known) else { continue };
-            let number = entry.failures.first().and_then(|it| list.number_of(it));
-            let open = number.filter(|number| list.get(*number).is_some_and(|bug| !bug.is_closed));
-            failure.bug = open.or_else(|| list.add(root, vec![entry], versions::revision().as_ref()).pop());
-        }
+        close_gone_bugs(list, answer, versions, checked);
+        number_failures(list, answer, root);
     })
+}
+
+/// Closes each bug that `answer` shows to be gone, for the tests of the `checked` failures. If a bug stays open, the
+/// answer gets a note with the reason.
+fn close_gone_bugs(list: &mut List, answer: &mut Answer, versions: &Versions, checked: &[Occurrence]) {
+    let gone = Vec::from_iter(answer.gone().iter().filter_map(|known| known.bug));
+    let notes = &mut answer.evidence.notes;
+    for number in gone {
+        if is_of_other_branch(list, number, versions) {
+            notes.push(format!("bug {number} stays open, because it was found on another branch"));
+            continue;
+        }
+        let Some(bug) = list.get(number) else { continue };
+        bug.close_in(checked);
+        if !bug.is_closed {
+            let tests = bug.tests().join(", ");
+            notes.push(format!("bug {number} stays open for {tests}, which this command does not run"));
+        }
+    }
+}
+
+/// Whether the bug with this `number` has been seen only on other branches.
+fn is_of_other_branch(list: &List, number: u32, versions: &Versions) -> bool {
+    let failures = list.bugs.iter().filter(|bug| bug.number == number).flat_map(|bug| &bug.failures);
+    let revisions = Vec::from_iter(failures.filter_map(|failure| list.revision_of(failure)));
+    !revisions.is_empty() && revisions.iter().all(|revision| versions.is_on_other_branch(revision))
+}
+
+/// Gives each failure of the new version the number of its open bug. Adds it to the `list` if it has none.
+fn number_failures(list: &mut List, answer: &mut Answer, root: &Path) {
+    for failure in &mut answer.failures {
+        let Some(entry) = failure.entry.take() else { continue };
+        // Such a run has shown a known failure, but that is not its root cause.
+        let has_cause_of_recurred = answer.evidence.recurred.iter().any(|recurred| recurred.cause == failure.cause);
+        if failure.is_known && !has_cause_of_recurred {
+            continue;
+        }
+        let number = entry.failures.first().and_then(|first| list.number_of(first));
+        let is_open = number.and_then(|number| list.get(number)).is_some_and(|bug| !bug.is_closed);
+        failure.bug = if is_open { number } else { list.add(root, vec![entry], versions::revision().as_ref()).pop() };
+    }
 }

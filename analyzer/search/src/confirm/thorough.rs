@@ -8,7 +8,7 @@ use peerscope_run::session::was_any_interrupted;
 use peerscope_run::{Error, go};
 
 use super::Steps;
-use super::build::Setup;
+use super::build::{DocTests, Setup};
 use crate::bugs::List;
 use crate::compare::{Evidence, Known, Races};
 use crate::judge::doubt::{self, FixDoubt};
@@ -16,17 +16,25 @@ use crate::judge::fix::{self, Status};
 use crate::results::fix::Answer;
 
 impl Steps<'_> {
+    /// Repeats the whole comparison with `-race`, if the old version has passed without it.
+    ///
     /// A simulation never splits two plain accesses. So if the old version passes, the change may fix a data race.
     pub(crate) fn repeat_with_race_detector(&mut self, here: &Path) -> Result<(), Error> {
         let Answer { evidence, failures, names, pause, .. } = &self.answer;
-        let has_passed =
-            matches!(doubt::of(evidence), Some(FixDoubt::OldVersionPasses { runs: 1.. })) && failures.is_empty();
+        let has_old_passed = matches!(doubt::of(evidence), Some(FixDoubt::OldVersionPasses { runs: 1.. }));
         let change = self.versions.change(&self.versions.old, here);
-        let is_due = has_passed && (!change.has_same_program() || change.edits_tests()) && self.may_go_on();
-        let Some(command) = go::with_race_detector(&self.setup.command).filter(|_| is_due) else { return Ok(()) };
+        let changes_code = !change.has_same_program() || change.edits_tests();
+        let is_due = has_old_passed && failures.is_empty() && changes_code;
+        if !is_due || !self.may_go_on() {
+            return Ok(());
+        }
+        let Some(command) = go::with_race_detector(&self.setup.command) else { return Ok(()) };
+
         // A later search without `-race` could not repeat what this finds.
         let setup = &Setup { command, uses_list: false, ..self.setup.clone() };
-        if setup.try_build(self.versions, "new", slice::from_ref(&self.versions.new), false)?.is_err() {
+        let builds =
+            setup.try_build(self.versions, "new", slice::from_ref(&self.versions.new), DocTests::Skip)?.is_ok();
+        if !builds {
             self.answer.evidence.notes.push("not checked: data races, because `-race` does not build here".into());
             return Ok(());
         }
@@ -34,13 +42,16 @@ impl Steps<'_> {
         let mut steps = Steps { setup, comparison: self.comparison.within("race"), versions: self.versions, answer };
         steps.take_all(List::default(), here, None)?;
         self.comparison.used = steps.comparison.used;
-        let note = if steps.answer.evidence.known.is_empty() {
-            format!("the old version has also passed {} runs with `-race`", steps.answer.evidence.old_runs)
+
+        // The second answer replaces the first only if the old version has now failed.
+        if steps.answer.evidence.known.is_empty() {
+            let runs = steps.answer.evidence.old_runs;
+            self.answer.evidence.notes.push(format!("the old version has also passed {runs} runs with `-race`"));
         } else {
             self.answer = Answer { open: std::mem::take(&mut self.answer.open), ..steps.answer };
-            "the old version passed without `-race`, so these runs had that flag".into()
-        };
-        self.answer.evidence.notes.push(note);
+            let note = "the old version passed without `-race`, so these runs had that flag";
+            self.answer.evidence.notes.push(note.into());
+        }
         Ok(())
     }
 
@@ -51,35 +62,47 @@ impl Steps<'_> {
         (0..evidence.known.len()).filter(|index| is_due(&evidence.known[*index])).collect()
     }
 
+    /// Notes for each failure that is gone whether the new program still has it with the old tests.
+    ///
     /// A new test may simply avoid a race that the program still has, for example by turning on an option.
     pub(crate) fn try_old_tests(&mut self, change: &Change) -> Result<(), Error> {
         let due = self.gone(|known| known.may_be_in_program() && (change.edits_tests() || known.is_race()));
-        let Some(files) = self.versions.new_with_old_tests().filter(|_| !due.is_empty()) else { return Ok(()) };
-        let Ok((mixed, _)) = self.setup.try_build(self.versions, "old", slice::from_ref(&files), false)? else {
+        if due.is_empty() {
             return Ok(());
-        };
+        }
+        let Some(files) = self.versions.new_with_old_tests() else { return Ok(()) };
+        let built = self.setup.try_build(self.versions, "old", slice::from_ref(&files), DocTests::Skip)?;
+        let Ok((mixed, _form)) = built else { return Ok(()) };
+        let target = mixed.launcher.target();
         for index in due {
-            let (target, known) = (mixed.launcher.target(), &mut self.answer.evidence.known[index]);
-            known.observed.fails_with_old_tests =
-                self.comparison.timed(target, |it| it.has_failure(target, &known.saved, change))? == Some(true);
+            let known = &mut self.answer.evidence.known[index];
+            let has_failure = self.comparison.timed(target, |it| it.has_failure(target, &known.saved, change))?;
+            known.observed.fails_with_old_tests = has_failure == Some(true);
         }
         Ok(())
     }
 
+    /// Notes for each race that is gone whether Go's race detector finds a data race in its place.
     pub(crate) fn look_for_data_races(&mut self, change: &Change) -> Result<(), Error> {
         let due = self.gone(|known| known.is_race() && !change.has_same_program());
-        let Some(command) = go::with_race_detector(&self.setup.command).filter(|_| !due.is_empty()) else {
+        if due.is_empty() {
             return Ok(());
-        };
+        }
+        let Some(command) = go::with_race_detector(&self.setup.command) else { return Ok(()) };
         let setup = Setup { command, ..self.setup.clone() };
-        let built = setup.try_build(self.versions, "new", slice::from_ref(&self.versions.new), false)?;
-        let Evidence { known, notes, .. } = &mut self.answer.evidence;
+        let built = setup.try_build(self.versions, "new", slice::from_ref(&self.versions.new), DocTests::Skip)?;
+
+        let Evidence { known: all, notes, .. } = &mut self.answer.evidence;
         for index in due {
-            known[index].observed.races = match built.as_ref().map(|(new, _)| new.launcher.target()) {
-                Ok(new) => self.comparison.timed(new, |it| it.data_race(new, &known[index], change))?,
+            let known = &mut all[index];
+            known.observed.races = match &built {
+                Ok((new, _form)) => {
+                    let target = new.launcher.target();
+                    self.comparison.timed(target, |comparison| comparison.data_race(target, known, change))?
+                }
                 Err(_) => Races::Unchecked("`-race` does not build here"),
             };
-            if let Races::Unchecked(why) = known[index].observed.races
+            if let Races::Unchecked(why) = known.observed.races
                 && !was_any_interrupted()
             {
                 notes.push(format!("not checked: data races, because {why}"));

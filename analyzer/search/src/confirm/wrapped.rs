@@ -19,6 +19,7 @@ pub fn compare(
     let mut wrapper = Wrapper::start(&setup.command, setup.observer)?;
     let mut answer = Answer::default();
     while let Some(call) = wrapper.next_call() {
+        // Compare the versions under this command, in its directory and its environment.
         let line = shell::line(&call.command);
         let repeated = [setup.repeated.clone(), wrapper.replay_options(&call)].concat();
         let setup = Setup { command: go::without_reports(&call.command, setup.observer), repeated, ..setup.clone() };
@@ -28,20 +29,29 @@ pub fn compare(
             versions.follow_working_directory()?;
             super::compare(&setup, &comparison, &versions, given.clone())
         })??;
+
+        // Stop if that has given an answer.
         if wrapper.calls > 1 {
             answer.evidence.notes.push(format!("the new version has run only `{line}`"));
         }
         if answer.is_interrupted || answer.evidence.are_versions_equal {
             return Ok(answer);
         }
-        if !answer.evidence.known.is_empty() || !answer.failures.is_empty() {
+        let has_any_failure = !answer.evidence.known.is_empty() || !answer.failures.is_empty();
+        if has_any_failure {
             answer.evidence.notes.push(format!("not checked: any test command after `{line}`"));
             return Ok(answer);
         }
         wrapper.pass_on();
     }
+
     answer.is_interrupted = wrapper.is_interrupted();
-    if !answer.is_interrupted && !wrapper.finish(wrapper.calls > 0)? {
+    if answer.is_interrupted {
+        return Ok(answer);
+    }
+    let may_fail = wrapper.calls > 0;
+    let has_wrapper_passed = wrapper.finish(may_fail)?;
+    if !has_wrapper_passed {
         answer.evidence.notes.push(format!("not checked: the rest of `{}`, which has failed", wrapper.line));
     }
     Ok(answer)

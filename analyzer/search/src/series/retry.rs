@@ -22,60 +22,86 @@ const MAX_EVENTS: usize = 500_000;
 /// Tries one saved failure. A run that fails joins the failures of `series`. Returns lines on what happened, unless
 /// the command does not concern that failure.
 pub fn saved(series: &Series<'_>, saved: &Saved) -> Result<Vec<String>, Error> {
-    let (Saved { name, schedule, origin, .. }, session) = (saved, series.target.session());
-    let sources = schedules::sources(session.source_root());
+    let Saved { name, schedule, origin, .. } = saved;
+    let sources = schedules::sources(series.target.session().source_root());
     let aim = Aim::new(schedule, &sources, &Change::default()).found_by(origin.as_ref(), &sources);
     let aim = aim.pausing(series.provoker.judge.policy.pause_ns());
-    let mut comparison = None;
-    let result = match aim.test().zip(identity::presence(aim.failure.as_ref(), series.target)) {
-        Some((test, Presence::Absent)) => format!("no longer applies: there is no test {test}"),
-        Some((_, Presence::LeftOut)) => return Ok(Vec::new()),
-        _ if !schedule.is_simulated => return Ok(Vec::new()),
-        _ if aim.is_gone() => "no longer applies: the code of its schedule is gone".into(),
-        _ => match run(series, &aim, schedule, &mut comparison)? {
-            Some(_) if series.has_shown(&aim) => "happened again".into(),
-            Some(tally) if tally.any.failed > 0 => "led to this failure".into(),
-            Some(tally) if !session.is_interrupted() => match aim.not_reached(series.provoker.search().seen()) {
-                Some(function) => format!("no longer applies: the test does not run `{function}`"),
-                None if series.has_excused(&aim) => "now needs a longer delay than a test must survive".into(),
-                None => {
-                    let mut lines = vec![format!("{name} did not happen in {} runs", tally.any.runs)];
-                    lines.extend(comparison.map(|comparison| format!("  {comparison}")));
-                    lines.push("  `peerscope confirm` decides whether it is fixed".into());
-                    return Ok(lines);
-                }
-            },
-            _ => return Ok(Vec::new()),
-        },
-    };
-    Ok(vec![format!("{name} {result}")])
+
+    match (aim.test(), identity::presence(aim.failure.as_ref(), series.target)) {
+        (Some(test), Some(Presence::Absent)) => {
+            return Ok(vec![format!("{name} no longer applies: there is no test {test}")]);
+        }
+        (Some(_), Some(Presence::LeftOut)) => return Ok(Vec::new()),
+        _ => {}
+    }
+    if !schedule.is_simulated {
+        return Ok(Vec::new());
+    }
+    if aim.is_gone() {
+        return Ok(vec![format!("{name} no longer applies: the code of its schedule is gone")]);
+    }
+    let Some(retried) = run(series, &aim, schedule)? else { return Ok(Vec::new()) };
+    Ok(describe(series, name, &aim, retried))
 }
 
-/// Returns `None` if the test did not run, for example after a failed build. If the exact run of `schedule` passes,
-/// `comparison` says how it differs from the saved one.
-fn run(
-    series: &Series<'_>,
-    aim: &Aim,
-    schedule: &Schedule,
-    comparison: &mut Option<String>,
-) -> Result<Option<Tally>, Error> {
+/// What the runs for one saved failure have shown.
+struct Retried {
+    tally: Tally,
+    /// How the exact run differs from the saved one, if it has passed.
+    difference: Option<String>,
+}
+
+/// Returns lines on what has become of the saved failure with this `name`, after its runs.
+fn describe(series: &Series<'_>, name: &str, aim: &Aim, retried: Retried) -> Vec<String> {
+    if series.has_shown(aim) {
+        return vec![format!("{name} happened again")];
+    }
+    if retried.tally.any.failed > 0 {
+        return vec![format!("{name} led to this failure")];
+    }
+    if series.target.session().is_interrupted() {
+        return Vec::new();
+    }
+    if let Some(function) = aim.not_reached(series.provoker.search().seen()) {
+        return vec![format!("{name} no longer applies: the test does not run `{function}`")];
+    }
+    if series.has_excused(aim) {
+        return vec![format!("{name} now needs a longer delay than a test must survive")];
+    }
+    let mut lines = vec![format!("{name} did not happen in {} runs", retried.tally.any.runs)];
+    if let Some(difference) = retried.difference {
+        lines.push(format!("  {difference}"));
+    }
+    lines.push("  `peerscope confirm` decides whether it is fixed".into());
+    lines
+}
+
+/// Runs the exact `schedule` of `aim`, and then directed runs until one fails.
+///
+/// Returns `None` if the test did not run, for example after a failed build.
+fn run(series: &Series<'_>, aim: &Aim, schedule: &Schedule) -> Result<Option<Retried>, Error> {
     let exact = series.run(Try::Exact(aim))?;
     if exact.outcome.reports.is_empty() {
         let _ = std::fs::remove_dir_all(exact.folder);
         return Ok(None);
     }
-    let (has_failed, events) =
-        (exact.verdict.has_failed(), exact.outcome.traces.iter().map(|it| it.len()).sum::<usize>());
-    if !has_failed {
-        *comparison = Some(Earlier { digest: schedule.digest().cloned(), folder: None }.compare(&exact.outcome.files));
+    let has_exact_failed = exact.verdict.has_failed();
+    let exact_events: usize = exact.outcome.traces.iter().map(|trace| trace.len()).sum();
+    let mut difference = None;
+    if !has_exact_failed {
+        let earlier = Earlier { digest: schedule.digest().cloned(), folder: None };
+        difference = Some(earlier.compare(&exact.outcome.files));
     }
     series.add(exact);
+
     let is_enough = |_, tally: &Tally| {
-        has_failed || tally.any.failed > 0 || tally.any.runs >= MAX_RUNS || events + tally.events >= MAX_EVENTS
+        let has_failed = has_exact_failed || tally.any.failed > 0;
+        let is_at_limit = tally.any.runs >= MAX_RUNS || exact_events + tally.events >= MAX_EVENTS;
+        has_failed || is_at_limit
     };
-    let mut tally = series.direct(Duration::MAX, (slice::from_ref(aim), &[]), &is_enough)?.swap_remove(0);
-    if has_failed {
+    let mut tally = series.direct(Duration::MAX, slice::from_ref(aim), &[], &is_enough)?.swap_remove(0);
+    if has_exact_failed {
         tally.any.add(true);
     }
-    Ok(Some(tally))
+    Ok(Some(Retried { tally, difference }))
 }
