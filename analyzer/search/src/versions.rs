@@ -92,47 +92,65 @@ impl Versions {
         // Unlike `git diff`, this never refreshes the index. It also lists files whose only change is their time.
         let changed =
             paths(&["diff-index", "-z", "--name-only", "--no-renames", "--ignore-submodules=none", commit, "--"])?;
-        let is_added = |path: &&PathBuf| !changed.contains(path) && !top.join(path).join(".git").exists();
-        self.added.extend(data.iter().filter(is_added).map(|path| inner.join(path)));
+
+        for path in &data {
+            if !changed.contains(path) && !is_repository(&top.join(path)) {
+                self.added.push(inner.join(path));
+            }
+        }
         for path in changed.iter().chain(&untracked) {
-            let name = format!("{commit}:{}", path.display());
-            if let Ok(target) = fs::read_link(top.join(path)) {
-                match git(&top, ["cat-file", "blob", &name]) {
-                    Ok(before) if before == target.as_os_str().as_encoded_bytes() => {}
-                    Ok(_) => self.changed_links.push(inner.join(path)),
-                    Err(_) => self.added.push(inner.join(path)),
-                }
-                continue;
-            }
-            if top.join(path).join(".git").exists() {
-                // A submodule that the commit does not have is the same in both versions.
-                if let Ok(own) = git(&top, ["rev-parse", "--verify", &name]) {
-                    self.add_changes(&inner.join(path), String::from_utf8_lossy(&own).trim())?;
-                }
-                continue;
-            }
-            let (before, after) = (git(&top, ["cat-file", "--filters", &name]).ok(), fs::read(top.join(path)).ok());
-            if before != after {
-                self.old.insert(inner.join(path), before);
-                self.new.insert(inner.join(path), after);
-            }
+            self.add_change(inner, path, commit)?;
         }
         self.untracked.extend(untracked.iter().map(|path| inner.join(path)));
         Ok(())
     }
 
+    /// Adds the file, link or submodule at `path` in the repository at `inner`, if it differs from that in `commit`.
+    fn add_change(&mut self, inner: &Path, path: &Path, commit: &str) -> Result<(), Error> {
+        let top = self.root.join(inner);
+        let on_disk = top.join(path);
+        let in_project = inner.join(path);
+        let in_commit = format!("{commit}:{}", path.display());
+
+        if let Ok(target) = fs::read_link(&on_disk) {
+            match git(&top, ["cat-file", "blob", &in_commit]) {
+                Ok(before) if before == target.as_os_str().as_encoded_bytes() => {}
+                Ok(_) => self.changed_links.push(in_project),
+                Err(_) => self.added.push(in_project),
+            }
+        } else if is_repository(&on_disk) {
+            // A submodule that the commit does not have is the same in both versions.
+            if let Ok(own_commit) = git(&top, ["rev-parse", "--verify", &in_commit]) {
+                self.add_changes(&in_project, String::from_utf8_lossy(&own_commit).trim())?;
+            }
+        } else {
+            let before = git(&top, ["cat-file", "--filters", &in_commit]).ok();
+            let after = fs::read(&on_disk).ok();
+            if before != after {
+                self.old.insert(in_project.clone(), before);
+                self.new.insert(in_project, after);
+            }
+        }
+        Ok(())
+    }
+
     /// The working tree is the old version, and the result of applying `patch` to it is the new one.
     pub fn with_patch(patch: &Path) -> Result<Versions, Error> {
-        let (here, scratch) = (working_directory()?, cache::Temporary::new("runs")?);
+        let here = working_directory()?;
+
+        // The patch may come from standard input, and git may have to read it several times.
+        let scratch = cache::Temporary::new("runs")?;
         let file = std::path::absolute(scratch.path().join("change.patch")).map_err(Error::at(patch))?;
-        fs::write(&file, read_patch(patch).map_err(Error::at(patch))?).map_err(Error::at(&file))?;
-        let is_tracked = git(&here, ["ls-files"]).is_ok_and(|files| !files.is_empty());
-        let holder = |name| here.ancestors().find(|directory| directory.join(name).is_file());
-        let project = ["go.mod", "Cargo.lock", "Cargo.toml"].into_iter().find_map(holder).unwrap_or(&here);
-        let root = repository(&here).ok().filter(|_| is_tracked).unwrap_or_else(|| project.to_owned());
+        let text = read_patch(patch).map_err(Error::at(patch))?;
+        fs::write(&file, text).map_err(Error::at(&file))?;
+
+        // Apply it to a copy of the project.
+        let root = root_for_patch(&here);
         let copy = ProjectCopy::update(&root, "new", &Files::new())?;
         let why = |why| Error::Other(format!("{} does not apply to the working tree: {why}", patch.display()));
         apply(&file, &copy, &copy::mirrored(&copy.base, &here)).map_err(why)?;
+
+        // The two versions are the files in which that copy now differs.
         let new = copy.differences(&root).map_err(Error::at(&copy.root))?;
         let old = new.keys().map(|path| (path.clone(), fs::read(root.join(path)).ok())).collect();
         let names = [WORKING_TREE.into(), format!("{WORKING_TREE} with {}", patch.display())];
@@ -144,38 +162,52 @@ impl Versions {
     /// If both the program and its tests have changed, the first form has the old program with the new tests. A test
     /// that came with the fix can then show the failure, and a test that was weakened cannot pass for a fix.
     pub(crate) fn old_forms(&self) -> Vec<Files> {
-        let mut mixed = self.old.clone();
-        for (path, content) in mixed.iter_mut().filter(|(path, _)| is_source(path)) {
-            let (before, after) = (text(content), text(&self.new[path]));
-            let both = change::with_new_tests(&path.to_string_lossy(), &before, &after);
-            if both != before {
-                *content = Some(both.into_bytes());
-            }
+        let mut forms = Vec::new();
+        let has_same_program = self.change(&self.old, &self.root).has_same_program();
+        if !has_same_program {
+            forms.push(self.old_with_new_tests());
         }
-        for (path, content) in mixed.iter_mut().filter(|(path, _)| !is_source(path) && !is_other_program_file(path)) {
-            content.clone_from(&self.new[path]);
-        }
+        forms.push(self.old.clone());
+        // A source file that git does not track may be older than the fix, and the old version may need it.
         let mut with_untracked = self.old.clone();
         with_untracked.retain(|path, _| !self.untracked.contains(path));
-        let mut forms = vec![mixed, self.old.clone(), with_untracked];
-        if self.change(&self.old, &self.root).has_same_program() {
-            forms.remove(0);
-        }
+        forms.push(with_untracked);
         forms.dedup();
         forms
+    }
+
+    /// The old program with the new tests and their data.
+    fn old_with_new_tests(&self) -> Files {
+        let mut mixed = self.old.clone();
+        for (path, content) in &mut mixed {
+            if is_source(path) {
+                let before = text(content);
+                let after = text(&self.new[path]);
+                let both = change::with_new_tests(&path.to_string_lossy(), &before, &after);
+                if both != before {
+                    *content = Some(both.into_bytes());
+                }
+            } else if !is_other_program_file(path) {
+                content.clone_from(&self.new[path]);
+            }
+        }
+        mixed
     }
 
     /// The new program with the old tests, if both have changed.
     pub(crate) fn new_with_old_tests(&self) -> Option<Files> {
         let mut mixed = self.new.clone();
         for (path, content) in mixed.iter_mut().filter(|(path, _)| is_source(path)) {
-            let (before, after) = (text(&self.old[path]), text(content));
+            let before = text(&self.old[path]);
+            let after = text(content);
             let both = change::with_new_tests(&path.to_string_lossy(), &after, &before);
             if both != after {
-                *content = Some(both.into_bytes()).filter(|text| !text.is_empty());
+                // Nothing is left of a file that has only new tests.
+                *content = if both.is_empty() { None } else { Some(both.into_bytes()) };
             }
         }
-        (mixed != self.new && mixed != self.old).then_some(mixed)
+        let have_both_changed = mixed != self.new && mixed != self.old;
+        have_both_changed.then_some(mixed)
     }
 
     /// The change from `old` to the new version, with names that are relative to `source_root` in the working tree.
@@ -190,7 +222,8 @@ impl Versions {
 
     /// Makes the version with these `files` the working directory of this process, until the result is dropped.
     pub fn enter(&self, role: &str, files: &Files, command: &[OsString]) -> Result<Entered<'_>, Error> {
-        if files.iter().all(|(path, content)| *content == fs::read(self.root.join(path)).ok()) {
+        let is_working_tree = files.iter().all(|(path, content)| *content == fs::read(self.root.join(path)).ok());
+        if is_working_tree {
             return Ok(Entered::working_tree(&self.here));
         }
         Entered::copy(ProjectCopy::update(&self.root, role, files)?, &self.here, command)
@@ -207,26 +240,40 @@ fn apply(patch: &Path, copy: &ProjectCopy, directory: &Path) -> Result<(), Strin
             // Inside a repository, git would skip the paths that are outside the current directory.
             command.env("GIT_CEILING_DIRECTORIES", start.parent().unwrap_or(start));
             command.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE");
-            match output_of(
-                command.args(["apply", "--ignore-whitespace", "--whitespace=nowarn"]).args(options).arg(patch),
-            ) {
-                Ok(_) => return Ok(()),
-                Err(why) => _ = first_error.get_or_insert(why),
-            }
+            command.args(["apply", "--ignore-whitespace", "--whitespace=nowarn"]).args(options).arg(patch);
+            let Err(why) = output_of(&mut command) else { return Ok(()) };
+            first_error.get_or_insert(why);
         }
     }
     Err(first_error.unwrap_or_default())
+}
+
+/// Returns the directory that a patch may change: the repository around `here` if that tracks files here, or else the
+/// Go module or Cargo project.
+fn root_for_patch(here: &Path) -> PathBuf {
+    let is_tracked = git(here, ["ls-files"]).is_ok_and(|files| !files.is_empty());
+    if is_tracked && let Ok(root) = repository(here) {
+        return root;
+    }
+    let holder_of = |name| here.ancestors().find(|directory| directory.join(name).is_file());
+    ["go.mod", "Cargo.lock", "Cargo.toml"].into_iter().find_map(holder_of).unwrap_or(here).to_owned()
+}
+
+fn is_repository(directory: &Path) -> bool {
+    directory.join(".git").exists()
 }
 
 fn working_directory() -> Result<PathBuf, Error> {
     fs::canonicalize(".").map_err(Error::at(Path::new(".")))
 }
 
+/// Returns the root of the git repository around `directory`.
 fn repository(directory: &Path) -> Result<PathBuf, String> {
     let root = git(directory, ["rev-parse", "--show-toplevel"])?;
     fs::canonicalize(String::from_utf8_lossy(&root).trim_end_matches('\n')).map_err(|error| error.to_string())
 }
 
+/// Returns the hash of the commit that `revision` names. `option` is for the error.
 fn commit_of(root: &Path, revision: &str, option: &str) -> Result<String, Error> {
     let commit = git(root, ["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")]);
     let commit = commit.map_err(|_| Error::Other(format!("invalid {option} `{revision}`: expected a commit")))?;
@@ -273,15 +320,18 @@ fn is_other_program_file(path: &Path) -> bool {
 fn read_patch(path: &Path) -> io::Result<Vec<u8>> {
     let input: Box<dyn Read> = if path == "-" { Box::new(io::stdin()) } else { Box::new(fs::File::open(path)?) };
     let mut bytes = Vec::new();
-    if input.take(MAX_PATCH + 1).read_to_end(&mut bytes)? as u64 > MAX_PATCH {
+    let length = input.take(MAX_PATCH + 1).read_to_end(&mut bytes)?;
+    if length as u64 > MAX_PATCH {
         return Err(io::Error::other("expected a patch of at most 64 MiB"));
     }
-    let unit = match bytes[..] {
+    // A text in UTF-16 starts with a byte order mark.
+    let decode_unit = match bytes[..] {
         [0xff, 0xfe, ..] => u16::from_le_bytes,
         [0xfe, 0xff, ..] => u16::from_be_bytes,
         _ => return Ok(bytes),
     };
-    let units = Vec::from_iter(bytes[2..].as_chunks().0.iter().copied().map(unit));
+    let (pairs, _odd_byte) = bytes[2..].as_chunks();
+    let units = Vec::from_iter(pairs.iter().copied().map(decode_unit));
     Ok(String::from_utf16_lossy(&units).replace("\r\n", "\n").into_bytes())
 }
 

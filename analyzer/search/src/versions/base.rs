@@ -12,6 +12,9 @@ use super::copy::{Files, ProjectCopy};
 use super::{Entered, Versions, commit_of, git_command, git_paths, is_source, redirect};
 use crate::saved;
 
+/// The exit status of `git grep` without a match. An error has another.
+const GREP_FOUND_NOTHING: i32 = 1;
+
 pub(crate) struct Base {
     versions: Versions,
     /// The user may move the revision during the search.
@@ -23,16 +26,19 @@ pub(crate) struct Base {
 }
 
 impl Base {
-    /// `option` is for errors. The `outputs` of this command are no part of the change.
+    /// Compares the commit that `revision` names with the working tree. The `outputs` of this command are no part of
+    /// the change. `option` is for errors.
     pub fn new(revision: &str, option: &str, outputs: &[PathBuf]) -> Result<Base, Error> {
         let versions = Versions::against(revision, option, &format!("leave out {option}"))?;
         let commit = commit_of(&versions.root, revision, option)?;
         let cache = cache::directory(cache::COPIES)?.join("..");
         let mut outputs = Vec::from_iter(outputs.iter().chain([&cache]).flat_map(|path| path.canonicalize()));
+        // An output directory that holds the whole project would hide every added file.
         outputs.retain(|path| !versions.root.starts_with(path));
         Base::of(versions, commit, outputs)
     }
 
+    /// Makes a base of `versions`, without the added files that Peerscope or a build has written.
     fn of(mut versions: Versions, commit: String, outputs: Vec<PathBuf>) -> Result<Base, Error> {
         let root = &versions.root;
         let is_output = |path: PathBuf| {
@@ -76,26 +82,44 @@ impl Base {
         if test.is_scenario() || test.is_doc_tests() {
             return false;
         }
-        let name = test.name.as_deref();
-        let Some(function) = name.and_then(|name| name.split('/').next()?.rsplit("::").next()) else { return false };
+        // The name can have a Go subtest after the function, or Rust modules before it.
+        let without_subtest = test.name.as_deref().and_then(|name| name.split('/').next());
+        let Some(function) = without_subtest.and_then(|name| name.rsplit("::").next()) else { return false };
         let mut grep = git_command(&self.versions.root);
         grep.args(["grep", "--recurse-submodules", "-qwF", "-e", function, &self.commit]);
-        grep.output().is_ok_and(|done| done.status.code() == Some(1))
+        grep.output().is_ok_and(|done| done.status.code() == Some(GREP_FOUND_NOTHING))
     }
 
     /// Returns an input of `test` whose old version is not available: a changed link, or source that git ignores. Such
     /// source may have been generated from the change.
     pub(crate) fn borrowed(&self, new: &dyn Target, test: &TestId) -> Option<String> {
         let Versions { root, changed_links, .. } = &self.versions;
-        let sources = new.session().snapshot.iter().flat_map(|it| it.files()).filter(|path| is_source(path));
-        let sources = sources.filter_map(|path| path.strip_prefix(root).ok());
-        let ignored = sources.filter(|path| self.ignored.iter().any(|ignored| path.starts_with(ignored)));
-        let packages = new.session().checker.packages.as_ref();
-        let built = ignored
-            .filter(|path| packages.is_none_or(|all| all.path_of(&root.join(path).with_file_name("")).is_some()));
-        let is_used =
-            |path: &&Path| test.binary.is_none_or(|binary| new.may_use(binary, slice::from_ref(&root.join(path))));
-        built.chain(changed_links.iter().map(PathBuf::as_path)).find(is_used).map(|path| path.display().to_string())
+        let mut inputs = self.ignored_sources(new);
+        inputs.extend(changed_links.iter().cloned());
+        let may_be_used = |path: &&PathBuf| match test.binary {
+            Some(binary) => new.may_use(binary, slice::from_ref(&root.join(path))),
+            None => true,
+        };
+        inputs.iter().find(may_be_used).map(|path| path.display().to_string())
+    }
+
+    /// Returns the source files in the packages of `new` that git ignores, relative to the root.
+    fn ignored_sources(&self, new: &dyn Target) -> Vec<PathBuf> {
+        let session = new.session();
+        let root = &self.versions.root;
+        let is_in_package = |path: &Path| match &session.checker.packages {
+            Some(packages) => packages.path_of(&root.join(path).with_file_name("")).is_some(),
+            None => true,
+        };
+        let mut sources = Vec::new();
+        for file in session.snapshot.iter().flat_map(|snapshot| snapshot.files()) {
+            let Ok(path) = file.strip_prefix(root) else { continue };
+            let is_ignored_source = is_source(file) && self.ignored.iter().any(|ignored| path.starts_with(ignored));
+            if is_ignored_source && is_in_package(path) {
+                sources.push(path.to_owned());
+            }
+        }
+        sources
     }
 
     /// Returns what turns the working tree, as it is now, into the commit.
@@ -107,24 +131,34 @@ impl Base {
 
     /// Enters a copy of the commit. Also returns `command` with its absolute paths leading there.
     pub fn enter(&self, command: &[OsString]) -> Result<(Entered<'_>, Vec<OsString>), Error> {
+        // 1. Make the copy.
         let root = &self.versions.root;
         let replaced = self.replacements()?;
         let copy = ProjectCopy::update(root, "old", &replaced)?;
         if self.replacements()? != replaced {
             return Err(Error::Other("the working tree changed while it was copied; search again".into()));
         }
+
+        // 2. Redirect the arguments of the command. Its program stays the same.
         let copy_root = copy.root.clone();
-        let redirect =
-            |word: &OsString| word.to_str().map_or(word.clone(), |text| redirect::paths(text, root, &copy_root).into());
-        let command = Vec::from_iter(command[..1].iter().cloned().chain(command[1..].iter().map(redirect)));
+        let redirect = |word: &OsString| match word.to_str() {
+            Some(text) => OsString::from(redirect::paths(text, root, &copy_root)),
+            None => word.clone(),
+        };
+        let mut command = command.to_vec();
+        for argument in &mut command[1..] {
+            *argument = redirect(argument);
+        }
         let mut entered = Entered::copy(copy, &self.versions.here, &command)?;
+
+        // 3. Redirect the environment. A variable that leads to no changed file, such as that of a build cache, stays.
+        let holds_changed_file = |path: PathBuf| {
+            path.starts_with(&copy_root) && replaced.keys().any(|file| copy_root.join(file).starts_with(&path))
+        };
         for (name, value) in env::vars_os().filter(|(name, _)| name != "HOME" && name != "PEERSCOPE_CACHE") {
-            // A variable that leads to no changed file, such as that of a build cache, stays as it is.
             let redirected = redirect(&value);
-            let is_changed = |path: PathBuf| {
-                path.starts_with(&copy_root) && replaced.keys().any(|file| copy_root.join(file).starts_with(&path))
-            };
-            if name == "GOWORK" || name == "GOFLAGS" || env::split_paths(&redirected).any(is_changed) {
+            let configures_go = name == "GOWORK" || name == "GOFLAGS";
+            if configures_go || env::split_paths(&redirected).any(holds_changed_file) {
                 entered.set(name, redirected);
             }
         }

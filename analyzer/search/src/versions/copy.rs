@@ -41,31 +41,65 @@ pub(super) struct ProjectCopy {
 impl ProjectCopy {
     /// Brings the copy with this `role` up to date with the directory `original`, apart from the `replaced` files.
     pub(super) fn update(original: &Path, role: &str, replaced: &Files) -> Result<ProjectCopy, Error> {
-        let own = cache::directory(&format!("{}/{}", cache::COPIES, cache::key((original, role, CARGO_BOUNDARY))))?;
-        let base = own.canonicalize().map_err(Error::at(&own))?.join(CARGO_BOUNDARY);
-        let copy = ProjectCopy { root: mirrored(&base, original), _lock: cache::lock(&own)?, base };
-        cache::remove_oldest_beside(&own, KEPT);
+        let key = cache::key((original, role, CARGO_BOUNDARY));
+        let directory = cache::directory(&format!("{}/{key}", cache::COPIES))?;
+        let base = directory.canonicalize().map_err(Error::at(&directory))?.join(CARGO_BOUNDARY);
+        let copy = ProjectCopy { root: mirrored(&base, original), _lock: cache::lock(&directory)?, base };
+        cache::remove_oldest_beside(&directory, KEPT);
+
         let failed = |error| Error::Other(format!("cannot copy {} to the cache: {error}", original.display()));
-        copy.link_neighbors(original).and_then(|()| copy.write(original, replaced)).map_err(failed)?;
+        copy.link_neighbors(original).map_err(failed)?;
+        copy.write(original, replaced).map_err(failed)?;
         Ok(copy)
     }
 
+    /// Mirrors the parent directories of `original`, with a symbolic link for each of their other entries.
     fn link_neighbors(&self, original: &Path) -> io::Result<()> {
         fs::create_dir_all(&self.root)?;
         for parent in original.ancestors().skip(1) {
-            // Tools would read a configuration such as `~/.cargo` twice if it is above the cache too.
-            let hides_dots = self.base.starts_with(parent);
+            let is_above_cache = self.base.starts_with(parent);
             for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
-                if !(hides_dots && entry.file_name().as_encoded_bytes().starts_with(b".")) {
-                    // This fails if the link is there already.
-                    let _ = link(&entry.path(), &mirrored(&self.base, &entry.path()));
+                // Tools would read a configuration such as `~/.cargo` twice if it is above the cache too.
+                let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+                if is_hidden && is_above_cache {
+                    continue;
                 }
+                // This fails if the link is there already.
+                let _ = link(&entry.path(), &mirrored(&self.base, &entry.path()));
             }
         }
         Ok(())
     }
 
+    /// Makes the copy equal to `original` with the `replaced` files. It touches only what differs.
     fn write(&self, original: &Path, replaced: &Files) -> io::Result<()> {
+        let wanted = self.wanted_entries(original, replaced)?;
+        let present = self.list(&self.root)?;
+
+        // In reverse order, the entries of a directory go before the directory itself.
+        for (path, entry) in present.iter().rev() {
+            if wanted.get(path) == Some(entry) {
+                continue;
+            }
+            match entry {
+                Entry::Directory => fs::remove_dir_all(self.root.join(path))?,
+                Entry::File | Entry::Link(_) => fs::remove_file(self.root.join(path))?,
+            }
+        }
+
+        for (path, entry) in &wanted {
+            match entry {
+                Entry::Directory => fs::create_dir_all(self.root.join(path))?,
+                Entry::Link(_) if present.get(path) == Some(entry) => {}
+                Entry::Link(target) => link(target, &self.root.join(path))?,
+                Entry::File => self.write_file(original, path, replaced)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns what the copy must have, to be `original` with the `replaced` files.
+    fn wanted_entries(&self, original: &Path, replaced: &Files) -> io::Result<BTreeMap<PathBuf, Entry>> {
         let mut wanted = self.list(original)?;
         for (path, entry) in &mut wanted {
             // An absolute link into the project must lead into the copy.
@@ -86,31 +120,32 @@ impl ProjectCopy {
         }
         // As in git, a directory goes away with its last file. A test may take each directory for a case.
         for parent in replaced.keys().flat_map(|path| path.ancestors().skip(1)) {
-            if wanted.range(parent.to_owned()..).nth(1).is_none_or(|(next, _)| !next.starts_with(parent)) {
+            // The entries of a directory follow it directly.
+            let next = wanted.range(parent.to_owned()..).nth(1);
+            let is_empty = next.is_none_or(|(path, _)| !path.starts_with(parent));
+            if is_empty {
                 wanted.remove(parent);
             }
         }
-        let present = self.list(&self.root)?;
-        for (path, entry) in present.iter().rev().filter(|(path, entry)| wanted.get(*path) != Some(entry)) {
-            let path = self.root.join(path);
-            if *entry == Entry::Directory { fs::remove_dir_all(path) } else { fs::remove_file(path) }?;
+        Ok(wanted)
+    }
+
+    /// Writes the file at `path` of the copy, from `replaced` or else from `original`, unless it is up to date.
+    fn write_file(&self, original: &Path, path: &Path, replaced: &Files) -> io::Result<()> {
+        let from = original.join(path);
+        let to = self.root.join(path);
+        let content = match replaced.get(path) {
+            Some(Some(replacement)) => replacement.clone(),
+            _ => fs::read(&from)?,
+        };
+        let content = self.adapted(original, path, content);
+        if fs::read(&to).is_ok_and(|present| present == content) {
+            return Ok(());
         }
-        for (path, entry) in &wanted {
-            let (from, to) = (original.join(path), self.root.join(path));
-            match entry {
-                Entry::Directory => fs::create_dir_all(to)?,
-                Entry::Link(_) if present.get(path) == Some(entry) => {}
-                Entry::Link(target) => link(target, &to)?,
-                Entry::File => {
-                    let content = replaced.get(path).cloned().flatten().map_or_else(|| fs::read(&from), Ok)?;
-                    let content = self.adapted(original, path, content);
-                    if fs::read(&to).ok().as_ref() != Some(&content) {
-                        let _ = fs::remove_file(&to);
-                        fs::write(&to, content)?;
-                        fs::metadata(from).map_or(Ok(()), |it| fs::set_permissions(&to, it.permissions()))?;
-                    }
-                }
-            }
+        let _ = fs::remove_file(&to);
+        fs::write(&to, content)?;
+        if let Ok(metadata) = fs::metadata(from) {
+            fs::set_permissions(&to, metadata.permissions())?;
         }
         Ok(())
     }
@@ -126,42 +161,60 @@ impl ProjectCopy {
 
     /// The files in which the copy differs from `original`, with their contents in the copy.
     pub(super) fn differences(&self, original: &Path) -> io::Result<Files> {
-        let all = self.list(original)?.into_iter().chain(self.list(&self.root)?);
-        let files = all.filter(|(_, entry)| *entry == Entry::File).map(|(path, _)| path);
-        let read = files.map(|path| (fs::read(self.root.join(&path)).ok(), path));
-        Ok(read
-            .filter(|(own, path)| *own != fs::read(original.join(path)).ok().map(|it| self.adapted(original, path, it)))
-            .map(|(own, path)| (path, own))
-            .collect())
+        let mut differences = Files::new();
+        for (path, entry) in self.list(original)?.into_iter().chain(self.list(&self.root)?) {
+            if entry != Entry::File {
+                continue;
+            }
+            let in_copy = fs::read(self.root.join(&path)).ok();
+            let in_original = fs::read(original.join(&path)).ok();
+            let if_unchanged = in_original.map(|content| self.adapted(original, &path, content));
+            if in_copy != if_unchanged {
+                differences.insert(path, in_copy);
+            }
+        }
+        Ok(differences)
     }
 
     /// Everything below `root`, except for version control and builds.
     fn list(&self, root: &Path) -> io::Result<BTreeMap<PathBuf, Entry>> {
-        let (mut all, mut pending) = (BTreeMap::new(), vec![PathBuf::new()]);
+        let mut all = BTreeMap::new();
+        let mut pending = vec![PathBuf::new()];
         while let Some(directory) = pending.pop() {
             for entry in fs::read_dir(root.join(&directory))? {
                 let entry = entry?;
-                let (name, whole, metadata) = (entry.file_name(), entry.path(), entry.metadata()?);
-                let is_build = name == "target" && whole.with_file_name("Cargo.toml").is_file()
-                    || whole.join("CACHEDIR.TAG").is_file();
-                let holds_copies = name == cache::COPIES && self.base.starts_with(&whole);
-                if name == ".git" || is_build || holds_copies {
+                let metadata = entry.metadata()?;
+                if self.is_left_out(&entry) {
                     continue;
                 }
                 let kind = match metadata.file_type() {
-                    kind if kind.is_symlink() => Entry::Link(fs::read_link(whole)?),
+                    kind if kind.is_symlink() => Entry::Link(fs::read_link(entry.path())?),
                     kind if kind.is_dir() => Entry::Directory,
                     kind if kind.is_file() && metadata.len() <= MAX_FILE => Entry::File,
-                    _ => Entry::Link(whole),
+                    // A large or special file is linked, and not copied.
+                    _ => Entry::Link(entry.path()),
                 };
-                pending.extend((kind == Entry::Directory).then(|| directory.join(&name)));
-                all.insert(directory.join(name), kind);
+                let path = directory.join(entry.file_name());
+                if kind == Entry::Directory {
+                    pending.push(path.clone());
+                }
+                all.insert(path, kind);
                 if all.len() > MAX_FILES {
                     return Err(io::Error::other(format!("it has more than {MAX_FILES} files")));
                 }
             }
         }
         Ok(all)
+    }
+
+    /// Whether an entry is no part of a copy: version control, a build, or the directory of the copies themselves.
+    fn is_left_out(&self, entry: &fs::DirEntry) -> bool {
+        let name = entry.file_name();
+        let path = entry.path();
+        let is_cargo_build = name == "target" && path.with_file_name("Cargo.toml").is_file();
+        let is_cache = path.join("CACHEDIR.TAG").is_file();
+        let holds_copies = name == cache::COPIES && self.base.starts_with(&path);
+        name == ".git" || is_cargo_build || is_cache || holds_copies
     }
 }
 

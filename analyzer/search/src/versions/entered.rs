@@ -36,25 +36,32 @@ impl<'v> Entered<'v> {
 
     /// Keeps `go`, which runs in `directory`, from using a module or a workspace above the mirror at `base`.
     fn confine_go(&mut self, base: &Path, directory: &Path) {
-        let holder = |name| directory.ancestors().find(|it| it.join(name).is_file());
-        let is_above = |holder: &Path| !holder.starts_with(base);
-        let (workspace, module) = (holder("go.work"), holder("go.mod"));
-        let finds_workspace = env::var_os("GOWORK").is_none_or(|it| it.is_empty() || it == "auto");
-        if finds_workspace && workspace.is_some_and(is_above) {
+        let holder_of = |name| directory.ancestors().find(|folder| folder.join(name).is_file());
+        let workspace = holder_of("go.work");
+        let module = holder_of("go.mod");
+        let is_inside = |holder: &Path| holder.starts_with(base);
+
+        let finds_workspace = env::var_os("GOWORK").is_none_or(|value| value.is_empty() || value == "auto");
+        if finds_workspace && workspace.is_some_and(|holder| !is_inside(holder)) {
             self.set("GOWORK", "off");
         }
-        if [workspace, module].into_iter().flatten().all(is_above) {
-            if module.is_some() {
-                self.set("GO111MODULE", "off");
-            }
-            // Without modules, Go finds the project's other packages through GOPATH.
-            let mirror = |all| env::join_paths(env::split_paths(&all).map(|it| mirrored(base, &it))).ok();
-            if let Some(gopath) = env::var_os("GOPATH").and_then(mirror) {
-                self.set("GOPATH", gopath);
-            }
+        if workspace.is_some_and(is_inside) || module.is_some_and(is_inside) {
+            return;
+        }
+
+        // The project has no module of its own, so any that Go would find is not the user's.
+        if module.is_some() {
+            self.set("GO111MODULE", "off");
+        }
+        // Without modules, Go finds the project's other packages through GOPATH.
+        let Some(gopath) = env::var_os("GOPATH") else { return };
+        let in_mirror = env::split_paths(&gopath).map(|path| mirrored(base, &path));
+        if let Ok(gopath) = env::join_paths(in_mirror) {
+            self.set("GOPATH", gopath);
         }
     }
 
+    /// Sets an environment variable until this is dropped.
     pub(super) fn set(&mut self, name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) {
         self.previous.push((name.as_ref().into(), env::var_os(&name)));
         set_variable(name.as_ref(), Some(value.as_ref()));

@@ -9,15 +9,16 @@ fn is_delimiter(character: char) -> bool {
 
 /// Returns `text` with each path into the canonical directory `original` replaced by the same one in `copy`.
 pub(super) fn paths(text: &str, original: &Path, copy: &Path) -> String {
-    let (mut result, mut rest) = (String::new(), text);
+    let mut result = String::new();
+    let mut rest = text;
     while !rest.is_empty() {
         // The copy itself may be inside the project.
-        if !rest.starts_with(&*copy.to_string_lossy())
-            && let Some((inner, length)) = entrance(rest, original)
-        {
+        let is_in_copy = rest.starts_with(&*copy.to_string_lossy());
+        if !is_in_copy && let Some((inner, length)) = entrance(rest, original) {
             result += copy.join(inner).to_string_lossy().trim_end_matches('/');
             rest = &rest[length..];
         }
+        // The next path can begin only after a delimiter.
         let word = rest.split_inclusive(is_delimiter).next().unwrap_or_default();
         result += word;
         rest = &rest[word.len()..];

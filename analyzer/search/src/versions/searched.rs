@@ -1,7 +1,8 @@
 //! Remembers the version that a search has tested, even if it was not committed, and compares with it later.
 
+use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use super::{Files, Versions, WORKING_TREE, commit_of, git};
 use crate::bugs::Revision;
@@ -9,16 +10,23 @@ use crate::bugs::Revision;
 /// Uncommitted files that are larger than this in all are not remembered.
 const MAX_BYTES: usize = 2 << 20;
 
-/// Returns the version that the working tree has now, if it is in a git repository.
+/// Returns the version that the working tree has now, if it is in a git repository. Returns `None` if its uncommitted
+/// files are too large, or are not text.
 pub fn revision() -> Option<Revision> {
     let versions = Versions::against("HEAD", "", "").ok()?;
     let commit = commit_of(&versions.root, "HEAD", "").ok()?;
-    let as_text = |(path, content): (PathBuf, Option<Vec<u8>>)| {
+    let bytes: usize = versions.new.values().flatten().map(Vec::len).sum();
+    if bytes > MAX_BYTES {
+        return None;
+    }
+    let mut edits = BTreeMap::new();
+    for (path, content) in versions.new {
+        // The list of bugs is stored as JSON, so both the path and the content must be UTF-8.
         path.to_str()?;
-        Some((path, content.map(String::from_utf8).transpose().ok()?))
-    };
-    (versions.new.values().flatten().map(Vec::len).sum::<usize>() <= MAX_BYTES).then_some(())?;
-    Some(Revision { commit, edits: versions.new.into_iter().map(as_text).collect::<Option<_>>()? })
+        let text = content.map(String::from_utf8).transpose().ok()?;
+        edits.insert(path, text);
+    }
+    Some(Revision { commit, edits })
 }
 
 impl Versions {
@@ -26,11 +34,18 @@ impl Versions {
     fn since(&self, revision: &Revision) -> Option<Versions> {
         let names = ["the code in which a search saw the bug".into(), WORKING_TREE.into()];
         let mut versions = Versions::new(self.here.clone(), self.root.clone(), names);
-        versions.add_changes(Path::new(""), &commit_of(&self.root, &revision.commit, "").ok()?).ok()?;
-        versions.old.extend(revision.edits.iter().map(|(path, text)| (path.clone(), text.clone().map(Into::into))));
+
+        // The old version is the commit, with the edits on top.
+        let commit = commit_of(&self.root, &revision.commit, "").ok()?;
+        versions.add_changes(Path::new(""), &commit).ok()?;
+        for (path, text) in &revision.edits {
+            versions.old.insert(path.clone(), text.clone().map(String::into_bytes));
+        }
+
+        // The working tree may still have some of those edits.
         versions.old = versions.differences(&versions.old);
-        versions.new =
-            versions.old.keys().map(|path| (path.clone(), fs::read(versions.root.join(path)).ok())).collect();
+        let in_working_tree = |path: &Path| fs::read(self.root.join(path)).ok();
+        versions.new = versions.old.keys().map(|path| (path.clone(), in_working_tree(path))).collect();
         versions.untracked.clear();
         Some(versions)
     }
@@ -46,20 +61,32 @@ impl Versions {
     /// tree. That can be of an earlier commit of this branch, if the working tree has no edits.
     pub fn searched(&self, searched: &[&Revision]) -> Option<Versions> {
         let head = commit_of(&self.root, "HEAD", "").ok()?;
-        let usable = searched
-            .iter()
-            .copied()
-            .filter(|it| it.commit == head || self.new.is_empty() && !self.is_on_other_branch(it));
-        usable.filter_map(|it| self.since(it)).find(|it| !it.new.is_empty()).filter(|it| it.old != self.old)
+        let has_edits = !self.new.is_empty();
+        for revision in searched {
+            let is_usable = revision.commit == head || (!has_edits && !self.is_on_other_branch(revision));
+            if !is_usable {
+                continue;
+            }
+            let Some(versions) = self.since(revision) else { continue };
+            let differs_from_working_tree = !versions.new.is_empty();
+            if differs_from_working_tree {
+                let differs_from_head = versions.old != self.old;
+                return differs_from_head.then_some(versions);
+            }
+        }
+        None
     }
 
     /// Whether `revision` is on a branch, but not on this one. A commit that was amended or rebased is on none.
     pub(crate) fn is_on_other_branch(&self, revision: &Revision) -> bool {
         let Ok(commit) = commit_of(&self.root, &revision.commit, "") else { return false };
-        let is_ancestor = git(&self.root, ["merge-base", "--is-ancestor", &commit, "HEAD"]).is_ok();
+        let is_on_this_branch = git(&self.root, ["merge-base", "--is-ancestor", &commit, "HEAD"]).is_ok();
+        if is_on_this_branch {
+            return false;
+        }
         let branches =
-            || git(&self.root, ["for-each-ref", "--count=1", "--contains", &commit, "refs/heads", "refs/remotes"]);
-        !is_ancestor && branches().is_ok_and(|names| !names.is_empty())
+            git(&self.root, ["for-each-ref", "--count=1", "--contains", &commit, "refs/heads", "refs/remotes"]);
+        branches.is_ok_and(|names| !names.is_empty())
     }
 
     /// Whether the version with these `files` is `revision`.
