@@ -10,7 +10,7 @@ use std::{env, fs, mem};
 
 use peerscope_explore::aim::Aim;
 use peerscope_explore::change::Change;
-use peerscope_explore::schedule::{Failure, Schedule};
+use peerscope_explore::schedule::{Failure, Package, Schedule};
 use peerscope_run::target::{Target, TestId};
 use peerscope_run::{Error, Observer, cache};
 use serde::{Deserialize, Serialize};
@@ -103,8 +103,10 @@ impl Occurrence {
         Schedule::parse(text).ok().map(|schedule| saved::located(schedule, &self.root, root))
     }
 
+    /// Finds its lines in the current source below `root`.
     fn located(&self, root: &Path) -> Option<Located> {
-        let aim = Aim::new(&self.parse(&self.schedule, root)?, &schedules::sources(Some(root)), &Change::default());
+        let schedule = self.parse(&self.schedule, root)?;
+        let aim = Aim::new(&schedule, &schedules::sources(Some(root)), &Change::default());
         Some(Located { aim, package: self.package.clone() })
     }
 
@@ -150,6 +152,7 @@ impl Bug {
     pub(crate) fn close_in(&mut self, checked: &[Occurrence]) {
         let is_gone = |own: &Occurrence| {
             let is_checked = checked.iter().any(|it| it.is_same_entry(own));
+            // A line that breaks a rule of Raft is one bug in all tests.
             let blames_raft = |it: Failure| identity::blames_raft(it.detector.as_deref(), it.at.as_deref());
             is_checked || own.failure().is_some_and(blames_raft)
         };
@@ -169,29 +172,52 @@ struct Located {
 }
 
 impl Located {
+    fn package(&self) -> Option<&Package> {
+        self.aim.failure.as_ref()?.package.as_ref()
+    }
+
+    /// Whether the two failures are known to be in different packages.
     fn is_in_other_package(&self, other: &Located) -> bool {
-        match [self, other].map(|it| it.aim.failure.as_ref().and_then(|failure| failure.package.as_ref())) {
-            [Some(own), Some(other)] => own != other,
-            // In the lists of 0.1.4, only the name of a package is known.
-            _ => !self.package.is_empty() && !other.package.is_empty() && self.package != other.package,
+        if let (Some(own), Some(other)) = (self.package(), other.package()) {
+            return own != other;
         }
+        // In the lists of 0.1.4, only the name of a package is known.
+        let have_names = !self.package.is_empty() && !other.package.is_empty();
+        have_names && self.package != other.package
     }
 
     fn is_same_test(&self, other: &Located) -> bool {
         self.aim.test() == other.aim.test() && !self.is_in_other_package(other)
     }
 
+    fn is_repeated_by_any(&self, new: &[Located]) -> bool {
+        new.iter().any(|new| self.is_repeated_by(new))
+    }
+
+    /// Whether this earlier failure leaves its entry, now that a command has seen that bug with its `own` failures.
+    /// `all_seen` has the failures of each bug of that command.
+    fn is_superseded(&self, own: &[Located], all_seen: &[Vec<Located>]) -> bool {
+        // An entry of 0.1.4 can hold several bugs. Those that this command has seen get their own entries.
+        let is_other_bug = !self.is_repeated_by_any(own) && all_seen.iter().any(|bug| self.is_repeated_by_any(bug));
+        let has_newer_failure = own.iter().any(|new| self.is_same_test(new));
+        is_other_bug || has_newer_failure
+    }
+
     /// Whether the `new` failure, whose lines are current, is the same bug.
     fn is_repeated_by(&self, new: &Located) -> bool {
-        let Some((before, now)) = self.aim.failure.as_ref().zip(new.aim.failure.as_ref()) else { return false };
-        let (detector, line) = (now.detector.as_deref(), now.at.as_deref());
-        let has_root_cause = self.aim.is_same(detector, line);
+        let (Some(before), Some(now)) = (&self.aim.failure, &new.aim.failure) else { return false };
+        let detector = now.detector.as_deref();
+        let line = now.at.as_deref();
+        let has_same_root_cause = self.aim.is_same(detector, line);
         if self.is_same_test(new) {
-            has_root_cause || now.decided_by.is_some() && now.decided_by == before.decided_by
+            let has_same_deciding_choice = now.decided_by.is_some() && now.decided_by == before.decided_by;
+            has_same_root_cause || has_same_deciding_choice
         } else if self.is_in_other_package(new) {
-            has_root_cause && identity::blames_raft(detector, line)
+            // Packages share only the bugs of their Raft.
+            has_same_root_cause && identity::blames_raft(detector, line)
         } else {
-            has_root_cause && line.is_some()
+            // Without a line, two tests need not fail for the same reason.
+            has_same_root_cause && line.is_some()
         }
     }
 }
@@ -221,6 +247,7 @@ impl List {
         List::read(&file_of(root)?, &|note| observer.note(note))
     }
 
+    /// Reads a list from `file`. A missing file is an empty list. So is a damaged one, which is renamed and gets a `note`.
     fn read(file: &Path, note: &dyn Fn(&str)) -> Result<List, Error> {
         let mut bytes = Vec::new();
         match fs::File::open(file).and_then(|it| it.take(MAX_BYTES).read_to_end(&mut bytes)) {
@@ -240,9 +267,11 @@ impl List {
         let _lock = cache::lock(&cache::directory("bugs")?)?;
         let mut list = List::load(root, observer)?;
         let result = edit(&mut list);
-        if list.last_number > 0 {
+        let has_ever_had_bug = list.last_number > 0;
+        if has_ever_had_bug {
             let file = file_of(root)?;
-            Runs::beside(&file).remove_all_but(&Vec::from_iter(list.open().iter().map(|bug| bug.number)));
+            let open = Vec::from_iter(list.open().iter().map(|bug| bug.number));
+            Runs::beside(&file).remove_all_but(&open);
             list.write(&file).map_err(|error| cache::unwritable(&file, &error))?;
         }
         Ok(result)
@@ -253,11 +282,18 @@ impl List {
         Ok(Runs::beside(&file_of(root)?))
     }
 
+    /// Replaces `file` with this list in one step. The oldest closed bugs and the unused revisions are left out.
     fn write(mut self, file: &Path) -> io::Result<()> {
-        let excess = self.bugs.iter().filter(|bug| bug.is_closed).count().saturating_sub(MAX_CLOSED);
-        self.bugs.extract_if(.., |bug| bug.is_closed).take(excess).for_each(drop);
-        let used = Vec::from_iter(self.bugs.iter().flat_map(|bug| &bug.failures).flat_map(|it| &it.revision));
+        let closed = self.bugs.iter().filter(|bug| bug.is_closed).count();
+        for _ in MAX_CLOSED..closed {
+            if let Some(oldest) = self.bugs.iter().position(|bug| bug.is_closed) {
+                self.bugs.remove(oldest);
+            }
+        }
+        let failures = self.bugs.iter().flat_map(|bug| &bug.failures);
+        let used = Vec::from_iter(failures.filter_map(|failure| failure.revision.as_ref()));
         self.revisions.retain(|key, _| used.contains(&key));
+
         let temporary = file.with_extension("new");
         fs::write(&temporary, serde_json::to_vec(&self)?)?;
         fs::rename(temporary, file)
@@ -275,7 +311,11 @@ impl List {
     }
 
     pub fn close(&mut self, numbers: &[u32]) {
-        self.bugs.iter_mut().for_each(|bug| bug.is_closed |= numbers.contains(&bug.number));
+        for bug in &mut self.bugs {
+            if numbers.contains(&bug.number) {
+                bug.is_closed = true;
+            }
+        }
     }
 
     pub(crate) fn revision_of(&self, failure: &Occurrence) -> Option<&Revision> {
@@ -300,34 +340,46 @@ impl List {
     /// Adds the distinct bugs that one command has seen in this `revision`. Returns their numbers.
     pub fn add(&mut self, root: &Path, seen: Vec<Bug>, revision: Option<&Revision>) -> Vec<u32> {
         let key = revision.map(cache::key);
-        self.revisions.extend(key.clone().zip(revision.cloned()));
+        if let (Some(key), Some(revision)) = (&key, revision) {
+            self.revisions.insert(key.clone(), revision.clone());
+        }
+
+        // Bugs are compared by their lines in the current source.
         let mut earlier = Vec::from_iter(mem::take(&mut self.bugs).into_iter().map(|bug| (bug.located(root), bug)));
         let all_seen = Vec::from_iter(seen.iter().map(|bug| bug.located(root)));
-        for (index, mut bug) in seen.into_iter().enumerate() {
-            bug.failures.iter_mut().for_each(|it| it.revision.clone_from(&key));
-            let own = &all_seen[index];
-            let is_repeated = |old: &Located| own.iter().any(|new| old.is_repeated_by(new));
-            let is_superseded = |old: &Located| {
-                // An entry of 0.1.4 can hold several bugs. Those that this command has seen get their own entries.
-                let is_other_bug = !is_repeated(old) && all_seen.iter().flatten().any(|new| old.is_repeated_by(new));
-                is_other_bug || own.iter().any(|new| old.is_same_test(new))
-            };
+
+        let mut added = Vec::new();
+        for (mut bug, own) in seen.into_iter().zip(&all_seen) {
+            for failure in &mut bug.failures {
+                failure.revision.clone_from(&key);
+            }
             // Two entries become one if a search finds that they have one cause.
-            let same = Vec::from_iter(earlier.extract_if(.., |it| it.0.iter().any(is_repeated)).map(|it| it.1));
-            let first = same.iter().min_by_key(|old| (old.is_closed, old.number));
-            self.last_number = self.last_number.saturating_add(first.is_none().into());
-            bug.number = first.map_or(self.last_number, |old| old.number);
+            let same = earlier.extract_if(.., |(failures, _)| failures.iter().any(|old| old.is_repeated_by_any(own)));
+            let same = Vec::from_iter(same.map(|(_, old)| old));
+            bug.number = self.number_for(&same);
             for old in same.into_iter().filter(|old| !old.is_closed) {
-                bug.group = bug.group.into_iter().chain(old.group).min();
-                let is_kept = |it: &Occurrence| it.located(root).is_some_and(|old| !is_superseded(&old));
+                let is_kept =
+                    |old: &Occurrence| old.located(root).is_some_and(|old| !old.is_superseded(own, &all_seen));
                 bug.failures.extend(old.failures.into_iter().filter(is_kept));
+                // The least group is the worst.
+                bug.group = [bug.group, old.group].into_iter().flatten().min();
             }
             bug.failures.truncate(MAX_FAILURES);
-            self.bugs.push(bug);
+            added.push(bug);
         }
-        let numbers = self.bugs.iter().map(|bug| bug.number).collect();
-        self.bugs.splice(..0, earlier.into_iter().map(|(_, bug)| bug));
+
+        let numbers = added.iter().map(|bug| bug.number).collect();
+        self.bugs = earlier.into_iter().map(|(_, bug)| bug).chain(added).collect();
         numbers
+    }
+
+    /// Returns the number for a bug that replaces the `same` entries: their lowest, preferably of an open one, or a new one.
+    fn number_for(&mut self, same: &[Bug]) -> u32 {
+        if let Some(first) = same.iter().min_by_key(|old| (old.is_closed, old.number)) {
+            return first.number;
+        }
+        self.last_number = self.last_number.saturating_add(1);
+        self.last_number
     }
 }
 
@@ -337,28 +389,52 @@ pub(crate) fn failures_in<'b>(
     target: &dyn Target,
     root: &Path,
 ) -> Result<Vec<(Saved, &'b Occurrence)>, Error> {
-    let names = BTreeMap::from_iter(target.tests()?.into_iter().filter_map(|test| Some((test.binary?, test.package))));
-    let packages = Vec::from_iter(names.into_iter().map(|(binary, name)| (name, target.package(binary))));
+    let packages = packages_of(target)?;
     let mut all = Vec::new();
-    for (bug, failure) in bugs.iter().flat_map(|bug| bug.failures.iter().map(move |it| (bug, it))) {
-        let Some(mut schedule) = failure.parse(&failure.schedule, root) else { continue };
-        let own = schedule.failure().and_then(|it| it.package.clone());
-        let is_unknown = own.is_none() && failure.package.is_empty();
-        if packages.is_empty() || is_unknown {
-            if failure.root != root {
-                continue;
-            }
-        } else {
-            // In the lists of 0.1.4, only the name of a package is known.
-            let is_own =
-                |(name, package): &&(String, _)| if own.is_some() { *package == own } else { *name == failure.package };
-            let Some((_, package)) = packages.iter().find(is_own) else { continue };
-            schedule = schedule.in_package(package.clone());
+    for bug in bugs {
+        for failure in &bug.failures {
+            let Some(schedule) = schedule_in(failure, &packages, root) else { continue };
+            let saved = Saved::new(format!("bug {}", bug.number), schedule, failure.parse(&failure.origin, root));
+            all.push((Saved { bug: Some(bug.number), ..saved }, failure));
         }
-        let saved = Saved::new(format!("bug {}", bug.number), schedule, failure.parse(&failure.origin, root));
-        all.push((Saved { bug: Some(bug.number), ..saved }, failure));
     }
     Ok(all)
+}
+
+/// The package of a test binary.
+struct NamedPackage {
+    /// What reports call it.
+    name: String,
+    package: Option<Package>,
+}
+
+/// Returns the package of each test binary of `target`.
+fn packages_of(target: &dyn Target) -> Result<Vec<NamedPackage>, Error> {
+    let mut names = BTreeMap::new();
+    for test in target.tests()? {
+        if let Some(binary) = test.binary {
+            names.insert(binary, test.package);
+        }
+    }
+    Ok(names.into_iter().map(|(binary, name)| NamedPackage { name, package: target.package(binary) }).collect())
+}
+
+/// Returns the schedule of `failure` for a command in `root`, if it is in one of that command's `packages`.
+fn schedule_in(failure: &Occurrence, packages: &[NamedPackage], root: &Path) -> Option<Schedule> {
+    let schedule = failure.parse(&failure.schedule, root)?;
+    let own = schedule.failure().and_then(|failure| failure.package.clone());
+    let is_unknown = own.is_none() && failure.package.is_empty();
+    if packages.is_empty() || is_unknown {
+        // Without packages to compare, it concerns only a command in the same directory.
+        return (failure.root == root).then_some(schedule);
+    }
+    let found = if own.is_some() {
+        packages.iter().find(|named| named.package == own)
+    } else {
+        // In the lists of 0.1.4, only the name of a package is known.
+        packages.iter().find(|named| named.name == failure.package)
+    };
+    Some(schedule.in_package(found?.package.clone()))
 }
 
 #[cfg(test)]
@@ -366,7 +442,6 @@ mod tests {
     use std::cell::Cell;
 
     use super::*;
-    use peerscope_explore::schedule::Package;
 
     const SOURCE: &str = "func vote() {\n\tone()\n}\nfunc commit() {\n\ttwo()\n}\n";
 

@@ -29,21 +29,32 @@ pub enum Cause {
 
 /// The cause and its description, if the run failed. `report` is `None` if it wrote no trace.
 pub fn of(end: End, report: Option<Result<Report, String>>, options: &Options) -> Option<(Cause, String)> {
-    match report.unwrap_or_else(|| Ok(Report::default())) {
-        Err(why) => Some((Cause::Unreadable, why)),
-        Ok(mut report) if end == End::Interrupted => {
-            report.findings.retain(is_final);
-            report.first_failure(options).and(root_cause(&report, options)).map(named)
-        }
-        Ok(report) if end == End::Status(0) && !report.fails(options) => None,
-        Ok(report) => Some(root_cause(&report, options).map_or_else(|| unfound(end), named)),
+    let mut report = match report {
+        Some(Ok(report)) => report,
+        Some(Err(why)) => return Some((Cause::Unreadable, why)),
+        None => Report::default(),
+    };
+    if end == End::Interrupted {
+        // A run that was stopped has failed only if its end could not have changed that.
+        report.findings.retain(is_final);
+        report.first_failure(options)?;
+        return root_cause(&report, options).map(named);
+    }
+    if end == End::Status(0) && !report.fails(options) {
+        return None;
+    }
+    match root_cause(&report, options) {
+        Some(finding) => Some(named(finding)),
+        None => Some((Cause::Ended(end.to_string()), String::new())),
     }
 }
 
-/// As [`of`], for all reports of a run without delays.
+/// The cause and its description, if a run without delays has failed. All its reports count as one.
 pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause, String)> {
     let mut all = Report::default();
-    outcome.reports.iter().for_each(|report| all.append(report.clone()));
+    for report in &outcome.reports {
+        all.append(report.clone());
+    }
     of(outcome.end, Some(Ok(all)), options)
 }
 
@@ -52,15 +63,23 @@ pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause,
 pub fn add_proved(outcome: &mut Outcome, folder: &Path, options: &Options) {
     let Ok(Some(unsynced)) = Unsynced::find(&[folder.to_owned()]) else { return };
     for (index, report) in outcome.reports.iter_mut().enumerate() {
-        if !schedules::trace_of(report).is_some_and(|trace| unsynced.explain(&trace, report, options)) {
+        let Some(trace) = schedules::trace_of(report) else { continue };
+        let has_new_finding = unsynced.explain(&trace, report, options);
+        if !has_new_finding {
             continue;
         }
-        // The new finding is the first of its report.
-        for test in outcome.tests.iter_mut().filter(|test| test.findings.0 == index) {
-            let places = &mut test.findings.1;
-            places.iter_mut().for_each(|place| *place += 1);
-            if places.iter().any(|place| report.proved_cause_of(*place) == 0) {
-                places.insert(0, 0);
+        // A test has the positions of its findings in one report. The new finding is the first, so the others have moved.
+        for test in &mut outcome.tests {
+            let (own_report, positions) = &mut test.findings;
+            if *own_report != index {
+                continue;
+            }
+            for position in positions.iter_mut() {
+                *position += 1;
+            }
+            let follows_from_new = positions.iter().any(|position| report.proved_cause_of(*position) == 0);
+            if follows_from_new {
+                positions.insert(0, 0);
             }
         }
     }
@@ -107,10 +126,7 @@ impl fmt::Display for Cause {
     }
 }
 
-fn unfound(end: End) -> (Cause, String) {
-    (Cause::Ended(end.to_string()), String::new())
-}
-
+/// Returns a finding as the cause of a failure, with its title.
 pub fn named(finding: &FindingNote) -> (Cause, String) {
     let src = finding.src().map(str::to_owned);
     (Cause::Found { detector: finding.detector.into(), src }, finding.title.clone())

@@ -26,25 +26,32 @@ impl Owner {
 
     /// The owner of the failure with this `cause` in a run. That run may have had all tests of all packages.
     pub(crate) fn in_run(target: &dyn Target, run: &Run<'_>, outcome: &Outcome, cause: Option<&Cause>) -> Owner {
-        let failed = Vec::from_iter(outcome.failed_tests(target.session().checks()));
-        let has_cause = |test: &&&Test| {
+        let has_cause = |test: &Test| {
+            let Some(cause) = cause else { return false };
             let findings = outcome.report_of(test).findings;
-            findings.iter().any(|it| Some((Some(it.detector), it.src())) == cause.map(Cause::finding))
+            findings.iter().any(|finding| (Some(finding.detector), finding.src()) == cause.finding())
         };
-        Owner::of_failed(target, run, failed.iter().find(has_cause).or(failed.first()).copied())
+        let failed = Vec::from_iter(outcome.failed_tests(target.session().checks()));
+        let with_cause = failed.iter().find(|test| has_cause(test));
+        Owner::of_failed(target, run, with_cause.or(failed.first()).copied())
     }
 
-    /// The same for one of the tests that have failed in that run, if there are any.
+    /// The owner of the failure of one test that has `failed` in a run. Without such a test, only the run's options tell.
     pub fn of_failed(target: &dyn Target, run: &Run<'_>, failed: Option<&Test>) -> Owner {
-        let recorded = failed.map(|it| &it.binary);
-        let test = run.test.or(failed.map(|it| it.name.as_str()));
-        let candidates = match run.binary {
+        let test = run.test.or(failed.map(|test| test.name.as_str()));
+        let binaries = match run.binary {
             Some(binary) => vec![binary],
             None => test.and_then(|name| target.binaries_with(name)).unwrap_or_default(),
         };
-        let mut packages = Vec::from_iter(candidates.into_iter().map(|binary| target.package(binary)));
+        let mut packages = Vec::from_iter(binaries.into_iter().map(|binary| target.package(binary)));
+
+        // If several packages have a test of that name, the trace says which binary has run.
+        let recorded = failed.map(|test| &test.binary);
         if packages.len() > 1 {
-            packages.retain(|it| it.as_ref().zip(recorded).is_some_and(|(it, binary)| is_of(binary, it, target)));
+            packages.retain(|package| match (package, recorded) {
+                (Some(package), Some(binary)) => is_of(binary, package, target),
+                _ => false,
+            });
         }
         let package = match &packages[..] {
             // A single run leaves it to `go test` to build the binaries.
@@ -53,6 +60,11 @@ impl Owner {
             _ => None,
         };
         Owner { package, test: test.map(str::to_owned) }
+    }
+
+    /// Returns its test without any subtest.
+    fn parent_test(&self) -> Option<&str> {
+        self.test.as_deref()?.split('/').next()
     }
 
     pub(crate) fn is_in_other_package(&self, other: &Owner) -> bool {
@@ -64,11 +76,13 @@ impl Owner {
         if blames_raft(detector, line) {
             return true;
         }
+        if self.is_in_other_package(other) {
+            return false;
+        }
         // Subtests run the code of their parent.
-        let [own_test, other_test] = [self, other].map(|it| it.test.as_deref().and_then(|name| name.split('/').next()));
-        let is_other_test = matches!((own_test, other_test), (Some(own), Some(other)) if own != other);
+        let is_other_test = self.parent_test().zip(other.parent_test()).is_some_and(|(own, other)| own != other);
         // Without a line, two tests need not fail for the same reason.
-        !self.is_in_other_package(other) && (line.is_some() || !is_other_test)
+        line.is_some() || !is_other_test
     }
 }
 
@@ -98,6 +112,7 @@ fn is_of(binary: &RecordedBinary, package: &Package, target: &dyn Target) -> boo
     binary.directories.iter().any(|directory| fs::canonicalize(directory).is_ok_and(|it| it == own))
 }
 
+/// Returns the Go package in whose directory a test `binary` has run, if that is one of the command's.
 fn go_package_of(binary: &RecordedBinary, target: &dyn Target) -> Option<Package> {
     let session = target.session();
     let directory = fs::canonicalize(binary.directories.first()?).ok()?;
@@ -118,6 +133,7 @@ pub(crate) fn is_of_test(aim: &Aim, test: &TestId, target: &dyn Target) -> bool 
     aim.test() == test.name.as_deref() && is_in_package_of(aim.failure.as_ref(), test, target)
 }
 
+/// Whether `test` is in the package of `failure`. An unknown package fits any.
 pub(crate) fn is_in_package_of(failure: Option<&Failure>, test: &TestId, target: &dyn Target) -> bool {
     let Some(package) = failure.and_then(|it| it.package.as_ref()) else { return true };
     test.binary.and_then(|binary| target.package(binary)).is_none_or(|own| own == *package)
@@ -138,10 +154,14 @@ pub(crate) fn presence(failure: Option<&Failure>, target: &dyn Target) -> Option
     let failure = failure?;
     let test = failure.test.as_deref()?;
     let by_name = target.presence(test);
-    let (Presence::Selected, Some(package)) = (by_name, &failure.package) else { return Some(by_name) };
-    let may_be_own = |binary: usize| target.package(binary).is_none_or(|it| it == *package);
-    let is_selected = target.binaries_with(test).is_none_or(|all| all.into_iter().any(may_be_own));
-    Some(if is_selected { Presence::Selected } else { Presence::LeftOut })
+    if by_name != Presence::Selected {
+        return Some(by_name);
+    }
+    // The command runs a test of that name, but it may be that of another package.
+    let Some(package) = &failure.package else { return Some(Presence::Selected) };
+    let Some(binaries) = target.binaries_with(test) else { return Some(Presence::Selected) };
+    let may_be_own = |binary: usize| target.package(binary).is_none_or(|own| own == *package);
+    Some(if binaries.into_iter().any(may_be_own) { Presence::Selected } else { Presence::LeftOut })
 }
 
 /// Whether `aim` names a test that the command does not run.

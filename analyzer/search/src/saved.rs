@@ -26,6 +26,9 @@ pub const DIRECTORY: &str = "peerscope-failures";
 const ACCEPTED: &str = "peerscope-failures/accepted";
 /// The plan that found a failure of a suite's search, beside its schedule.
 pub(crate) const ORIGIN: &str = "origin.toml";
+/// How many characters of a test's name and of a failure's key the name of a file has.
+const MAX_NAME: usize = 80;
+const KEY_LENGTH: usize = 8;
 
 /// A failure that an earlier command has found.
 #[derive(Clone)]
@@ -89,14 +92,18 @@ impl Saved {
         Saved { name, schedule, origin, bug: None, examination: None, counted: None }
     }
 
+    /// Whether both have one number in the list of bugs, or one schedule.
     pub(crate) fn is_same_bug(&self, other: &Saved) -> bool {
-        self.bug.is_some() && self.bug == other.bug || self.schedule == other.schedule
+        let has_same_number = self.bug.is_some() && self.bug == other.bug;
+        has_same_number || self.schedule == other.schedule
     }
 
+    /// Reads a failure from its file. The schedule of a failed run may have the plan that found it beside it.
     pub fn load(path: &Path) -> Result<Saved, Error> {
-        let origin = path.ends_with(schedules::SCHEDULE).then(|| schedules::load(&path.with_file_name(ORIGIN)).ok());
-        let (name, schedule) = (format!("saved failure {}", path.display()), schedules::load(path)?);
-        Ok(Saved::new(name, schedule, origin.flatten()))
+        let is_of_run = path.ends_with(schedules::SCHEDULE);
+        let origin = if is_of_run { schedules::load(&path.with_file_name(ORIGIN)).ok() } else { None };
+        let schedule = schedules::load(path)?;
+        Ok(Saved::new(format!("saved failure {}", path.display()), schedule, origin))
     }
 }
 
@@ -121,7 +128,8 @@ pub fn describe(
     let (detector, at) = cause.finding();
     let sources = schedules::sources(session.source_root());
     let mut failure = schedule::Failure::new(test, detector.map(Into::into), at.map(Into::into), title, &sources);
-    (failure.others, failure.shuffle) = (run.others.to_vec(), run.shuffle);
+    failure.others = run.others.to_vec();
+    failure.shuffle = run.shuffle;
     failure.package.clone_from(&owner.package);
     schedule.on(session.date(run)).with_failure(failure)
 }
@@ -133,17 +141,20 @@ pub fn save(source_root: &Path, saved: &Schedule, observer: &dyn Observer) -> Re
     Ok(path)
 }
 
-/// As [`save`], for a failure that later searches are to tolerate.
+/// Writes a failure that later searches are to tolerate below `source_root`, and returns its relative path.
 pub fn accept(source_root: &Path, saved: &Schedule) -> Result<String, Error> {
     write(&source_root.join(ACCEPTED), saved).map(|path| relative(source_root, &path))
 }
 
+/// Writes a failure to `directory`. The file is named after its test, and a key of what identifies the failure.
 fn write(directory: &Path, saved: &Schedule) -> Result<PathBuf, Error> {
-    let test = saved.failure().and_then(|it| it.test.as_deref()).unwrap_or("run");
-    let name = String::from_iter(test.chars().take(80).map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }));
-    let key = cache::key(saved.failure().map(|it| (&it.package, it.identity(), &it.rows)));
-    let path = directory.join(format!("{name}-{}.toml", &key[..8]));
-    fs::create_dir_all(directory).and_then(|()| fs::write(&path, saved.to_text())).map_err(Error::at(&path))?;
+    let test = saved.failure().and_then(|failure| failure.test.as_deref()).unwrap_or("run");
+    let harmless = |character: char| if character.is_ascii_alphanumeric() { character } else { '_' };
+    let name = String::from_iter(test.chars().take(MAX_NAME).map(harmless));
+    let key = cache::key(saved.failure().map(|failure| (&failure.package, failure.identity(), &failure.rows)));
+    let path = directory.join(format!("{name}-{}.toml", &key[..KEY_LENGTH]));
+    fs::create_dir_all(directory).map_err(Error::at(&path))?;
+    fs::write(&path, saved.to_text()).map_err(Error::at(&path))?;
     Ok(path)
 }
 
@@ -153,32 +164,44 @@ pub fn find(session: &Session) -> Result<Vec<Saved>, Error> {
     Ok(find_in(DIRECTORY, session)?.into_iter().map(named).collect())
 }
 
-/// The same for the accepted ones. Their names are their paths.
+/// The accepted failures that may concern the command. Their names are their paths.
 pub(crate) fn accepted(session: &Session) -> Result<Vec<Saved>, Error> {
     find_in(ACCEPTED, session)
 }
 
+/// Reads the failures in each `directory` of that name that may concern the command. Their names are their paths.
 fn find_in(directory: &str, session: &Session) -> Result<Vec<Saved>, Error> {
     let Some(root) = session.source_root() else { return Ok(Vec::new()) };
-    let module = root.ancestors().position(|directory| directory.join("go.mod").is_file()).unwrap_or(0);
-    let mut holders = Vec::from_iter(root.ancestors().take(module + 1));
+    // They can be in the source root, above it up to the root of its Go module, or in a package below it.
+    let levels_to_module = root.ancestors().position(|folder| folder.join("go.mod").is_file()).unwrap_or(0);
+    let mut holders = Vec::from_iter(root.ancestors().take(levels_to_module + 1));
     let packages = session.checker.packages.iter().flat_map(|packages| packages.directories());
-    holders.extend(packages.filter(|it| it.starts_with(root) && *it != root));
+    holders.extend(packages.filter(|package| package.starts_with(root) && *package != root));
+
     let mut all = Vec::new();
     for holder in holders {
-        let entries = fs::read_dir(holder.join(directory)).into_iter().flatten().flatten().map(|entry| entry.path());
-        // macOS and some editors leave hidden files with the same extension.
-        let is_hidden = |file: &Path| file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
-        let mut files =
-            Vec::from_iter(entries.filter(|it| it.extension().is_some_and(|it| it == "toml") && !is_hidden(it)));
-        files.sort();
-        for file in files {
+        for file in schedule_files(&holder.join(directory)) {
             let schedule = located(schedules::load(&file)?, holder, root);
             let name = file.strip_prefix(root).unwrap_or(&file).display().to_string();
             all.push(Saved::new(name, schedule, None));
         }
     }
     Ok(all)
+}
+
+/// Returns the schedule files in `directory`, sorted by name.
+fn schedule_files(directory: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let path = entry.path();
+        // macOS and some editors leave hidden files with the same extension.
+        let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+        if !is_hidden && path.extension().is_some_and(|extension| extension == "toml") {
+            files.push(path);
+        }
+    }
+    files.sort();
+    files
 }
 
 /// Adapts a schedule whose paths are relative to `holder` to the current source, and to a command in `root`.

@@ -31,11 +31,15 @@ fn write(path: &Path, text: &str) -> Result<(), Error> {
     file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(Error::at(path))
 }
 
+/// Returns a function that reads a source file by its path below `root`. It prefers the text that was pinned for the build.
 pub fn sources(root: Option<&Path>) -> impl Fn(&str) -> Option<String> + use<> {
     let root = root.map(Path::to_owned).unwrap_or_default();
     move |file| {
         let path = root.join(file);
-        pinned::text(&path).map_or_else(|| read_text(&path).ok(), Result::ok)
+        match pinned::text(&path) {
+            Some(pinned) => pinned.ok(),
+            None => read_text(&path).ok(),
+        }
     }
 }
 
@@ -72,13 +76,17 @@ pub fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Result<Fitt
 
 /// Returns the project's source files in the language of `file`.
 pub(crate) fn files_like(root: &Path, file: &str) -> Vec<String> {
-    let (mut found, mut pending) = (Vec::new(), vec![root.to_owned()]);
+    let mut found = Vec::new();
+    let mut pending = vec![root.to_owned()];
     while let Some(directory) = pending.pop() {
         for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
             let path = entry.path();
-            if entry.file_type().is_ok_and(|it| it.is_dir()) {
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-                pending.extend((!is_hidden && !path.join("CACHEDIR.TAG").exists()).then_some(path));
+                let is_cache = path.join("CACHEDIR.TAG").exists();
+                if !is_hidden && !is_cache {
+                    pending.push(path);
+                }
             } else if path.extension() == Path::new(file).extension() {
                 found.push(relative(root, &path));
             }
@@ -91,6 +99,7 @@ pub fn save(folder: &Path, schedule: &Schedule) -> Result<(), Error> {
     write(&folder.join(SCHEDULE), &schedule.to_text())
 }
 
+/// Writes the `text` of a plan to the directory of a run, and returns the environment variable that names it.
 pub(crate) fn install_text(folder: &Path, text: &str) -> Result<(&'static str, String), Error> {
     let path = std::path::absolute(folder.join(PLAN)).map_err(Error::at(folder))?;
     write(&path, text)?;

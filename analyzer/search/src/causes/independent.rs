@@ -34,12 +34,15 @@ impl<'o> Parts<'o> {
     /// Returns the bugs of a run in the order of its reports. A run that has passed has only [`Part::Rest`].
     pub fn of(outcome: &Outcome, options: &'o Options) -> (Parts<'o>, Vec<Part>) {
         let fails = |finding: &FindingNote| causes::fails(finding, options);
+        // Each finding that fails the run, with its root cause.
         let mut failures = Vec::new();
         for report in &outcome.reports {
             for finding in report.findings.iter().filter(|finding| fails(finding)) {
                 failures.push((finding, causes::root_of(finding, report)));
             }
         }
+
+        // Data races are a bug of their own only if a built-in detector has proved another one.
         let is_other_proof = |root: &FindingNote| {
             let is_built_in = options.thresholds.find_custom(root.detector).is_none();
             let is_proof = !causes::is_assertion(root.detector) && root.src().is_some() && fails(root);
@@ -57,7 +60,8 @@ impl<'o> Parts<'o> {
         // A broken rule does not end a process, so something else has.
         let has_failed_test = failures.iter().any(|(finding, _)| causes::is_assertion(finding.detector));
         let has_unexplained_end = causes::is_failure(outcome.end) && !has_failed_test;
-        if !all.contains(&Part::Rest) && (all.is_empty() || has_unexplained_end) {
+        let needs_rest = all.is_empty() || has_unexplained_end;
+        if needs_rest && !all.contains(&Part::Rest) {
             all.push(Part::Rest);
         }
         (parts, all)
@@ -70,6 +74,7 @@ impl<'o> Parts<'o> {
         selected
     }
 
+    /// Returns the bug to which the findings with this `root` cause belong.
     fn of_root(&self, root: &FindingNote) -> Part {
         if self.options.thresholds.find_custom(root.detector).is_some() {
             Part::Rule(root.detector, root.src().map(str::to_owned))
@@ -86,7 +91,7 @@ pub(crate) fn causes_of(outcome: &Outcome, options: &Options) -> Vec<Cause> {
     failures_of(outcome, options).into_iter().map(|(cause, _)| cause).collect()
 }
 
-/// The same, each with its title.
+/// Returns the root cause and the title of each bug of a run without delays.
 fn failures_of(outcome: &Outcome, options: &Options) -> Vec<(Cause, String)> {
     let (parts, all) = Parts::of(outcome, options);
     let mut found = Vec::new();
@@ -110,6 +115,7 @@ pub struct Shown {
 /// Returns each bug of a run without delays once. That run may have had several tests.
 pub fn bugs_of(target: &dyn Target, run: &Run<'_>, outcome: &Outcome) -> Vec<Shown> {
     let options = target.session().checks();
+    // Look at the whole run, and then at each failed test alone.
     let mut candidates = Vec::new();
     for failure in failures_of(outcome, options) {
         let owner = Owner::in_run(target, run, outcome, Some(&failure.0));
@@ -122,6 +128,8 @@ pub fn bugs_of(target: &dyn Target, run: &Run<'_>, outcome: &Outcome) -> Vec<Sho
             candidates.push(Shown { failure, owner: owner.clone() });
         }
     }
+
+    // Keep the first candidate of each bug.
     let mut bugs = Vec::<Shown>::new();
     for Shown { failure, owner } in candidates {
         let (detector, line) = failure.0.finding();

@@ -50,7 +50,9 @@ pub fn of(evidence: &Evidence) -> Option<FixDoubt<'_>> {
     })
 }
 
-/// The same for one failure. Each reason rests on a detector or on a record of the runs.
+/// Returns the strongest reason why passing runs do not show that one `known` failure is fixed.
+///
+/// Each reason rests on a detector or on a record of the runs.
 pub fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> {
     let seen = &known.observed;
     if known.has_recurred {
@@ -77,7 +79,7 @@ pub fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> 
     }
     // A flaky test may be right to relax an assertion that assumed too much. A `but:` line then shows the edit.
     let needs_its_assertion = seen.removes_assertion || known.is_in_program || known.is_unconditional();
-    if let Some(at) = seen.edited_assertion.as_ref().filter(|_| needs_its_assertion) {
+    if needs_its_assertion && let Some(at) = &seen.edited_assertion {
         return Some(FixDoubt::EditedAssertion(at));
     }
     match &seen.races {

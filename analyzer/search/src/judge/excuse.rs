@@ -17,6 +17,7 @@ pub(crate) enum Ruling {
     Excused(Doubt),
 }
 
+/// Decides from the control runs in `history` whether `suspect` has caused the failures that had it.
 pub(crate) fn ruling(history: &History, suspect: Suspect) -> Ruling {
     let has = |control| history.controls.contains(&(suspect, control));
     // A directory that breaks a test does so each time, while two tests meet only by chance.
@@ -24,9 +25,11 @@ pub(crate) fn ruling(history: &History, suspect: Suspect) -> Ruling {
         Suspect::Neighbors => (1, Doubt::Neighbors),
         Suspect::Tmpdir => (2, Doubt::Tmpdir),
     };
-    if [Control::FailsWithout, Control::PassesWith, Control::WasAbsent].into_iter().any(has) {
+    let is_cleared = [Control::FailsWithout, Control::PassesWith, Control::WasAbsent].into_iter().any(has);
+    let failures = history.suspected.iter().filter(|(own, _, _)| *own == suspect).count();
+    if is_cleared {
         Ruling::Count
-    } else if history.suspected.iter().filter(|it| it.0 == suspect).count() < failures_needed {
+    } else if failures < failures_needed {
         Ruling::NeedsRepeat
     } else if has(Control::PassesWithout) {
         Ruling::Excused(doubt)

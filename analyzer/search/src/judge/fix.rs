@@ -22,15 +22,25 @@ impl Status<'_> {
     pub(crate) const TOO_FEW_RUNS: Self = Status::NotKnown(FixDoubt::TooFewRuns);
 }
 
+/// Decides what has become of one `known` failure in the new version.
 pub fn status<'e>(known: &'e Known, evidence: &Evidence) -> Status<'e> {
+    if known.has_recurred {
+        return Status::StillThere;
+    }
+    if let Some(doubt) = doubt::about(known, evidence) {
+        return Status::NotKnown(doubt);
+    }
     let is_symptom = |other: &Known| other.has_recurred && !known.is_other_bug_than(other);
-    match doubt::about(known, evidence) {
-        _ if known.has_recurred => Status::StillThere,
-        Some(doubt) => Status::NotKnown(doubt),
-        None if evidence.known.iter().any(is_symptom) => Status::NotKnown(FixDoubt::OtherSymptom),
-        None if known.is_gone() => Status::Gone,
-        None if 2 * known.new.same.runs < known.new.any.runs => Status::NotKnown(FixDoubt::Hidden),
-        None => Status::NotKnown(FixDoubt::TooFewRuns),
+    // Other failures have ended more than half of the runs too early to count for this one.
+    let is_hidden = 2 * known.new.same.runs < known.new.any.runs;
+    if evidence.known.iter().any(is_symptom) {
+        Status::NotKnown(FixDoubt::OtherSymptom)
+    } else if known.is_gone() {
+        Status::Gone
+    } else if is_hidden {
+        Status::NotKnown(FixDoubt::Hidden)
+    } else {
+        Status::NotKnown(FixDoubt::TooFewRuns)
     }
 }
 
@@ -49,7 +59,7 @@ pub enum Remaining {
     OnlyNew,
 }
 
-/// The answer does not depend on the order in which the failures were found.
+/// Returns the answer of a whole comparison. It does not depend on the order in which the failures were found.
 pub fn verdict(evidence: &Evidence, remaining: Remaining, is_interrupted: bool) -> FixVerdict<'_> {
     match remaining {
         Remaining::Old => return FixVerdict::StillFails,

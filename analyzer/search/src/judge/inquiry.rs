@@ -2,7 +2,7 @@
 
 use peerscope_explore::order::calm_seed;
 use peerscope_explore::tuning::inquiry as tuning;
-use peerscope_run::outcome::Outcome;
+use peerscope_run::outcome::{Outcome, Test};
 use peerscope_run::supervisor::End;
 use peerscope_run::target::Run;
 
@@ -45,14 +45,13 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
         !situation.profile.has_short_tests || history.has(Purpose::Opinion(Opinion::Plain), Shown::Nothing);
     let needs_real_time = situation.can_run_in_real_time && !verdict.is_confirmed && !is_too_slow;
     let may_need_group = situation.is_isolated && situation.profile.may_share_state;
+    let needs_no_calm_runs = situation.profile.relies_on_detectors && verdict.is_confirmed;
+    // Each opinion, with the number of runs that it should have.
     let wanted = [
         (Opinion::Alone, u64::from(situation.may_be_disturbed)),
         (Opinion::Again, u64::from(may_need_group && verdict.failed < 2)),
         (Opinion::InGroup, u64::from(may_need_group)),
-        (
-            Opinion::Calm,
-            if situation.profile.relies_on_detectors && verdict.is_confirmed { 0 } else { tuning::CALM_RUNS },
-        ),
+        (Opinion::Calm, if needs_no_calm_runs { 0 } else { tuning::CALM_RUNS }),
         (Opinion::Plain, u64::from(needs_real_time && situation.has_plain_build)),
         (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
         (Opinion::InRealTime, u64::from(needs_real_time)),
@@ -67,7 +66,9 @@ pub fn repeated(history: &History, situation: Situation) -> Option<Opinion> {
     let is_open = matches!(verdict.blame, Some(Blame::Simulator | Blame::Recorder));
     let is_too_slow = history.has(Purpose::Opinion(opinion), Shown::Nothing);
     let wanted = tuning::REPEATS_PER_RUN * verdict.runs;
-    (situation.repeats_in_real_time && is_open && !is_too_slow && opinion.asked(history) < wanted).then_some(opinion)
+    let has_time = situation.repeats_in_real_time && !is_too_slow;
+    let needs_more = is_open && opinion.asked(history) < wanted;
+    (has_time && needs_more).then_some(opinion)
 }
 
 impl Opinion {
@@ -93,12 +94,19 @@ impl Opinion {
 
     /// Returns what the `outcome` of that run shows about `test`.
     pub fn shown(self, outcome: &Outcome, test: Option<&str>, options: &Options) -> Shown {
-        let top = test.and_then(|name| name.split('/').next());
-        let has_failed = match outcome.end {
-            End::Interrupted | End::TookTooLong(_) => return Shown::Nothing,
-            _ if self != Opinion::InGroup => outcome.has_failed(options),
-            _ if outcome.tests.iter().all(|it| Some(&*it.name) != top) => return Shown::Nothing,
-            _ => outcome.failed_tests(options).any(|it| Some(&*it.name) == top),
+        if matches!(outcome.end, End::Interrupted | End::TookTooLong(_)) {
+            return Shown::Nothing;
+        }
+        let has_failed = if self == Opinion::InGroup {
+            // The other tests of the group do not matter.
+            let parent = test.and_then(|name| name.split('/').next());
+            let is_own = |other: &Test| Some(other.name.as_str()) == parent;
+            if !outcome.tests.iter().any(is_own) {
+                return Shown::Nothing;
+            }
+            outcome.failed_tests(options).any(is_own)
+        } else {
+            outcome.has_failed(options)
         };
         if has_failed { Shown::Failure } else { Shown::Pass }
     }

@@ -3,6 +3,8 @@
 //! A failure counts if the test must survive its delays, or if no limit of time decided it. `explore::fairness` finds such
 //! a limit, by comparing the run with its twin.
 
+use std::mem;
+
 use peerscope_explore::Sources;
 use peerscope_explore::aim::{Aim, Seen, test_timers};
 use peerscope_explore::fairness::{self, Baseline, Doubt};
@@ -15,6 +17,7 @@ use crate::causes::independent::Parts;
 use crate::causes::{self, Cause};
 use crate::experiment::trial::{Failed, Trial};
 use crate::judge::history::Shown;
+use crate::model::Trace;
 use crate::profile::Profile;
 use crate::report::{FindingNote, Options, Report};
 
@@ -39,10 +42,12 @@ pub struct Judge {
 
 /// Returns what a run with this `cause` of failure adds to the history of its test.
 pub(crate) fn shown_by(cause: &Cause, outcome: &Outcome) -> Shown {
-    match cause.is_assertion() {
-        false => Shown::Proof,
-        true if outcome.was_slowed && !Profile::of(outcome).tolerates_slowdown => Shown::SlowedFailure,
-        true => Shown::Failure,
+    if !cause.is_assertion() {
+        Shown::Proof
+    } else if outcome.was_slowed && !Profile::of(outcome).tolerates_slowdown {
+        Shown::SlowedFailure
+    } else {
+        Shown::Failure
     }
 }
 
@@ -75,6 +80,7 @@ impl Judge {
                 failures.push(Failed { doubt: self.doubt(trial, &failed, context), ..failed });
             }
         }
+        // The run is reported by a failure that counts, and preferably by one that no limit of time decided.
         failures.sort_by_key(|it| (it.doubt.is_some(), it.limit.is_some()));
         let mut failures = failures.into_iter();
         trial.failed = failures.next();
@@ -93,27 +99,40 @@ impl Judge {
         } else if traces().any(fairness::has_reordered_test) {
             Some(Doubt::OneThread)
         } else {
-            failed.limit.clone().filter(|limit| !self.must_survive(trial, failed, limit, context.sources))
+            let limit = failed.limit.as_ref()?;
+            if self.must_survive(trial, failed, limit, context.sources) { None } else { Some(limit.clone()) }
         }
     }
 
     /// Whether the test has to pass with the delays of `trial`, although they have exceeded this `limit`.
     fn must_survive(&self, trial: &Trial, failed: &Failed, limit: &Doubt, sources: Sources<'_>) -> bool {
-        // A lost datagram has no duration, but is not like a short pause.
-        let is_timed = |it: &Fired| !it.exact.takes_time() || it.exact.rule.duration_ns > 0;
         let (detector, src) = failed.cause.finding();
-        let saved = self.saved.iter().filter(|aim| aim.is_same(detector, src));
-        let pause_ns = saved.map(|aim| aim.saved_pause_ns(trial.setup.seed)).fold(self.policy.pause_ns(), u64::max);
-        let is_short = pause_ns > 0 && trial.paused_ns() <= pause_ns;
+
         // A simulation adds the delays to the test's own `-timeout`, so a test that reaches it hangs.
         let Outcome { simulated_ns, end, .. } = trial.outcome;
         let is_virtual = simulated_ns > 0 && !matches!(end, End::TookTooLong(_)) && trial.profile.has_short_tests;
         let is_hang = *limit == Doubt::TimeLimit && is_virtual;
-        if is_short && trial.fired.iter().all(is_timed) && (limit.is_about_speed() || is_hang) {
+
+        // Every test must survive a short pause.
+        if self.has_only_short_pauses(trial, &failed.cause) && (limit.is_about_speed() || is_hang) {
             return true;
         }
+        // A fix must also survive a pause that outlasts a wait which it has added.
         let mut expected = self.expected.iter().filter(|aim| aim.is_same(detector, src));
         limit.is_about_speed() && expected.any(|aim| only_outlasts_added_wait(trial, aim, sources))
+    }
+
+    /// Whether the delays of `trial` add up to no more than the policy allows, or than a saved failure with this `cause` had.
+    fn has_only_short_pauses(&self, trial: &Trial, cause: &Cause) -> bool {
+        let (detector, src) = cause.finding();
+        let mut allowed_ns = self.policy.pause_ns();
+        for aim in self.saved.iter().filter(|aim| aim.is_same(detector, src)) {
+            allowed_ns = allowed_ns.max(aim.saved_pause_ns(trial.setup.seed));
+        }
+        let is_short = allowed_ns > 0 && trial.paused_ns() <= allowed_ns;
+        // A lost datagram has no duration, but is not like a short pause.
+        let lacks_duration = |fired: &Fired| fired.exact.takes_time() && fired.exact.rule.duration_ns == 0;
+        is_short && !trial.fired.iter().any(lacks_duration)
     }
 
     /// How `trial` has failed, by the findings that `select` keeps of a report. A failure that no limit of time decided is
@@ -125,44 +144,82 @@ impl Judge {
         context: &Context<'_>,
         twin: &Baseline,
     ) -> Option<Failed> {
-        let (options, end) = (context.checks, trial.outcome.end);
-        let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
-        let doubt_of = if self.policy.measures_margins() { fairness::doubt_with_margins } else { fairness::doubt };
+        let options = context.checks;
+
+        // 1. Separate the findings that a limit of time may have decided from the certain ones.
+        let mut all = Report::default();
+        let mut certain = Report::default();
+        let mut limits = Vec::new();
         for (trace, report) in trial.traces() {
             let mut selected = select(report);
             all.append(selected.clone());
-            let doubt = |finding: &FindingNote| {
-                // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
-                let own = Some(finding).filter(|_| !matches!(end, End::Hung(_)));
-                let deciding = fairness::failure_before(trace, finding, &report.findings).or(own)?;
-                match options.thresholds.find_custom(deciding.detector) {
-                    Some(rule) => fairness::doubt_of_rule(trace, rule.timing()),
-                    None => doubt_of(trace, deciding, twin, context.sources),
+            for finding in mem::take(&mut selected.findings) {
+                match self.limit_of_finding(trial, trace, report, &finding, context, twin) {
+                    Some(limit) => limits.push((limit, finding.title)),
+                    None => selected.findings.push(finding),
                 }
-            };
-            selected.findings.retain(|finding: &FindingNote| {
-                let limit = (trial.delays() > 0 && causes::fails(finding, options)).then(|| doubt(finding)).flatten();
-                limit.map(|limit| limits.push((limit, finding.title.clone()))).is_none()
-            });
+            }
             certain.append(selected);
         }
-        // Injections also cost real time. A limit of the search's own allows for that, but not for delays.
-        if matches!(end, End::TookTooLong(_))
-            && (trial.delays() > 0 || context.has_time_limit && !trial.fired.is_empty())
-        {
-            limits.push((Doubt::TimeLimit, end.to_string()));
+        if let Some(limit) = self.limit_of_end(trial, context) {
+            limits.push((limit, trial.outcome.end.to_string()));
         }
-        // Code that is not recorded has ended the process. It may be a watchdog, or a check for leaked tasks.
-        let may_be_watchdog = self.policy.measures_margins() && trial.delays() > 0;
-        let has_leak = || trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace));
-        if matches!(end, End::Status(1..)) && (may_be_watchdog || has_leak()) {
-            limits.push((Doubt::Paused, end.to_string()));
-        }
-        let (limit, own_title) = limits.into_iter().next().filter(|_| !certain.fails(options)).unzip();
+
+        // 2. A limit matters only if the certain findings do not fail the run.
+        let first_limit = if certain.fails(options) { None } else { limits.into_iter().next() };
+        let (limit, title_of_limit) = first_limit.unzip();
         let report = if limit.is_some() { all } else { certain };
         let test = report.first_failure(options).and_then(|finding| finding.test.clone());
-        let (cause, title) = causes::of(end, Some(Ok(report)), options)?;
-        Some(Failed { cause, title: own_title.unwrap_or(title), test, doubt: None, limit })
+        let (cause, title) = causes::of(trial.outcome.end, Some(Ok(report)), options)?;
+        Some(Failed { cause, title: title_of_limit.unwrap_or(title), test, doubt: None, limit })
+    }
+
+    /// Returns the limit of time through which the delays of `trial` may have caused a `finding` that fails it.
+    /// That finding is in the `report` on `trace`.
+    fn limit_of_finding(
+        &self,
+        trial: &Trial,
+        trace: &Trace,
+        report: &Report,
+        finding: &FindingNote,
+        context: &Context<'_>,
+        twin: &Baseline,
+    ) -> Option<Doubt> {
+        if trial.delays() == 0 || !causes::fails(finding, context.checks) {
+            return None;
+        }
+        let deciding = match fairness::failure_before(trace, finding, &report.findings) {
+            Some(earlier) => earlier,
+            // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
+            None if matches!(trial.outcome.end, End::Hung(_)) => return None,
+            None => finding,
+        };
+        if let Some(rule) = context.checks.thresholds.find_custom(deciding.detector) {
+            fairness::doubt_of_rule(trace, rule.timing())
+        } else if self.policy.measures_margins() {
+            fairness::doubt_with_margins(trace, deciding, twin, context.sources)
+        } else {
+            fairness::doubt(trace, deciding, twin, context.sources)
+        }
+    }
+
+    /// Returns the limit of time through which the injections of `trial` may have ended its process.
+    fn limit_of_end(&self, trial: &Trial, context: &Context<'_>) -> Option<Doubt> {
+        let has_delays = trial.delays() > 0;
+        match trial.outcome.end {
+            // Injections also cost real time. A limit of the search's own allows for that, but not for delays.
+            End::TookTooLong(_) => {
+                let has_strained_users_limit = context.has_time_limit && !trial.fired.is_empty();
+                (has_delays || has_strained_users_limit).then_some(Doubt::TimeLimit)
+            }
+            // Code that is not recorded has ended the process. It may be a watchdog, or a check for leaked tasks.
+            End::Status(1..) => {
+                let may_be_watchdog = self.policy.measures_margins() && has_delays;
+                let has_leak = || trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace));
+                (may_be_watchdog || has_leak()).then_some(Doubt::Paused)
+            }
+            _ => None,
+        }
     }
 }
 

@@ -107,6 +107,7 @@ impl TestVerdict {
     }
 }
 
+/// Decides from all runs of a test whether it passes, is flaky or fails, and whether Peerscope may be to blame.
 pub fn verdict(history: &History) -> TestVerdict {
     let history = &*excuse::apply(history);
     let passed = |purpose| history.has(purpose, Shown::Pass);
@@ -116,18 +117,18 @@ pub fn verdict(history: &History) -> TestVerdict {
         |wanted| history.count(|purpose, shown| !matches!(purpose, Purpose::Opinion(_)) && shown == wanted) > 0;
 
     let has_failed = [Shown::Failure, Shown::SlowedFailure, Shown::Proof].into_iter().any(has_shown);
-    let is_confirmed = has_shown(Shown::Proof)
-        || history.has_failed(Purpose::Saved)
-        || history.has_failed(Purpose::RealTime)
-        || history.has_failed(Purpose::Plain)
-        || failed_in(Opinion::Plain)
-        || failed_in(Opinion::InRealTime) && !passed_in(Opinion::Plain);
+    let fails_in_real_time = history.has_failed(Purpose::RealTime) || history.has_failed(Purpose::Plain);
+    // A recorded run in real time says nothing against the test if the user's own command passes.
+    let fails_in_opinion = failed_in(Opinion::Plain) || (failed_in(Opinion::InRealTime) && !passed_in(Opinion::Plain));
+    let is_confirmed =
+        has_shown(Shown::Proof) || history.has_failed(Purpose::Saved) || fails_in_real_time || fails_in_opinion;
     let passes_simulated = [Purpose::Sample, Purpose::Saved, Purpose::Experiment].into_iter().any(passed)
         || [Opinion::Again, Opinion::Calm, Opinion::OtherSeed].into_iter().any(passed_in);
     let passes_in_real_time = [Purpose::RealTime, Purpose::Plain].into_iter().any(passed)
         || [Opinion::InRealTime, Opinion::Plain].into_iter().any(passed_in);
     let is_cleared_by = |opinion| passed_in(opinion) && !failed_in(opinion);
 
+    // The first row that applies decides.
     let (result, blame) = match has_failed {
         // Plain runs are no search.
         false if passes_simulated || passed(Purpose::RealTime) || passed(Purpose::Batch) => (TestResult::Passed, None),
