@@ -203,8 +203,13 @@ impl<'s> Steps<'s> {
             return Ok(());
         };
         let has_limit_of_runs = self.comparison.most_runs != usize::MAX;
+        let known = &self.answer.evidence.known;
         if let Some(progress) = progress {
-            progress.keep(&self.answer.evidence.known)?;
+            progress.keep(known)?;
+        }
+        // Each call begins with replays. If those have taken all its time, they would do so again.
+        let has_advanced = known.iter().any(|known| known.old.has_grown() || known.new.has_grown());
+        if progress.is_some() && has_advanced {
             self.answer.advice =
                 format!("they need about {} more, and the same command continues from here", roughly(needed));
         } else if !has_limit_of_runs {

@@ -57,6 +57,7 @@ pub struct Counts {
     pub any: Count,
     pub same: Count,
     pub(crate) skipped: u64,
+    pub(crate) time_per_run: std::time::Duration,
 }
 
 /// What a search has learned about a failure. It holds only for the version that was searched.

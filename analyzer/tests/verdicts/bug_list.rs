@@ -200,3 +200,67 @@ fn counts_hold_for_one_environment_and_a_bug_for_one_branch() {
     project.expect("peerscope bugs", 0, "^no open bugs");
     project.expect(&confirm, 0, "old: 30 of 30 runs");
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn confirm_continues_from_too_few_runs() {
+    let project = Project::new(folder("bug_list"));
+    project.expect(r"sed -i 's/n \* 2/n + 2/' sums.go", 0, "");
+    project.expect(&format!("peerscope search {LIMITS} -- $TESTS -run Double"), 1, "This is bug 1");
+    project.expect("sed -i 's/n + 2/2 * n/' sums.go", 0, "");
+    let confirm = "peerscope confirm -j 1 -n 3 --for 60min -- $TESTS -run Double";
+    project.expect(confirm, 2, "^not shown: .*continues from here\nnew: 0 of 3\\)");
+    project.expect(confirm, 0, "^fixed: .*\\(bug 1\\)\nnew: 0 of 6\\)");
+}
+
+/// Nothing records the wait for the pipe, so the hang ends only at the time limit of `go test`.
+const STUCK_WRITER: &str = r#"package a
+
+import (
+	"net"
+	"sync"
+)
+
+var sending sync.Mutex
+
+func Send(pipe net.Conn) {
+	// first
+	sending.Lock()
+	defer sending.Unlock()
+	pipe.Write([]byte("a"))
+}
+
+func Close(pipe net.Conn) {
+	sending.Lock()
+	defer sending.Unlock()
+	pipe.Close()
+}
+"#;
+
+const TEST_OF_STUCK_WRITER: &str = r#"package a
+
+import (
+	"net"
+	"testing"
+)
+
+func TestClose(t *testing.T) {
+	pipe, _ := net.Pipe()
+	done := make(chan bool)
+	go func() { Send(pipe); close(done) }()
+	Close(pipe)
+	<-done
+}
+"#;
+
+#[test]
+#[ignore = "needs Go"]
+fn a_sleep_does_not_fix_a_hang() {
+    let project = Project::new(folder("bug_list"));
+    project.write("pipe.go", STUCK_WRITER);
+    project.write("pipe_test.go", TEST_OF_STUCK_WRITER);
+    project.expect("commit", 0, "");
+    let edit = r#"sed -i 's|// first|time.Sleep(150 * time.Millisecond)|; s|"sync"|"sync"; "time"|' pipe.go"#;
+    let confirm = format!("{edit} && peerscope confirm --seed 1 {LIMITS} -- $TESTS -run Close");
+    project.expect(&confirm, 1, "^still fails: \nbut: the change adds a wait of 150 ms");
+}

@@ -113,13 +113,13 @@ impl Judge {
         let is_virtual = simulated_ns > 0 && !matches!(end, End::TookTooLong(_)) && trial.profile.has_short_tests;
         let is_hang = *limit == Doubt::TimeLimit && is_virtual;
 
-        // Every test must survive a short pause.
-        if self.has_only_short_pauses(trial, &failed.cause) && (limit.is_about_speed() || is_hang) {
-            return true;
+        if !limit.is_about_speed() && !is_hang {
+            return false;
         }
-        // A fix must also survive a pause that outlasts a wait which it has added.
+        // Every test must survive a short pause. A fix must also survive one that outlasts a wait which it has added.
         let mut expected = self.expected.iter().filter(|aim| aim.is_same(detector, src));
-        limit.is_about_speed() && expected.any(|aim| only_outlasts_added_wait(trial, aim, sources))
+        self.has_only_short_pauses(trial, &failed.cause)
+            || expected.any(|aim| only_outlasts_added_wait(trial, aim, sources))
     }
 
     /// Whether the delays of `trial` add up to no more than the policy allows, or than a saved failure with this `cause` had.

@@ -58,17 +58,22 @@ impl Tally {
     }
 
     /// Continues from the counts of an earlier command.
-    pub(crate) fn continuing(Counts { any, same, skipped }: Counts) -> Tally {
-        Tally { any, same, skipped, ..Tally::default() }
+    pub(crate) fn continuing(Counts { any, same, skipped, time_per_run }: Counts) -> Tally {
+        Tally { any, same, skipped, time_per_run, ..Tally::default() }
     }
 
     pub fn counts(&self) -> Counts {
-        Counts { any: self.any, same: self.same, skipped: self.skipped }
+        Counts { any: self.any, same: self.same, skipped: self.skipped, time_per_run: self.time_per_run }
     }
 
     /// Returns a tally with these `counts`, for runs that repeat the recipes which have failed here.
     pub(crate) fn for_other_version(&self, counts: Counts) -> Tally {
         Tally { recipes: self.recipes.clone(), proved_by_ns: self.proved_by_ns, ..Tally::continuing(counts) }
+    }
+
+    /// Whether this command has added a run.
+    pub(crate) fn has_grown(&self) -> bool {
+        self.timed_runs > 0
     }
 
     /// Whether so many runs could not finish that more would be no use.
