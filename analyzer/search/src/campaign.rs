@@ -1,7 +1,7 @@
 //! The loop that runs tests: asks a strategy for runs, and executes them on several threads until the time is over.
 
 use std::collections::BTreeMap;
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -59,6 +59,13 @@ pub(crate) struct Campaign<'t> {
 
 /// What the workers share.
 #[derive(Default)]
+struct Shared {
+    progress: Mutex<Progress>,
+    /// Wakes the workers that wait for a change of the progress.
+    changed: Condvar,
+}
+
+#[derive(Default)]
 struct Progress {
     turns: usize,
     /// Without the suspended runs.
@@ -97,87 +104,114 @@ impl<'t> Campaign<'t> {
     /// It calls `on_overdue` if all processes were stopped some time ago, but a worker is still checking a trace. A caller
     /// that must keep time can then report the results so far, and exit.
     pub fn run(&self, strategy: &impl Strategy, on_overdue: &dyn Fn()) -> Result<(), Error> {
-        let (progress, changed) = (Mutex::default(), Condvar::new());
+        let shared = Shared::default();
+        // Nothing is sent. The channel closes when the workers have ended.
         let (working, ended) = mpsc::channel::<()>();
         let work = || {
             let _working = working;
-            parallel::repeat(self.workers + self.spare_threads, || self.work(strategy, (&progress, &changed)))
-                .into_iter()
-                .collect()
+            let threads = self.workers + self.spare_threads;
+            let results = parallel::repeat(threads, || self.work(strategy, &shared));
+            results.into_iter().collect()
         };
-        let watch = || {
-            let mut late = Duration::ZERO;
-            while ended.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
-                let is_interrupted = self.target.session().is_interrupted();
-                if is_interrupted || self.target.now() >= self.stop {
-                    late += POLL;
-                }
-                if late > if is_interrupted { GRACE_AFTER_SIGNAL } else { GRACE } {
-                    return on_overdue();
-                }
-            }
-        };
-        parallel::beside(work, watch).0
+        let (result, ()) = parallel::beside(work, || self.watch(&ended, on_overdue));
+        result
     }
 
-    fn work(&self, strategy: &impl Strategy, (progress, changed): (&Mutex<Progress>, &Condvar)) -> Result<(), Error> {
+    /// Waits until the workers have `ended`, or calls `on_overdue` once they are too late.
+    fn watch(&self, ended: &Receiver<()>, on_overdue: &dyn Fn()) {
+        let mut late = Duration::ZERO;
+        while ended.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
+            let is_interrupted = self.target.session().is_interrupted();
+            if is_interrupted || self.target.now() >= self.stop {
+                late += POLL;
+            }
+            let grace = if is_interrupted { GRACE_AFTER_SIGNAL } else { GRACE };
+            if late > grace {
+                on_overdue();
+                return;
+            }
+        }
+    }
+
+    /// The loop of one thread: asks `strategy` for a run and executes it, until the campaign is over.
+    fn work(&self, strategy: &impl Strategy, shared: &Shared) -> Result<(), Error> {
         // However a worker ends, the others must not wait for it.
-        let _leaving = Leaving(progress, changed);
-        let mut state = lock(progress);
-        while !state.is_over && self.target.now() < self.end && !self.target.session().is_interrupted() {
-            let turn = state.turns;
-            let next = if state.running < self.workers.max(1) { strategy.next(turn)? } else { Next::Wait };
+        let _leaving = Leaving(shared);
+        let mut progress = lock(&shared.progress);
+        while !progress.is_over && self.may_start_run() {
+            let turn = progress.turns;
+            let has_free_worker = progress.running < self.workers.max(1);
+            let next = if has_free_worker { strategy.next(turn)? } else { Next::Wait };
             match next {
-                Next::Resume(turn, end) => {
-                    state.running += 1;
-                    state.resumed.insert(turn, end);
-                    changed.notify_all();
+                Next::Resume(suspended_turn, end) => {
+                    // The thread of that run continues it.
+                    progress.running += 1;
+                    progress.resumed.insert(suspended_turn, end);
+                    shared.changed.notify_all();
                 }
                 Next::Run(key, job) => {
-                    state.turns += 1;
-                    state.running += 1;
-                    drop(state);
-                    let done = match strategy.slice(&key) {
-                        Some(end) => {
-                            let suspend = &|used| strategy.suspend(&key, turn, used);
-                            Sliced {
-                                target: self.target,
-                                progress,
-                                changed,
-                                turn,
-                                suspend,
-                                end: end.into(),
-                                waited: Mutex::default(),
-                            }
-                            .execute(*job)
-                        }
-                        None => job.execute(self.target, None),
-                    };
+                    progress.turns += 1;
+                    progress.running += 1;
+                    drop(progress);
+
+                    let done = self.execute(strategy, shared, turn, &key, *job);
                     strategy.finished(key, done)?;
-                    state = lock(progress);
-                    state.running -= 1;
-                    changed.notify_all();
+
+                    progress = lock(&shared.progress);
+                    progress.running -= 1;
+                    shared.changed.notify_all();
                 }
-                Next::Wait if state.running > 0 => state = changed.wait(state).unwrap_or_else(PoisonError::into_inner),
+                Next::Wait if progress.running > 0 => {
+                    progress = shared.changed.wait(progress).unwrap_or_else(PoisonError::into_inner);
+                }
+                // Without a run in progress, there is nothing to wait for.
                 Next::Wait | Next::End => break,
             }
         }
         Ok(())
+    }
+
+    fn may_start_run(&self) -> bool {
+        self.target.now() < self.end && !self.target.session().is_interrupted()
+    }
+
+    /// Executes the `job` of this `turn`. If `strategy` gives it a slice of time, it can be suspended after that.
+    fn execute<S: Strategy>(
+        &self,
+        strategy: &S,
+        shared: &Shared,
+        turn: usize,
+        key: &S::Key,
+        job: Job,
+    ) -> Result<Done, Error> {
+        let Some(end) = strategy.slice(key) else { return job.execute(self.target, None) };
+        let sliced = Sliced {
+            target: self.target,
+            shared,
+            turn,
+            suspend: &|used| strategy.suspend(key, turn, used),
+            end: Mutex::new(end),
+            waited: Mutex::default(),
+        };
+        sliced.execute(job)
     }
 }
 
 /// A run that gives up its worker at the end of each slice.
 struct Sliced<'a> {
     target: &'a dyn Target,
-    progress: &'a Mutex<Progress>,
-    changed: &'a Condvar,
+    shared: &'a Shared,
     turn: usize,
+    /// Gets the CPU time that the run has used, and returns whether to keep it for later.
     suspend: &'a (dyn Fn(Duration) -> bool + Sync),
+    /// The CPU time at which its current slice ends.
     end: Mutex<Duration>,
+    /// How long it has been suspended.
     waited: Mutex<Duration>,
 }
 
 impl Sliced<'_> {
+    /// Executes `job`. The time in which it is suspended does not count as its own.
     fn execute(self, job: Job) -> Result<Done, Error> {
         let done = job.execute(self.target, Some(&self))?;
         let suspended = *lock(&self.waited);
@@ -190,19 +224,24 @@ impl Slice for Sliced<'_> {
         *lock(&self.end)
     }
 
+    /// Gives up the worker until the run gets another slice. Returns false if it is to be stopped instead.
     fn wait(&self) -> bool {
         let begin = self.target.now();
-        let mut state = lock(self.progress);
-        if !(self.suspend)(self.end()) {
+        let mut progress = lock(&self.shared.progress);
+        let is_kept = (self.suspend)(self.end());
+        if !is_kept {
             return false;
         }
-        state.running -= 1;
-        self.changed.notify_all();
-        let must_wait = |state: &mut Progress| !state.is_over && !state.resumed.contains_key(&self.turn);
-        state = self.changed.wait_while(state, must_wait).unwrap_or_else(PoisonError::into_inner);
+        progress.running -= 1;
+        self.shared.changed.notify_all();
+
+        let must_wait = |progress: &mut Progress| !progress.is_over && !progress.resumed.contains_key(&self.turn);
+        progress = self.shared.changed.wait_while(progress, must_wait).unwrap_or_else(PoisonError::into_inner);
         *lock(&self.waited) += self.target.now() - begin;
-        let Some(end) = state.resumed.remove(&self.turn) else {
-            state.running += 1;
+
+        let Some(end) = progress.resumed.remove(&self.turn) else {
+            // The campaign is over. The run counts as running again, until its thread has finished it.
+            progress.running += 1;
             return false;
         };
         *lock(&self.end) = end;
@@ -211,11 +250,12 @@ impl Slice for Sliced<'_> {
 }
 
 /// Ends the campaign when it is dropped.
-struct Leaving<'a>(&'a Mutex<Progress>, &'a Condvar);
+struct Leaving<'a>(&'a Shared);
 
 impl Drop for Leaving<'_> {
     fn drop(&mut self) {
-        lock(self.0).is_over = true;
-        self.1.notify_all();
+        let Leaving(shared) = self;
+        lock(&shared.progress).is_over = true;
+        shared.changed.notify_all();
     }
 }
