@@ -22,11 +22,12 @@ pub(crate) enum Relation {
 }
 
 impl Relation {
+    /// Returns the factor for the test's share of the time.
     pub(super) fn weight(self) -> f64 {
         match self {
             Relation::Edited => tuning::EDITED_WEIGHT,
             Relation::RunsFunction => 1.0,
-            _ => tuning::DISTANT_WEIGHT,
+            Relation::Distant | Relation::Unknown => tuning::DISTANT_WEIGHT,
         }
     }
 }
@@ -43,15 +44,16 @@ impl Focus {
         Focus { functions: change.touched_functions(), lines: change.touched_lines() }
     }
 
-    /// What is known before a test has run.
+    /// Returns how a test is related to the change, as far as its name shows before it has run.
     pub(crate) fn of_name(&self, test: &TestId) -> Relation {
         let Some(name) = &test.name else { return Relation::RunsFunction };
         // A Go subtest is in the function of its test, and the name of a Rust test can end with that of a generated case.
-        let is_edited = name.split('/').take(1).flat_map(|path| path.split("::")).any(|it| self.functions.contains(it));
+        let top_level = name.split('/').next().unwrap_or_default();
+        let is_edited = top_level.split("::").any(|segment| self.functions.contains(segment));
         if is_edited { Relation::Edited } else { Relation::Unknown }
     }
 
-    /// What the first run of a test shows.
+    /// Returns how a test is related to the change, by the lines that its first run has reached.
     pub(super) fn of_run(&self, traces: &[Trace]) -> Relation {
         let mut reached = traces.iter().flat_map(Trace::events).filter_map(|event| event.src());
         if reached.any(|line| self.lines.contains(line)) { Relation::RunsFunction } else { Relation::Distant }

@@ -8,19 +8,20 @@ use peerscope_run::outcome::Outcome;
 
 use crate::detect::registry;
 use crate::judge::account::{Account, Weight};
-use crate::report::Report;
 use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS, WITH_DELAYS, WRONG_MAPPING};
+use crate::report::{GapNote, Report};
 
 /// Enters the gaps that the program, or our edit of it, has recorded in a run.
 pub(super) fn enter_recorded(outcome: &Outcome, asks_for_scenarios: bool, account: &mut Account) {
     for gap in &outcome.unchecked {
         let is_asked = asks_for_scenarios || !gap.is_of_lab_scenarios();
-        account.add(if is_asked { Weight::Unchecked(gap.asked.clone()) } else { Weight::Lesser }, &gap.text);
+        let weight = if is_asked { Weight::Unchecked(gap.asked.clone()) } else { Weight::Lesser };
+        account.add(weight, &gap.text);
     }
     enter_lesser(outcome, account);
 }
 
-/// The same, without the gaps about a whole part of what was asked for.
+/// Enters the gaps that our instrumentation has recorded in a run, except those about a whole part of what was asked for.
 pub(super) fn enter_lesser(outcome: &Outcome, account: &mut Account) {
     let gaps = outcome.reports.iter().flat_map(|report| &report.gaps);
     for gap in gaps.filter(|gap| gap.detector == INSTRUMENTATION) {
@@ -43,6 +44,12 @@ pub(super) fn enter_lesser(outcome: &Outcome, account: &mut Account) {
     }
 }
 
+/// Returns the reason for a gap, followed by its advice if it has any.
+pub(super) fn with_advice(gap: &GapNote) -> String {
+    let separator = if gap.advice.is_empty() { "" } else { "; " };
+    format!("{}{separator}{}", gap.why, gap.advice)
+}
+
 /// How often each of our detectors has had what it needs. A single run often lacks something, such as a peer's last
 /// steps, which the other runs make up for.
 #[derive(Default)]
@@ -56,21 +63,21 @@ struct Tally {
 }
 
 impl DetectorGaps {
+    /// Counts for each detector whether it has had a gap in the `report` of one run.
     pub(super) fn add(&mut self, report: &Report) {
         for detector in &report.clean {
             self.0.entry(detector).or_default().clean += 1;
         }
-        let mut gaps = BTreeMap::new();
+        let mut first_gaps = BTreeMap::new();
         for gap in report.gaps.iter().filter(|gap| gap.why != inferred::WHY) {
-            gaps.entry(gap.detector).or_insert(gap);
+            first_gaps.entry(gap.detector).or_insert(gap);
         }
         // The project's own rules have an account of their own.
-        gaps.retain(|detector, _| registry::find(detector).is_some());
-        for (detector, gap) in gaps {
+        first_gaps.retain(|detector, _| registry::find(detector).is_some());
+        for (detector, gap) in first_gaps {
             let tally = self.0.entry(detector).or_default();
             if tally.with_gap == 0 {
-                let separator = if gap.advice.is_empty() { "" } else { "; " };
-                tally.first_gap = format!("{}{separator}{}", gap.why, gap.advice);
+                tally.first_gap = with_advice(gap);
             }
             tally.with_gap += 1;
         }
@@ -97,7 +104,6 @@ impl DetectorGaps {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::GapNote;
 
     #[test]
     fn a_detector_is_a_gap_while_most_runs_lack_what_it_needs() {

@@ -1,114 +1,183 @@
-//! Turns the next step of a test into a run, with its seed, plan and limits.
+//! Turns the next kind of run of a test into a job, with its seed, plan and limits.
 
 use std::hash::BuildHasher;
 use std::time::Duration;
 
+use peerscope_explore::aim::Aim;
 use peerscope_explore::choices;
 use peerscope_explore::plan::Injection;
+use peerscope_explore::schedule::Date;
 use peerscope_explore::tuning::suite as tuning;
 use peerscope_run::target::{Allowance, Run, Subtests};
 use rustc_hash::FxBuildHasher;
 
-use super::Suite;
+use super::context::Context;
 use super::focus::Relation;
-use super::step::Step;
-use super::test::{Role, Searched};
+use super::kind::RunKind;
+use super::test::{Recipe, Role, Searched};
 use crate::campaign::{Job, Plan, Sought};
 use crate::judge::history::Opinion;
 
-/// Returns where the seeds of `test` begin. Subtests often run the same code, and would otherwise all have the same runs.
-fn own_seeds(test: &Searched) -> u64 {
-    if test.is_subtest() { FxBuildHasher.hash_one(&test.id.name) % 1_000_000 } else { 0 }
-}
+/// The seeds of a subtest begin less than this far from the seed of the search.
+const SPREAD_OF_SEEDS: u64 = 1_000_000;
 
-impl Suite<'_> {
-    pub(super) fn job(&self, test: &mut Searched, step: Step, limit: Duration, number: usize) -> Job {
-        let first = self.options.seed;
-        let (seed, injections) = match step {
-            Step::Search => {
-                test.position += 1;
-                let seed = first.wrapping_add(own_seeds(test) + test.position);
-                match test.is_scenario() {
-                    true => (seed, test.provoker.search().plan_for_scenario(test.position, seed)),
-                    false => (seed, test.provoker.plan(test.position, seed)),
-                }
-            }
-            Step::Repeat if self.target.session().options.simulate => {
-                test.position += 1;
-                let (seed, pause_ns) = (first.wrapping_add(test.position), test.provoker.judge.policy.pause_ns());
-                (seed, test.provoker.search().plan_in_real_time(test.position, seed, pause_ns))
-            }
-            Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
-            Step::Near(index, _) => {
-                let seed = first.wrapping_add(number as u64);
-                let plan = test.provoker.search().plan_around(&self.saved[index], seed, seed);
-                (seed, plan.into_iter().chain(choices::all(seed)).collect())
-            }
-            Step::Again(index) if index < test.ledger.failures.len() => {
-                (test.ledger.failures[index].run.seed.unwrap_or(first), test.ledger.failures[index].origin.clone())
-            }
-            Step::Beside(index) => (test.beside[index].seed, test.beside[index].plan.clone()),
-            Step::Suspected => test.suspected.take().unwrap_or((first, Vec::new())),
-            Step::Overlong => test.overlong.clone().unwrap_or((first, Vec::new())),
-            Step::First => {
-                // A census reports the lines that the test reaches.
-                let census = (test.relation == Relation::Unknown).then(Injection::census);
-                (first, choices::all(first).into_iter().chain(census).collect())
-            }
-            _ => (first, Vec::new()),
-        };
-        let failure = if let Step::Saved(index) | Step::Near(index, _) = step {
-            self.saved[index].failure.as_ref()
-        } else {
-            None
-        };
-        let opinion = if let Step::Opinion(opinion) = step { Some(opinion) } else { None };
-        let is_opinion = opinion.is_some();
-        let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
-        let each = if test.is_scenario() { each.max(tuning::SCENARIO_OUTLIER) } else { each };
-        let run = Run {
-            seed: Some(seed).filter(|_| step != Step::Repeat),
-            date: match step {
-                Step::Saved(index) => Some(self.saved[index].date),
-                Step::Again(index) => test.ledger.failures.get(index).and_then(|it| it.run.date),
-                Step::Beside(index) => test.beside[index].date,
-                _ => None,
-            },
-            binary: test.id.binary,
-            keeps_tmpdir: step == Step::Repeat && test.keeps_tmpdir(),
-            without_race: self.options.separates_race && test.role != Role::Race,
-            shuffle: failure.and_then(|it| it.shuffle),
-            allowance: Some(Allowance { each, until: self.stop() }),
-            subtests: match step {
-                Step::First => Subtests::RunAndList,
-                Step::List => Subtests::List,
-                _ => Subtests::Run,
-            },
-            ..Run::default()
-        };
-        let run = opinion.map_or(run, |opinion| opinion.run(&run, &test.history));
-        let id = if opinion == Some(Opinion::InGroup) { test.id.parent() } else { Some(test.id.clone()) };
-        let name = id.and_then(|id| id.name);
-        let plan = match step {
-            // These must differ from the first run in nothing but the other tests.
-            Step::Opinion(Opinion::Again | Opinion::InGroup) => {
-                Some(Plan::new(self.new_provoker().screening().into(), seed, choices::all(first)))
-            }
-            Step::Opinion(_) | Step::List => None,
-            _ if test.id.is_doc_tests() => None,
-            _ => Some(Plan { provoker: test.provoker.clone(), seed, injections, sought: self.sought(test, step) }),
-        };
-        let folder = self.options.directory.join(number.to_string());
-        let others = failure.map_or(Vec::new(), |it| it.others.clone());
-        Job { folder, run, test: name, others, plan }
+/// Returns the job for a run of `test`, which is set aside after `limit`. The `number` of the run names its folder.
+pub(super) fn job(context: &Context<'_>, test: &mut Searched, kind: RunKind, limit: Duration, number: usize) -> Job {
+    let recipe = take_recipe(context, test, kind, number);
+    let mut run = Run {
+        seed: if kind == RunKind::Repeat { None } else { Some(recipe.seed) },
+        date: date(context, test, kind),
+        binary: test.id.binary,
+        keeps_tmpdir: kind == RunKind::Repeat && test.keeps_tmpdir(),
+        without_race: context.options.separates_race && test.role != Role::Race,
+        allowance: Some(allowance(context, test, kind, limit)),
+        subtests: match kind {
+            RunKind::First => Subtests::RunAndList,
+            RunKind::List => Subtests::List,
+            _ => Subtests::Run,
+        },
+        ..Run::default()
+    };
+
+    // A saved failure may need the tests that ran with it, in the same order.
+    let mut others = Vec::new();
+    if let Some(failure) = saved_aim(context, kind).and_then(|aim| aim.failure.as_ref()) {
+        run.shuffle = failure.shuffle;
+        others = failure.others.clone();
+    }
+    if let RunKind::Opinion(opinion) = kind {
+        run = opinion.run(&run, &test.history);
     }
 
-    fn sought(&self, test: &Searched, step: Step) -> Option<Sought> {
-        match step {
-            Step::Saved(index) | Step::Near(index, _) => Some(Sought::Known(self.saved[index].clone().into())),
-            Step::Again(index) => Some(Sought::Cause(test.ledger.failures.get(index)?.verdict.root_cause()?.clone())),
-            Step::Beside(index) => Some(Sought::Cause(test.beside[index].cause.clone())),
-            _ => None,
+    let name = match kind {
+        RunKind::Opinion(Opinion::InGroup) => test.id.parent().and_then(|parent| parent.name),
+        _ => test.id.name.clone(),
+    };
+    let plan = plan(context, test, kind, recipe);
+    let folder = context.options.directory.join(number.to_string());
+    Job { folder, run, test: name, others, plan }
+}
+
+/// Returns the seed and the injections of the run with this `number`. A new search run moves `test` on in its stages.
+fn take_recipe(context: &Context<'_>, test: &mut Searched, kind: RunKind, number: usize) -> Recipe {
+    let first_seed = context.options.seed;
+    let undisturbed = Recipe { seed: first_seed, injections: Vec::new() };
+    match kind {
+        RunKind::First => first_recipe(test, first_seed),
+        RunKind::Search => next_simulated(test, first_seed),
+        RunKind::Repeat if context.simulates() => next_in_real_time(test, first_seed),
+        RunKind::Saved(index) => {
+            let aim = &context.saved[index];
+            Recipe { seed: aim.seed, injections: aim.exact() }
         }
+        RunKind::Near(index, _) => {
+            let seed = first_seed.wrapping_add(number as u64);
+            let mut injections = test.provoker.search().plan_around(&context.saved[index], seed, seed);
+            injections.extend(choices::all(seed));
+            Recipe { seed, injections }
+        }
+        RunKind::Again(index) => match test.ledger.failures.get(index) {
+            Some(done) => Recipe { seed: done.run.seed.unwrap_or(first_seed), injections: done.origin.clone() },
+            None => undisturbed,
+        },
+        RunKind::Beside(index) => test.beside[index].recipe.clone(),
+        RunKind::Suspected => test.suspected.take().unwrap_or(undisturbed),
+        RunKind::Overlong => test.overlong.clone().unwrap_or(undisturbed),
+        _ => undisturbed,
+    }
+}
+
+/// Returns the recipe of the first run of `test`, which has no preemptions and no delays.
+fn first_recipe(test: &Searched, seed: u64) -> Recipe {
+    let mut injections = choices::all(seed);
+    // A census reports the lines that the test reaches, which show whether it runs changed code.
+    if test.relation == Relation::Unknown {
+        injections.push(Injection::census());
+    }
+    Recipe { seed, injections }
+}
+
+/// Moves `test` on in the stages of its search, and returns the recipe of a simulated run there.
+fn next_simulated(test: &mut Searched, first_seed: u64) -> Recipe {
+    test.position += 1;
+    let seed = first_seed.wrapping_add(seed_offset(test) + test.position);
+    let injections = if test.is_scenario() {
+        test.provoker.search().plan_for_scenario(test.position, seed)
+    } else {
+        test.provoker.plan(test.position, seed)
+    };
+    Recipe { seed, injections }
+}
+
+/// Moves `test` on in the stages of its search, and returns the recipe of a run in real time there.
+fn next_in_real_time(test: &mut Searched, first_seed: u64) -> Recipe {
+    test.position += 1;
+    let seed = first_seed.wrapping_add(test.position);
+    let pause_ns = test.provoker.judge.policy.pause_ns();
+    let injections = test.provoker.search().plan_in_real_time(test.position, seed, pause_ns);
+    Recipe { seed, injections }
+}
+
+/// Returns where the seeds of `test` begin. Subtests often run the same code, and would otherwise all have the same runs.
+fn seed_offset(test: &Searched) -> u64 {
+    if test.is_subtest() { FxBuildHasher.hash_one(&test.id.name) % SPREAD_OF_SEEDS } else { 0 }
+}
+
+/// Returns the saved failure that a run of this kind tries to reach, if it does.
+fn saved_aim<'c>(context: &'c Context<'_>, kind: RunKind) -> Option<&'c Aim> {
+    match kind {
+        RunKind::Saved(index) | RunKind::Near(index, _) => Some(&context.saved[index]),
+        _ => None,
+    }
+}
+
+/// Returns the simulated date of the run that this one repeats, if it repeats one.
+fn date(context: &Context<'_>, test: &Searched, kind: RunKind) -> Option<Date> {
+    match kind {
+        RunKind::Saved(index) => Some(context.saved[index].date),
+        RunKind::Again(index) => test.ledger.failures.get(index)?.run.date,
+        RunKind::Beside(index) => test.beside[index].date,
+        _ => None,
+    }
+}
+
+/// Returns how long a run may take before it is set aside. Some get more than the usual `limit`.
+fn allowance(context: &Context<'_>, test: &Searched, kind: RunKind, limit: Duration) -> Allowance {
+    let mut each = limit;
+    // A second opinion can need all tests of a package, or real time.
+    if matches!(kind, RunKind::Opinion(_)) {
+        each = each.max(context.part_of_time(tuning::OPINION_SHARE));
+    }
+    // A scenario ends by itself, and one that takes long has often found a livelock.
+    if test.is_scenario() {
+        each = each.max(tuning::SCENARIO_OUTLIER);
+    }
+    Allowance { each, until: context.clock.stop() }
+}
+
+/// Returns the plan that executes `recipe`, or `None` if the test is to run as it is.
+fn plan(context: &Context<'_>, test: &Searched, kind: RunKind, recipe: Recipe) -> Option<Plan> {
+    let Recipe { seed, injections } = recipe;
+    match kind {
+        // These must differ from the first run in nothing but the other tests.
+        RunKind::Opinion(Opinion::Again | Opinion::InGroup) => {
+            Some(Plan::new(context.screening_provoker(), seed, choices::all(context.options.seed)))
+        }
+        RunKind::Opinion(_) | RunKind::List => None,
+        _ if test.id.is_doc_tests() => None,
+        _ => Some(Plan { provoker: test.provoker.clone(), seed, injections, sought: sought(context, test, kind) }),
+    }
+}
+
+/// Returns the failure that a run of this kind looks for, or `None` if any failure will do.
+fn sought(context: &Context<'_>, test: &Searched, kind: RunKind) -> Option<Sought> {
+    match kind {
+        RunKind::Saved(index) | RunKind::Near(index, _) => Some(Sought::Known(context.saved[index].clone().into())),
+        RunKind::Again(index) => {
+            let cause = test.ledger.failures.get(index)?.verdict.root_cause()?;
+            Some(Sought::Cause(cause.clone()))
+        }
+        RunKind::Beside(index) => Some(Sought::Cause(test.beside[index].cause.clone())),
+        _ => None,
     }
 }

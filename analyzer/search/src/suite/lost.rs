@@ -30,7 +30,7 @@ impl Loss {
         }
     }
 
-    /// Continues the same sentence with how to get a result, if that is known.
+    /// Returns how to get a result, if that is known. It follows the text of [`Loss::describe`].
     fn remedy(&self, has_nodes: bool) -> &'static str {
         match self {
             Loss::Refused(_) if has_nodes => "; avoid that in the test, or have its `System` go without this fault",
@@ -58,18 +58,22 @@ pub struct LostRuns {
 }
 
 impl LostRuns {
+    /// Counts a run with these `faults` that has no result.
     pub(super) fn add(&mut self, loss: Loss, faults: &BTreeSet<FaultKind>) {
-        let first = || Lost { runs: 0, first: loss.clone() };
+        let none_yet = || Lost { runs: 0, first: loss.clone() };
         for kind in faults {
-            self.by_fault.entry(*kind).or_insert_with(first).runs += 1;
+            let with_fault = self.by_fault.entry(*kind).or_insert_with(none_yet);
+            with_fault.runs += 1;
         }
         if loss == Loss::TookTooLong {
             self.too_long += 1;
         } else {
-            self.unusable.get_or_insert_with(first).runs += 1;
+            let unusable = self.unusable.get_or_insert_with(none_yet);
+            unusable.runs += 1;
         }
     }
 
+    /// Notes that a run with these `faults` has a result.
     pub(super) fn add_checked(&mut self, faults: BTreeSet<FaultKind>) {
         self.checked.extend(faults);
     }
@@ -92,7 +96,8 @@ impl LostRuns {
             let which = if *runs == 1 { "the only run".to_owned() } else { format!("all {runs} runs") };
             let text = format!("{asked}, because {which} with them {}{}", first.describe(), first.remedy(has_nodes));
             let may_be_chance = *first == Loss::TookTooLong && *runs < MIN_SLOW_RUNS;
-            account.add(if may_be_chance { Weight::Lesser } else { Weight::Unchecked(asked) }, text);
+            let weight = if may_be_chance { Weight::Lesser } else { Weight::Unchecked(asked) };
+            account.add(weight, text);
         }
     }
 

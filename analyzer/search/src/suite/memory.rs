@@ -3,10 +3,10 @@
 //! Each test binary has a file in the cache. It is only a guide: one that cannot be read or written is ignored.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::hash::Hash;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, io};
 
 use peerscope_explore::pauses::Tried;
 use peerscope_run::cache;
@@ -26,6 +26,18 @@ pub(crate) struct Remembered {
     pub(super) tried: Tried,
 }
 
+impl Remembered {
+    /// Adds what a `later` search has done with the same test.
+    fn add(&mut self, later: &Remembered) {
+        if later.runs > 0 {
+            *self = Remembered { runs: self.runs + later.runs, ..later.clone() };
+        } else {
+            // It has only shown that a run takes longer than this.
+            self.cost = self.cost.max(later.cost);
+        }
+    }
+}
+
 /// By name.
 type Tests = BTreeMap<String, Remembered>;
 
@@ -34,61 +46,75 @@ type Tests = BTreeMap<String, Remembered>;
 pub(crate) struct Memory(BTreeMap<usize, (PathBuf, Tests)>);
 
 impl Memory {
-    /// `rules` is whatever else decides which failures count.
+    /// Reads what is remembered of the binaries of these `tests`. `rules` is whatever else decides which failures count.
     pub fn load(target: &dyn Target, tests: &[TestId], rules: impl Hash) -> Memory {
-        let mut memory = Memory::default();
-        let Ok(directory) = cache::directory("searches") else { return memory };
+        let Ok(directory) = cache::directory("searches") else { return Memory::default() };
         remove_old(&directory);
+        let mut binaries = BTreeMap::new();
         for binary in tests.iter().filter_map(|test| test.binary) {
-            if !memory.0.contains_key(&binary)
-                && let Some(build) = target.build_key(binary)
-            {
-                let file = directory.join(cache::key((build, &rules)));
-                let tests = read(&file).unwrap_or_default();
-                memory.0.insert(binary, (file, tests));
+            if binaries.contains_key(&binary) {
+                continue;
             }
+            let Some(build) = target.build_key(binary) else { continue };
+            let file = directory.join(cache::key((build, &rules)));
+            let remembered = read(&file).unwrap_or_default();
+            binaries.insert(binary, (file, remembered));
         }
-        memory
+        Memory(binaries)
     }
 
+    /// Returns what earlier searches have done with `test`, if any has had it.
     pub(super) fn of(&self, test: &TestId) -> Option<&Remembered> {
-        self.0.get(&test.binary?)?.1.get(&test.to_string())
+        let (_file, tests) = self.0.get(&test.binary?)?;
+        tests.get(&test.to_string())
     }
 
-    /// Adds what one search has done. Another may have done so since this one began.
+    /// Adds what one search has done to the file of each binary.
     pub(super) fn add(&self, searched: &[(&TestId, Remembered)]) {
         for (binary, (file, _)) in &self.0 {
-            let Some(Ok(_lock)) = file.parent().map(cache::lock) else { continue };
+            // Another search may have changed the file since this one began, or may be doing so now.
+            let Some(directory) = file.parent() else { continue };
+            let Ok(_lock) = cache::lock(directory) else { continue };
             let mut tests = read(file).unwrap_or_default();
-            for (id, new) in searched.iter().filter(|(id, _)| id.binary == Some(*binary)) {
-                let old = tests.entry(id.to_string()).or_default();
-                if new.runs > 0 {
-                    *old = Remembered { runs: old.runs + new.runs, ..new.clone() };
-                } else {
-                    old.cost = old.cost.max(new.cost);
+            for (id, new) in searched {
+                if id.binary == Some(*binary) {
+                    tests.entry(id.to_string()).or_default().add(new);
                 }
             }
-            let text = serde_json::to_string(&tests).unwrap_or_default();
-            let temporary = file.with_extension("new");
-            let _ = fs::write(&temporary, format!("{}\n{text}", cache::key(&text)))
-                .and_then(|()| fs::rename(temporary, file));
+            let _ = write(file, &tests);
         }
     }
 }
 
-/// The first line is a checksum of the rest.
+/// Reads the file of a binary, unless it is damaged. Its first line is a checksum of the rest.
 fn read(file: &Path) -> Option<Tests> {
-    file.metadata().ok().filter(|it| it.is_file() && it.len() <= MAX_BYTES)?;
+    let metadata = file.metadata().ok()?;
+    if !metadata.is_file() || metadata.len() > MAX_BYTES {
+        return None;
+    }
     let text = fs::read_to_string(file).ok()?;
-    let (_, json) = text.split_once('\n').filter(|(sum, json)| *sum == cache::key(json))?;
+    let (checksum, json) = text.split_once('\n')?;
+    if checksum != cache::key(json) {
+        return None;
+    }
     serde_json::from_str(json).ok()
 }
 
-/// Every edit makes a new build, so most files are never used again.
+/// Replaces the file of a binary in one step. Its first line is a checksum of the rest.
+fn write(file: &Path, tests: &Tests) -> io::Result<()> {
+    let json = serde_json::to_string(tests).unwrap_or_default();
+    let checksum = cache::key(&json);
+    let temporary = file.with_extension("new");
+    fs::write(&temporary, format!("{checksum}\n{json}"))?;
+    fs::rename(temporary, file)
+}
+
+/// Removes the old files in `directory`. Every edit makes a new build, so most files are never used again.
 fn remove_old(directory: &Path) {
-    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-        let age = entry.metadata().and_then(|it| it.modified()).ok().and_then(|time| time.elapsed().ok());
-        if age > Some(MAX_AGE) {
+    let Ok(entries) = fs::read_dir(directory) else { return };
+    for entry in entries.flatten() {
+        let Ok(modified) = entry.metadata().and_then(|metadata| metadata.modified()) else { continue };
+        if modified.elapsed().is_ok_and(|age| age > MAX_AGE) {
             let _ = fs::remove_file(entry.path());
         }
     }

@@ -50,15 +50,29 @@ pub struct Options {
 }
 
 impl Options {
+    /// Whether each test gets at most a given number of runs.
+    pub(super) fn limits_runs(&self) -> bool {
+        self.most_runs != u64::MAX
+    }
+
+    /// Returns after how many runs a test that has only failed gets a second opinion.
+    pub(super) fn runs_before_opinion(&self) -> u64 {
+        tuning::RUNS_BEFORE_OPINION.min(self.most_runs)
+    }
+
     /// Returns the time for explaining failures. The fewer the tests, the more each failure gets.
     pub(super) fn effort(&self, tests: &[TestId]) -> Effort {
-        let mut total = self.time.mul_f64(tuning::EXPLAINING_SHARE).saturating_mul(self.workers as u32);
+        let usual_each = self.time.mul_f64(tuning::SHRINK_SHARE);
+        let usual_total = self.time.mul_f64(tuning::EXPLAINING_SHARE).saturating_mul(self.workers as u32);
+
+        // A few tests divide a larger share among them.
         let count = tests.iter().filter(|id| !id.is_doc_tests()).count().max(1) as u32;
-        let mut each = self.time.mul_f64(tuning::SHRINK_SHARE);
-        let for_few = self.time.mul_f64(tuning::FEW_TESTS_SHRINK_SHARE);
-        if for_few / count > each && !tests.iter().any(TestId::is_scenario) {
-            (each, total) = (for_few / count, total.max(self.time.mul_f64(tuning::FEW_TESTS_EXPLAINING_SHARE)));
+        let each_of_few = self.time.mul_f64(tuning::FEW_TESTS_SHRINK_SHARE) / count;
+        let has_scenarios = tests.iter().any(TestId::is_scenario);
+        if each_of_few <= usual_each || has_scenarios {
+            return Effort::new(usual_each, usual_total);
         }
-        Effort::new(each, total)
+        let total_of_few = self.time.mul_f64(tuning::FEW_TESTS_EXPLAINING_SHARE);
+        Effort::new(each_of_few, usual_total.max(total_of_few))
     }
 }

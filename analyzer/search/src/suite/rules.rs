@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_report::rules::Shortfall;
 
+use super::gaps::with_advice;
 use crate::report::{GapNote, Options, Report};
 
 #[derive(Default)]
@@ -18,26 +19,35 @@ pub(crate) struct RuleGaps {
 }
 
 impl RuleGaps {
-    /// `test` is any number that tells the tests apart.
+    /// Notes what each rule could check in the `report` of one run. `test` is any number that tells the tests apart.
     pub fn add(&mut self, test: usize, report: &Report, options: &Options) {
-        for name in options.thresholds.custom().iter().map(|rule| rule.name()) {
-            let mut shortfalls = BTreeSet::new();
-            for gap in report.gaps.iter().filter(|gap| gap.detector == name) {
-                let Some(shortfall) = Shortfall::of(gap) else { continue };
-                shortfalls.insert(shortfall);
-                let separator = if gap.advice.is_empty() { "" } else { "; " };
-                self.first.entry((name, shortfall)).or_insert_with(|| format!("{}{separator}{}", gap.why, gap.advice));
-            }
-            if shortfalls.iter().any(|it| it.matches_nothing()) {
-                continue;
-            }
-            self.used.insert(name);
-            *self.is_checked.entry((name, test)).or_default() |= !shortfalls.contains(&Shortfall::Total);
+        for rule in options.thresholds.custom() {
+            self.add_rule(rule.name(), test, report);
         }
     }
 
+    /// Notes what the rule with this `name` could check in the `report` of a run of `test`.
+    fn add_rule(&mut self, name: &'static str, test: usize, report: &Report) {
+        let mut shortfalls = BTreeSet::new();
+        for gap in report.gaps.iter().filter(|gap| gap.detector == name) {
+            let Some(shortfall) = Shortfall::of(gap) else { continue };
+            shortfalls.insert(shortfall);
+            self.first.entry((name, shortfall)).or_insert_with(|| with_advice(gap));
+        }
+        let has_no_events = shortfalls.iter().any(|shortfall| shortfall.matches_nothing());
+        if has_no_events {
+            return;
+        }
+        self.used.insert(name);
+        let has_checked_some = !shortfalls.contains(&Shortfall::Total);
+        let is_checked = self.is_checked.entry((name, test)).or_default();
+        *is_checked |= has_checked_some;
+    }
+
+    /// Whether `rule` has checked some event in each test that has events for it.
     fn is_checked(&self, rule: &'static str) -> bool {
-        self.is_checked.range((rule, 0)..=(rule, usize::MAX)).all(|(_, is_checked)| *is_checked)
+        let mut of_all_tests = self.is_checked.range((rule, 0)..=(rule, usize::MAX));
+        of_all_tests.all(|(_, is_checked)| *is_checked)
     }
 
     /// Whether `gap` says that a rule matches nothing, although it has had events in another trace.

@@ -27,67 +27,91 @@ pub(crate) struct Sighted {
     pub runs: u64,
     /// The runs without faults that the test failed with this root cause. It is 0 if only a replay has shown that.
     pub(crate) fails_test: Option<u64>,
-    /// The same for those that had the finding at all.
+    /// The runs without faults that had the finding at all. It is 0 if only a replay has shown that.
     pub(crate) is_reported: Option<u64>,
     /// Whether a scenario has had it with only such faults as the course's tester has.
     pub(crate) is_within_course: bool,
 }
 
 impl Sightings {
+    /// Counts a finished run, and each root cause that it has had.
     pub(super) fn add(&mut self, purpose: Purpose, done: &Done) {
-        let Verdict { failure, provocation, .. } = &done.verdict;
+        let Verdict { failure, provocation, beside, .. } = &done.verdict;
         let is_independent = matches!(purpose, Purpose::Sample | Purpose::RealTime);
-        let is_counted = is_independent && provocation.injected == 0;
+        let is_unfaulted = is_independent && provocation.injected == 0;
         // The outcome is that of the shrunk run.
         let has_failed = failure.is_some() && provocation.failed_at_first;
         self.runs += u64::from(is_independent);
-        if is_counted {
+        if is_unfaulted {
             self.unfaulted.add(has_failed);
         }
-        for cause in &done.verdict.beside {
-            self.causes.entry(cause.clone()).or_default().runs += u64::from(is_independent);
+        for cause in beside {
+            self.sighted(cause).runs += u64::from(is_independent);
         }
+
         let Some((cause, _)) = failure else { return };
-        let sighted = self.causes.entry(cause.clone()).or_default();
+        let sighted = self.sighted(cause);
         sighted.runs += u64::from(is_independent);
-        sighted.is_within_course |= provocation.story.as_ref().is_some_and(|it| it.beyond_course.is_empty());
-        sighted.is_within_course |= provocation.within_course.failed > 0;
-        if provocation.has_faults && !is_counted {
+        let is_story_within_course = provocation.story.as_ref().is_some_and(|story| story.beyond_course.is_empty());
+        if is_story_within_course || provocation.within_course.failed > 0 {
+            sighted.is_within_course = true;
+        }
+
+        // The rest is about what happens without faults. If only the shrunk run has none, it adds no run to a count.
+        if provocation.has_faults && !is_unfaulted {
             return;
         }
-        if is_counted && has_failed || !provocation.has_faults && causes::is_failure(done.outcome.end) {
-            *sighted.fails_test.get_or_insert(0) += u64::from(is_counted && has_failed);
+        if is_unfaulted && has_failed {
+            add_runs(&mut sighted.fails_test, 1);
+        } else if !provocation.has_faults && causes::is_failure(done.outcome.end) {
+            add_runs(&mut sighted.fails_test, 0);
         }
-        let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
-        let errors = findings.filter(|it| it.severity == Severity::Error && !provocation.has_faults);
-        let found = errors.map(|it| Cause::Found { detector: it.detector.into(), src: it.src().map(Into::into) });
-        for other in BTreeSet::from_iter(found.chain([cause.clone()])) {
-            let (is_assertion, is_root) = (other.is_assertion(), other == *cause);
-            let sighted = self.causes.entry(other).or_default();
-            *sighted.is_reported.get_or_insert(0) += u64::from(is_counted);
-            if is_assertion && !is_root {
-                *sighted.fails_test.get_or_insert(0) += u64::from(is_counted);
+        self.add_findings(cause, done, u64::from(is_unfaulted));
+    }
+
+    /// Adds this many `runs` without faults to the `root` cause of a failed run, and to its other errors.
+    fn add_findings(&mut self, root: &Cause, done: &Done, runs: u64) {
+        let mut found = BTreeSet::new();
+        if !done.verdict.provocation.has_faults {
+            found.extend(errors(done));
+        }
+        found.insert(root.clone());
+        for cause in &found {
+            let sighted = self.sighted(cause);
+            add_runs(&mut sighted.is_reported, runs);
+            // An assertion fails the test even if another finding is the root cause.
+            if cause.is_assertion() && cause != root {
+                add_runs(&mut sighted.fails_test, runs);
             }
         }
     }
 
+    fn sighted(&mut self, cause: &Cause) -> &mut Sighted {
+        self.causes.entry(cause.clone()).or_default()
+    }
+
     /// Adds the runs of another entry for the same test.
     pub(super) fn merge(&mut self, other: Sightings) {
-        let sum = |one: Option<u64>, other| one.into_iter().chain(other).reduce(u64::saturating_add);
         self.runs += other.runs;
         self.unfaulted.runs += other.unfaulted.runs;
         self.unfaulted.failed += other.unfaulted.failed;
         for (cause, more) in other.causes {
             let own = self.causes.entry(cause).or_default();
             own.runs += more.runs;
-            own.fails_test = sum(own.fails_test, more.fails_test);
-            own.is_reported = sum(own.is_reported, more.is_reported);
+            if let Some(runs) = more.fails_test {
+                add_runs(&mut own.fails_test, runs);
+            }
+            if let Some(runs) = more.is_reported {
+                add_runs(&mut own.is_reported, runs);
+            }
             own.is_within_course |= more.is_within_course;
         }
     }
 
+    /// Returns the counts for the failure of `verdict`. They are empty if no run has had it.
     pub fn of(&self, verdict: &Verdict) -> Sighted {
-        verdict.failure.as_ref().and_then(|(cause, _)| self.causes.get(cause)).copied().unwrap_or_default()
+        let Some((cause, _)) = &verdict.failure else { return Sighted::default() };
+        self.causes.get(cause).copied().unwrap_or_default()
     }
 
     /// Returns how many independent runs it takes on average to see the failure of `verdict`.
@@ -95,9 +119,24 @@ impl Sightings {
         self.runs.max(1) as f64 / self.of(verdict).runs.max(1) as f64
     }
 
+    /// Returns what a comparison can reuse about the failure of `verdict`: its cause, or that every run has had it.
     pub(crate) fn examination(&self, verdict: &Verdict) -> Examination {
         let Verdict { deciding, provocation, .. } = verdict;
-        let is_certain = self.of(verdict).runs == self.runs && deciding.is_none() && provocation.story.is_none();
-        Examination::new(deciding.clone(), if is_certain { self.runs } else { 0 })
+        let is_in_every_run = self.of(verdict).runs == self.runs;
+        let needs_no_choice = deciding.is_none() && provocation.story.is_none();
+        let certain_runs = if is_in_every_run && needs_no_choice { self.runs } else { 0 };
+        Examination::new(deciding.clone(), certain_runs)
     }
+}
+
+/// Adds `runs` to a `count`. Even with 0 runs, the count then says that its case has been seen.
+fn add_runs(count: &mut Option<u64>, runs: u64) {
+    *count = Some(count.unwrap_or(0).saturating_add(runs));
+}
+
+/// Returns the errors that the detectors have found in a run, as causes.
+fn errors(done: &Done) -> impl Iterator<Item = Cause> {
+    let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+    let errors = findings.filter(|finding| finding.severity == Severity::Error);
+    errors.map(|error| Cause::Found { detector: error.detector.into(), src: error.src().map(Into::into) })
 }

@@ -1,4 +1,12 @@
 //! What the search of a suite knows about one test.
+//!
+//! The submodules change that knowledge after each run, and need nothing but the one test.
+
+pub(super) mod agenda;
+pub(super) mod beside;
+pub(super) mod failures;
+pub(super) mod observations;
+pub(super) mod suspects;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -12,15 +20,15 @@ use peerscope_explore::tuning::suite as tuning;
 use peerscope_run::target::TestId;
 
 use super::focus::Relation;
+use super::kind::RunKind;
 use super::lost::LostRuns;
 use super::sightings::Sightings;
-use super::step::Step;
 use crate::campaign::Done;
 use crate::causes::Cause;
 use crate::detect::registry;
-use crate::judge::excuse;
-use crate::judge::history::{History, Purpose, Shown, Suspect};
-use crate::judge::inquiry::Situation;
+use crate::judge::excuse::{self, Ruling, ruling};
+use crate::judge::history::{History, Opinion, Purpose, Shown, Suspect};
+use crate::judge::inquiry::{self, Situation};
 use crate::judge::run::shown_by;
 use crate::judge::test::{Blame, TestResult, TestVerdict, verdict};
 use crate::ledger::Ledger;
@@ -39,7 +47,7 @@ pub(super) enum Role {
     Batch,
     /// The quick tests of a binary, in real time.
     Plain,
-    /// The same for all its tests, which can be slow to simulate.
+    /// All tests of a binary in real time, also those that are slow to simulate.
     Whole,
     /// A test with the race detector, if its other runs lack that.
     Race,
@@ -51,14 +59,21 @@ impl Role {
     }
 }
 
+/// The seed and the injections that make up a run.
+#[derive(Clone)]
+pub(super) struct Recipe {
+    pub(super) seed: u64,
+    pub(super) injections: Vec<Injection>,
+}
+
 /// A root cause that a run has had beside the one that it was examined for, with what repeats that run.
 pub(super) struct Beside {
     pub(super) cause: Cause,
-    pub(super) seed: u64,
+    pub(super) recipe: Recipe,
     pub(super) date: Option<Date>,
-    pub(super) plan: Vec<Injection>,
 }
 
+/// An entry of a search. It is one test, or stands for several, as its role says.
 pub struct Searched {
     pub id: TestId,
     pub(super) history: History,
@@ -66,7 +81,7 @@ pub struct Searched {
     /// Which second opinions suit it.
     pub(super) situation: Situation,
     /// The seed and the plan with which it has just failed in a batch.
-    pub(super) suspected: Option<(u64, Vec<Injection>)>,
+    pub(super) suspected: Option<Recipe>,
     /// Whether such a failure has not happened alone.
     pub(super) needs_own_process: bool,
     /// Its failed runs that a control run may excuse.
@@ -78,8 +93,8 @@ pub struct Searched {
     pub(crate) cut_off: u64,
     /// The longest of its runs that were cut off.
     pub stopped: Option<Done>,
-    /// The seed and the plan of its [`Step::Overlong`]. It gets only one.
-    pub(super) overlong: Option<(u64, Vec<Injection>)>,
+    /// The seed and the plan of its [`RunKind::Overlong`]. It gets only one.
+    pub(super) overlong: Option<Recipe>,
     pub ledger: Ledger,
     pub(super) beside: Vec<Beside>,
     /// The virtual time of its first run.
@@ -100,6 +115,7 @@ pub struct Searched {
     pub(super) race_entry: Option<usize>,
     /// How many of its failures came before its first passing run.
     pub(super) early_failures: usize,
+    /// Whether a run that lists its subtests has been planned.
     pub(super) has_listed: bool,
     /// Of a group: whether some of its tests call `t.Parallel`.
     pub(super) has_parallel_tests: bool,
@@ -109,7 +125,7 @@ pub struct Searched {
     /// Of a scenario: the last part of the lab that any of its runs has used.
     pub(super) used_part: Option<Part>,
     /// The runs that come before the usual ones.
-    pub(super) steps: VecDeque<Step>,
+    pub(super) planned: VecDeque<RunKind>,
     /// The number of usual runs that have begun.
     pub(super) position: u64,
     pub(super) provoker: Arc<Provoker>,
@@ -117,7 +133,7 @@ pub struct Searched {
 }
 
 impl Searched {
-    pub(super) fn new(id: TestId, steps: VecDeque<Step>, provoker: Arc<Provoker>) -> Searched {
+    pub(super) fn new(id: TestId, planned: VecDeque<RunKind>, provoker: Arc<Provoker>) -> Searched {
         Searched {
             id,
             history: History::default(),
@@ -138,7 +154,6 @@ impl Searched {
             real_time: None,
             obstacle: None,
             relation: Relation::RunsFunction,
-
             has_choices: true,
             is_replaced: false,
             role: Role::Test,
@@ -149,7 +164,7 @@ impl Searched {
             is_surveyed: false,
             has_passed_assertions: false,
             used_part: None,
-            steps,
+            planned,
             position: 0,
             provoker,
             novelty: Novelty::default(),
@@ -171,24 +186,23 @@ impl Searched {
             .count(|purpose, shown| matches!(purpose, Purpose::Sample | Purpose::RealTime) && shown != Shown::Nothing)
     }
 
+    /// Returns the number of batches and surveys in which it has passed.
     pub(crate) fn batched(&self) -> u64 {
         self.history.count(|purpose, shown| purpose == Purpose::Batch && shown == Shown::Pass)
     }
 
     /// Returns the number of its plain runs in real time, and how many of them have failed.
     pub(crate) fn plain_runs(&self) -> (u64, u64) {
-        let plain = [Purpose::Plain, Purpose::Opinion(self.situation.plain_opinion())];
-        let all = self.history.count(|purpose, shown| plain.contains(&purpose) && shown != Shown::Nothing);
-        (all, excuse::apply(&self.history).count(|purpose, shown| plain.contains(&purpose) && shown.is_failure()))
+        let purposes = [Purpose::Plain, Purpose::Opinion(self.situation.plain_opinion())];
+        let all = self.history.count(|purpose, shown| purposes.contains(&purpose) && shown != Shown::Nothing);
+        let after_excuses = excuse::apply(&self.history);
+        let failed = after_excuses.count(|purpose, shown| purposes.contains(&purpose) && shown.is_failure());
+        (all, failed)
     }
 
     /// Whether it has a failure, but none with a replay yet.
     pub(super) fn fails_only_in_plain_runs(&self) -> bool {
         !self.ledger.failures.is_empty() && self.ledger.failures.iter().all(|done| done.run.is_plain)
-    }
-
-    pub(super) fn with(self, relation: Relation) -> Searched {
-        Searched { relation, ..self }
     }
 
     pub(crate) fn is_lab(&self) -> bool {
@@ -212,7 +226,19 @@ impl Searched {
     /// Returns the line of a stub, if all its runs have failed by reaching one. A search then leaves it out.
     pub(crate) fn stub(&self) -> Option<String> {
         let line = self.provoker.stub()?;
-        (self.has_only_failed() && self.batched() == 0).then_some(line)
+        let has_never_passed = self.has_only_failed() && self.batched() == 0;
+        has_never_passed.then_some(line)
+    }
+
+    /// Returns the obstacle of a test that was refused, and does not run in real time either.
+    pub(super) fn lacks_simulation(&self) -> Option<String> {
+        let cause = self.real_time.as_ref()?;
+        Some(format!("it runs only in a simulation, but {cause}; avoid that in the test"))
+    }
+
+    /// Whether its result is a failure, and not only because it reaches a stub.
+    pub(super) fn has_counting_failure(&self) -> bool {
+        self.result().is_failure() && self.stub().is_none()
     }
 
     pub(super) fn has_only_failed(&self) -> bool {
@@ -221,61 +247,117 @@ impl Searched {
 
     /// Whether a report lists it. A subtest that has not run by itself is covered by its parent, if that is listed.
     pub(crate) fn is_listed(&self, all: &[Searched]) -> bool {
-        let parent = self.id.parent();
-        let is_covered = || all.iter().any(|it| Some(&it.id) == parent.as_ref() && !it.is_replaced && it.runs() > 0);
         let verdict = self.verdict();
         let has_own_failure = !self.ledger.failures.is_empty() && verdict.result <= TestResult::Undecided;
         if has_own_failure || verdict.question.is_some() {
             return true;
         }
-        !self.is_replaced && (self.runs() > 0 || !is_covered())
+        if self.is_replaced {
+            return false;
+        }
+        self.runs() > 0 || !self.is_covered_by_parent(all)
     }
 
+    /// Whether its parent is among `all` entries, has run, and stands for itself in the report.
+    fn is_covered_by_parent(&self, all: &[Searched]) -> bool {
+        let Some(parent) = self.id.parent() else { return false };
+        all.iter().any(|entry| entry.id == parent && !entry.is_replaced && entry.runs() > 0)
+    }
+
+    /// Whether it needs no more runs, in a search that gives each test `most_runs`.
     pub(super) fn is_settled(&self, most_runs: u64) -> bool {
-        // The next scenario can still reach another bug, and so can a run that goes on after it has broken a rule.
-        let may_have_other_bug = self.id.is_scenario() || self.has_passed_assertions && self.breaks_own_rule();
-        let always_fails = self.has_only_failed() && !may_have_other_bug && self.runs() >= tuning::RUNS_OF_FAILING_TEST;
+        if self.is_replaced || self.obstacle.is_some() {
+            return true;
+        }
+        let verdict = self.verdict();
+        let fails_only_alone = verdict.blame == Some(Blame::Isolation);
+        if verdict.result == TestResult::Skipped || fails_only_alone {
+            return true;
+        }
+        if !self.planned.is_empty() {
+            return false;
+        }
+        let has_enough_runs = self.runs() >= most_runs;
         // Lost runs do not count towards the limit, so it alone would not end a search that loses all of them.
-        let has_enough = self.runs() >= most_runs || self.lost.count() >= most_runs.max(tuning::FEW_RUNS);
-        self.is_replaced
-            || self.result() == TestResult::Skipped
-            || self.verdict().blame == Some(Blame::Isolation)
-            || self.obstacle.is_some()
-            || self.steps.is_empty() && (!self.has_choices || always_fails || has_enough)
+        let has_lost_too_many = self.lost.count() >= most_runs.max(tuning::FEW_RUNS);
+        !self.has_choices || has_enough_runs || has_lost_too_many || self.would_only_fail_again()
     }
 
+    /// Whether it has failed in each of many runs, so that further ones would show nothing new.
+    fn would_only_fail_again(&self) -> bool {
+        // The next scenario can still reach another bug, and so can a run that goes on after it has broken a rule.
+        let goes_on_after_failure = self.has_passed_assertions && self.breaks_own_rule();
+        if self.id.is_scenario() || goes_on_after_failure {
+            return false;
+        }
+        self.has_only_failed() && self.runs() >= tuning::RUNS_OF_FAILING_TEST
+    }
+
+    /// Whether one of its failures is a finding of the project's own rules, and not of our detectors.
     fn breaks_own_rule(&self) -> bool {
-        let mut detectors = self.ledger.failures.iter().filter_map(|done| done.verdict.root_cause()?.finding().0);
-        detectors.any(|name| registry::find(name).is_none())
+        self.ledger.failures.iter().any(|done| {
+            let Some(cause) = done.verdict.root_cause() else { return false };
+            let (detector, _line) = cause.finding();
+            detector.is_some_and(|name| registry::find(name).is_none())
+        })
     }
 
     /// Whether it has a failure that no second opinion will take back, and that further runs are unlikely to explain.
     pub(super) fn has_certain_failure(&self) -> bool {
-        let is_explained = self.real_time.is_some()
-            || self.is_scenario()
-            || self.ledger.failures.iter().any(|it| it.verdict.deciding.is_some());
-        self.steps.is_empty()
-            && !self.awaits_control()
-            && match self.result() {
-                _ if self.stub().is_some() => false,
-                TestResult::Flaky => is_explained || self.runs() >= tuning::RUNS_TO_EXPLAIN,
-                TestResult::Fails if self.real_time.is_some() => self.runs() >= tuning::RUNS_BEFORE_OPINION,
-                TestResult::Fails => self.next_opinion().is_none(),
-                _ => false,
+        if !self.planned.is_empty() || self.awaits_control() || self.stub().is_some() {
+            return false;
+        }
+        let is_in_real_time = self.real_time.is_some();
+        match self.result() {
+            TestResult::Flaky => {
+                let has_cause = self.ledger.failures.iter().any(|done| done.verdict.deciding.is_some());
+                let is_explained = has_cause || is_in_real_time || self.is_scenario();
+                is_explained || self.runs() >= tuning::RUNS_TO_EXPLAIN
             }
+            TestResult::Fails if is_in_real_time => self.runs() >= tuning::RUNS_BEFORE_OPINION,
+            TestResult::Fails => self.next_opinion().is_none(),
+            _ => false,
+        }
+    }
+
+    /// Returns the next run that can show whether a test which has only failed owes that to the way in which we run it.
+    pub(super) fn next_opinion(&self) -> Option<Opinion> {
+        if self.real_time.is_some() || self.awaits_control() {
+            return None;
+        }
+        inquiry::pending(&self.history, self.situation).first().copied()
+    }
+
+    /// Whether it has a failure that a further run may still excuse.
+    pub(super) fn awaits_control(&self) -> bool {
+        let is_excused = |suspect| matches!(ruling(&self.history, suspect), Ruling::Excused(_));
+        self.held.iter().any(|(suspect, _)| !is_excused(*suspect))
+    }
+
+    /// Whether its runs in real time use the user's `TMPDIR`, because ours may break it.
+    pub(super) fn keeps_tmpdir(&self) -> bool {
+        matches!(ruling(&self.history, Suspect::Tmpdir), Ruling::NeedsControl | Ruling::Excused(_))
     }
 
     pub fn is_subtest(&self) -> bool {
         self.id.name.as_ref().is_some_and(|name| name.contains('/'))
     }
+
+    /// Whether it is a top-level test whose subtests have not been listed yet.
+    pub(super) fn can_list_subtests(&self) -> bool {
+        self.id.name.is_some() && !self.is_subtest() && !self.has_listed
+    }
 }
 
+/// Returns what a finished run shows about its test, for the history.
 pub(super) fn shown_in(done: &Done) -> Shown {
-    let tests = &done.outcome.tests;
-    match &done.verdict.failure {
-        Some((cause, _)) => shown_by(cause, &done.outcome),
-        None if done.verdict.provocation.excused.is_some() => Shown::Excused,
-        None if !tests.is_empty() && tests.iter().all(|test| test.verdict == Verdict::Skipped) => Shown::Skip,
-        None => Shown::Pass,
+    if let Some((cause, _)) = &done.verdict.failure {
+        return shown_by(cause, &done.outcome);
     }
+    if done.verdict.provocation.excused.is_some() {
+        return Shown::Excused;
+    }
+    let tests = &done.outcome.tests;
+    let are_all_skipped = !tests.is_empty() && tests.iter().all(|test| test.verdict == Verdict::Skipped);
+    if are_all_skipped { Shown::Skip } else { Shown::Pass }
 }

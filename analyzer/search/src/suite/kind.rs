@@ -4,13 +4,14 @@ use crate::judge::history::{Opinion, Purpose};
 
 /// What a run of a test is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub(super) enum RunKind {
     /// Shows what the test does without injections.
     First,
     /// Tries the saved failure with this index.
     Saved(usize),
     /// A directed run at that failure, with its number.
     Near(usize, u32),
+    /// Looks for a failure with the next plan of the search.
     Search,
     /// Repeats the failure with this index, which can be examined now that the test has passed.
     Again(usize),
@@ -18,7 +19,7 @@ pub enum Step {
     Beside(usize),
     /// Runs several tests in one process.
     Together,
-    /// The same with injections, to screen short tests.
+    /// Screens several short tests in one process, with injections.
     Batch,
     /// Gives several tests their first run in one process.
     Survey,
@@ -36,9 +37,14 @@ pub enum Step {
     Plain,
 }
 
-impl Step {
+impl RunKind {
     pub(super) fn is_in_real_time(self) -> bool {
-        self == Step::Repeat || matches!(self, Step::Opinion(opinion) if opinion.is_in_real_time())
+        self == RunKind::Repeat || matches!(self, RunKind::Opinion(opinion) if opinion.is_in_real_time())
+    }
+
+    /// Whether its run is one of those in which several tests of a binary can share a process.
+    pub(super) fn is_shared(self) -> bool {
+        matches!(self, RunKind::Together | RunKind::Batch | RunKind::Survey | RunKind::Plain)
     }
 
     /// Whether its run is meant to add to what the search knows about one test.
@@ -46,15 +52,16 @@ impl Step {
         matches!(self.purpose(), Purpose::Sample | Purpose::RealTime | Purpose::Saved)
     }
 
+    /// Returns what its run counts as in the history of a test.
     pub(super) fn purpose(self) -> Purpose {
         match self {
-            Step::First | Step::Search | Step::Suspected | Step::Overlong => Purpose::Sample,
-            Step::Batch | Step::Survey => Purpose::Batch,
-            Step::Repeat => Purpose::RealTime,
-            Step::Plain => Purpose::Plain,
-            Step::Saved(_) | Step::Near(..) => Purpose::Saved,
-            Step::Again(_) | Step::Beside(_) | Step::Together | Step::List => Purpose::Experiment,
-            Step::Opinion(opinion) => Purpose::Opinion(opinion),
+            RunKind::First | RunKind::Search | RunKind::Suspected | RunKind::Overlong => Purpose::Sample,
+            RunKind::Batch | RunKind::Survey => Purpose::Batch,
+            RunKind::Repeat => Purpose::RealTime,
+            RunKind::Plain => Purpose::Plain,
+            RunKind::Saved(_) | RunKind::Near(..) => Purpose::Saved,
+            RunKind::Again(_) | RunKind::Beside(_) | RunKind::Together | RunKind::List => Purpose::Experiment,
+            RunKind::Opinion(opinion) => Purpose::Opinion(opinion),
         }
     }
 }

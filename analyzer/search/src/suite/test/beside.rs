@@ -2,39 +2,40 @@
 //!
 //! A run is shrunk, explained and saved for one root cause. If it has another one that is new, it is repeated for that.
 
-use super::step::Step;
-use super::test::{Beside, Searched};
+use super::{Beside, Recipe, Searched};
 use crate::campaign::Done;
 use crate::causes::Cause;
+use crate::suite::kind::RunKind;
 
-impl Searched {
-    pub(super) fn follow_other_bugs(&mut self, done: &Done) {
-        for cause in &done.verdict.beside {
-            if self.has_failure(cause) || self.beside.iter().any(|it| it.cause == *cause) {
-                continue;
-            }
-            // Other runs cannot be repeated alone. The next one that has this cause is examined for it.
-            let is_repeatable = done.run.seed.is_some() && done.others.is_empty();
-            if is_repeatable {
-                self.steps.push_front(Step::Beside(self.beside.len()));
-            }
-            let plan = done.origin.clone();
-            self.beside.push(Beside { cause: cause.clone(), seed: done.origin_seed, date: done.run.date, plan });
+/// Notes each new root cause that a failed run of `test` has beside its main one, and plans to repeat the run for it.
+pub(super) fn follow_other_bugs(test: &mut Searched, done: &Done) {
+    for cause in &done.verdict.beside {
+        let is_known = has_failure(test, cause) || test.beside.iter().any(|other| other.cause == *cause);
+        if is_known {
+            continue;
         }
-    }
-
-    fn has_failure(&self, cause: &Cause) -> bool {
-        self.ledger.failures.iter().any(|done| done.verdict.root_cause() == Some(cause))
+        // Other runs cannot be repeated alone. The next one that has this cause is examined for it.
+        let is_repeatable = done.run.seed.is_some() && done.others.is_empty();
+        if is_repeatable {
+            test.planned.push_front(RunKind::Beside(test.beside.len()));
+        }
+        let recipe = Recipe { seed: done.origin_seed, injections: done.origin.clone() };
+        test.beside.push(Beside { cause: cause.clone(), recipe, date: done.run.date });
     }
 }
 
+fn has_failure(test: &Searched, cause: &Cause) -> bool {
+    test.ledger.failures.iter().any(|done| done.verdict.root_cause() == Some(cause))
+}
+
 /// Names the root causes that have not got a run of their own.
-pub(super) fn gaps(tests: &[Searched]) -> Vec<String> {
+pub(in crate::suite) fn gaps(tests: &[Searched]) -> Vec<String> {
     let mut gaps = Vec::new();
     for test in tests {
         for Beside { cause, .. } in &test.beside {
             // A test can have a second entry, with the race detector.
-            if !tests.iter().any(|other| other.id == test.id && other.has_failure(cause)) {
+            let has_own_run = tests.iter().any(|entry| entry.id == test.id && has_failure(entry, cause));
+            if !has_own_run {
                 gaps.push(format!(
                     "the failure `{cause}` of {}, because it has only happened beside another one; search that test for longer",
                     test.id
@@ -59,7 +60,8 @@ mod tests {
         let cause = Cause::Found { detector: "agreement".into(), src: Some("a.go:3".into()) };
         let mut state = suite.state();
         assert!(gaps(&state.tests).is_empty());
-        state.tests[0].beside.push(Beside { cause, seed: 1, date: None, plan: Vec::new() });
+        let recipe = Recipe { seed: 1, injections: Vec::new() };
+        state.tests[0].beside.push(Beside { cause, recipe, date: None });
         assert!(gaps(&state.tests)[0].starts_with("the failure `agreement at a.go:3` of TestA"));
     }
 }

@@ -1,0 +1,103 @@
+//! Records the runs that were cut off without a failure: for taking too long, at the end of the search, or by a signal.
+
+use std::fs;
+
+use peerscope_explore::plan::Injection;
+use peerscope_explore::scenario::kinds;
+use peerscope_explore::shares::Ending;
+use peerscope_explore::tuning::suite as tuning;
+
+use crate::campaign::Done;
+use crate::judge::history::Shown;
+use crate::report::verdicts::Verdict;
+use crate::suite::context::Context;
+use crate::suite::kind::RunKind;
+use crate::suite::lost::Loss;
+use crate::suite::state::State;
+use crate::suite::test::{Recipe, Role, Searched, agenda};
+
+/// Adds a run of the entry at `index` that was cut off to the history, and plans what follows from it.
+pub(super) fn set_aside(context: &Context<'_>, state: &mut State, index: usize, kind: RunKind, done: &Done) -> Ending {
+    let is_search_over = context.clock.is_over();
+    // The tests of this binary do not all fit in the time of a plain run.
+    if state.tests[index].role == Role::Whole {
+        state.shares.tests[index].is_settled = true;
+    }
+    let owner = owner(state, index, kind, done);
+    let test = &mut state.tests[owner];
+    test.history.add(kind.purpose(), Shown::Nothing);
+    test.history.may_hang |= may_hang(done);
+    if kind.is_shared() || matches!(kind, RunKind::List | RunKind::Opinion(_)) {
+        return Ending::Other;
+    }
+
+    if kind == RunKind::First {
+        test.planned.push_front(RunKind::First);
+    } else if kind == RunKind::Search && context.options.has_plain_runs {
+        suspect_hang(test, done);
+    }
+    // The end of the search stops whatever is running, so that run was not too long.
+    if is_search_over {
+        return Ending::SetAside;
+    }
+    // A first run is not lost, because it is tried again.
+    if kind != RunKind::First {
+        test.lost.add(Loss::TookTooLong, &kinds::in_plan(&done.origin));
+    }
+    if !done.outcome.subtests.is_empty() && test.can_list_subtests() {
+        agenda::list_subtests(test);
+        return Ending::Other;
+    }
+    Ending::SetAside
+}
+
+/// Keeps the longest run of each test that was cut off. Returns `done` unless it is that one.
+pub(super) fn keep_longest(state: &mut State, index: usize, kind: RunKind, mut done: Done) -> Option<Done> {
+    let owner = owner(state, index, kind, &done);
+    let test = &mut state.tests[owner];
+    done.outcome.traces.clear();
+    test.cut_off += 1;
+    if test.stopped.as_ref().is_some_and(|other| other.took >= done.took) {
+        return Some(done);
+    }
+    if let Some(shorter) = test.stopped.replace(done) {
+        let _ = fs::remove_dir_all(shorter.folder);
+    }
+    None
+}
+
+/// Whether a run was well on its way to the limit at which it would have failed as a hang.
+fn may_hang(done: &Done) -> bool {
+    done.run.time_limit.is_some_and(|limit| done.took >= limit.mul_f64(tuning::SHARE_OF_POSSIBLE_HANG))
+}
+
+/// Returns the index of the test that was running when a run of the entry at `index` was cut off, or else `index`.
+fn owner(state: &State, index: usize, kind: RunKind, done: &Done) -> usize {
+    if !kind.is_shared() {
+        return index;
+    }
+    let Some(name) = running_test(done) else { return index };
+    state.position(done.run.binary, name).unwrap_or(index)
+}
+
+/// Returns the name of the test that was running. If that is unknown, the first one stands for a run that may hang.
+fn running_test(done: &Done) -> Option<&str> {
+    if let Some(unfinished) = done.outcome.tests.iter().find(|test| test.verdict == Verdict::Unknown) {
+        return Some(&unfinished.name);
+    }
+    let has_one_test = done.others.is_empty();
+    if has_one_test || may_hang(done) { done.test.as_deref() } else { None }
+}
+
+/// Plans to repeat a run that was set aside with a long limit, to see whether it hangs. A test gets one such run.
+fn suspect_hang(test: &mut Searched, done: &Done) {
+    // A delay can make a run slow, and so can a lab's faults.
+    let has_delay = done.origin.iter().any(Injection::takes_time);
+    if has_delay || !test.situation.profile.has_short_tests {
+        return;
+    }
+    if test.overlong.is_none() && test.runs() > 0 {
+        test.overlong = done.run.seed.map(|seed| Recipe { seed, injections: done.origin.clone() });
+        test.planned.push_back(RunKind::Overlong);
+    }
+}

@@ -1,0 +1,148 @@
+//! Gives many tests their first run in one process, if a process for each would take too much of the time.
+//!
+//! That helps with thousands of trivial tests, and with work that each process does once. A test that does not pass
+//! there, or that makes choices, still gets runs of its own.
+
+use std::time::Duration;
+
+use peerscope_explore::choices;
+use peerscope_explore::tuning::suite as tuning;
+use peerscope_run::target::Meeting;
+
+use super::blame;
+use crate::campaign::{Done, Job, Plan};
+use crate::causes;
+use crate::judge::history::{Purpose, Shown};
+use crate::report::verdicts::Verdict;
+use crate::suite::context::Context;
+use crate::suite::kind::RunKind;
+use crate::suite::state::State;
+use crate::suite::test::observations::is_sequential;
+use crate::suite::test::{Role, Searched};
+use crate::suite::{jobs, needs, neighbors};
+
+/// Returns a survey in place of the first run of the test at `index`, if that is worth it. `number` is that of the run.
+pub(in crate::suite) fn job(context: &Context<'_>, state: &mut State, index: usize, number: usize) -> Option<Job> {
+    if !is_allowed(context, state, index) {
+        return None;
+    }
+    let binary = state.tests[index].id.binary;
+    let start = time_of_start(state, binary)?;
+    let waiting = state.entries_of(binary).filter(|test| is_waiting(test)).count();
+    if waiting < tuning::SURVEY_TESTS {
+        return None;
+    }
+    let time_of_all_starts = start * waiting as u32;
+    if time_of_all_starts < context.part_of_time(tuning::SURVEY_SHARE) {
+        return None;
+    }
+
+    let mut names = take_waiting_tests(state, binary);
+    let surveys = state.surveys.entry(binary).or_default();
+    surveys.is_running = true;
+    // It counts as lost until it has got through most of its tests.
+    surveys.lost += 1;
+
+    let limit = start * tuning::LOW_OUTLIER_FACTOR + tuning::SURVEY_TIME_PER_TEST * names.len() as u32;
+    let job = jobs::job(context, &mut state.tests[index], RunKind::Survey, limit, number);
+    let seed = context.options.seed;
+    let plan = Plan::new(context.screening_provoker(), seed, choices::all(seed));
+    Some(Job { test: names.pop(), others: names, plan: Some(plan), ..job })
+}
+
+/// Whether a survey may take the place of the next run of the test at `index`.
+fn is_allowed(context: &Context<'_>, state: &State, index: usize) -> bool {
+    // A survey would undo the order of first runs in a Rust lab.
+    if state.shares.tests[index].rank > 0 {
+        return false;
+    }
+    if context.options.limits_runs() || context.target.meeting() == Meeting::Never {
+        return false;
+    }
+    let test = &state.tests[index];
+    let Some(surveys) = state.surveys.get(&test.id.binary) else { return false };
+    !surveys.is_running && surveys.lost < tuning::LOST_SURVEYS && is_waiting(test)
+}
+
+/// Returns at most how long it takes to start a process of `binary`. That is unknown until one of its tests has run.
+fn time_of_start(state: &State, binary: Option<usize>) -> Option<Duration> {
+    let surveys = state.surveys.get(&binary)?;
+    let in_this_search = surveys.start?;
+    let in_earlier_searches = surveys.earlier_start.unwrap_or(Duration::MAX);
+    Some(in_this_search.min(in_earlier_searches))
+}
+
+/// Whether `test` has had no run yet, and could get its first one in a survey.
+fn is_waiting(test: &Searched) -> bool {
+    let is_top_level_test = test.role == Role::Test && !test.is_subtest() && !test.id.is_scenario();
+    is_top_level_test && test.real_time.is_none() && !test.is_surveyed && test.runs() == 0
+}
+
+/// Marks as many waiting tests of `binary` as surveyed as one survey can have, and returns their names.
+fn take_waiting_tests(state: &mut State, binary: Option<usize>) -> Vec<String> {
+    let waiting = state.tests.iter_mut().filter(|test| test.id.binary == binary && is_waiting(test));
+    let mut names = Vec::new();
+    for test in waiting.take(tuning::TESTS_IN_ORDER) {
+        test.is_surveyed = true;
+        names.extend(test.id.name.clone());
+    }
+    names
+}
+
+/// Counts a run for each test that has passed in a survey. One that has failed there gets a process of its own.
+pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, done: &Done) {
+    let surveys = state.surveys.entry(done.run.binary).or_default();
+    let has_got_through_most = 2 * done.outcome.tests.len() > done.others.len();
+    if has_got_through_most {
+        surveys.lost -= 1;
+    }
+    let start = surveys.start.unwrap_or_default();
+    // A failure that belongs to no test may be any test's.
+    if blame::note_failure_outside_tests(context, state, done) {
+        return;
+    }
+
+    let failed = blame::failed_tests(context, done);
+    let with_nodes = Vec::from_iter(done.outcome.traces.iter().flat_map(crate::nodes::tests));
+    for result in &done.outcome.tests {
+        // Only a first run alone lets a test get scenarios.
+        if with_nodes.contains(&result.name) {
+            continue;
+        }
+        let Some(index) = state.position(done.run.binary, &result.name) else { continue };
+        let test = &mut state.tests[index];
+        if failed.contains(&&result.name) {
+            test.history.add(Purpose::Batch, Shown::Unjudged);
+            test.needs_own_process = true;
+        } else if result.verdict == Verdict::Passed {
+            test.history.add(Purpose::Batch, Shown::Pass);
+            // A test without choices would only do the same in a run alone.
+            if is_sequential(&done.outcome, &result.name) && test.planned == [RunKind::First] {
+                test.has_choices = false;
+                test.planned.clear();
+            }
+            state.shares.tests[index].guess(start);
+            needs::update(context, state, index);
+        }
+    }
+}
+
+/// Counts the failure of a survey that has written files. Those may keep a run alone from showing it again.
+///
+/// Returns the run unless its files are to be kept.
+pub(in crate::suite) fn count_failure_with_files(
+    context: &Context<'_>,
+    state: &mut State,
+    mut done: Done,
+    neighbors: Vec<usize>,
+) -> Option<Done> {
+    // The provoker of a survey only screens, and has not judged the run.
+    done.verdict.failure = causes::of_outcome(&done.outcome, context.checks());
+    if !done.verdict.has_failed() {
+        return Some(done);
+    }
+    let Some(victim) = blame::victim(context, state, &mut done) else { return Some(done) };
+    state.shares.tests[victim].is_exclusive = true;
+    done.outcome.traces.clear();
+    neighbors::count_first_run(context, state, victim, done, neighbors)
+}

@@ -1,0 +1,73 @@
+//! Chooses the entry that runs next, and plans its run.
+
+use std::time::Duration;
+
+use peerscope_explore::shares::{Ending, Grant, Turn};
+use peerscope_explore::tuning::suite as tuning;
+
+use super::clock::Clock;
+use super::context::Context;
+use super::kind::RunKind;
+use super::shared::{batch, plain, survey, together};
+use super::state::State;
+use super::test::agenda;
+use super::{jobs, scenarios};
+use crate::campaign::Job;
+
+/// Returns which entry may run `now`, if any may. After the end of the search, only a failure can still get a run.
+pub(super) fn grant(clock: &Clock<'_>, state: &mut State, now: Duration) -> Option<Grant> {
+    if now < clock.end()
+        && let Some(grant) = state.shares.next(clock.end() - now)
+    {
+        return Some(grant);
+    }
+    let must_repeat_failure = |index: usize| {
+        let next = state.tests[index].planned.front();
+        matches!(next, Some(RunKind::Suspected | RunKind::Beside(_)))
+    };
+    let left = clock.stop().saturating_sub(now);
+    state.shares.overtime(left, must_repeat_failure)
+}
+
+/// Plans the run of the entry whose `turn` it is. Returns `None` if that is a run of several tests, and has too few.
+pub(super) fn plan_run(context: &Context<'_>, state: &mut State, turn: Turn) -> Option<(RunKind, Job)> {
+    let index = turn.test;
+    state.begun += 1;
+    let number = state.begun;
+    if let Some(job) = survey::job(context, state, index, number) {
+        return Some((RunKind::Survey, job));
+    }
+
+    let test = &mut state.tests[index];
+    let kind = agenda::take_next(test);
+    let mut job = jobs::job(context, test, kind, turn.limit, number);
+    scenarios::fill(&mut state.tests, index, kind, &mut job);
+    fail_if_it_hangs(state, index, kind, &mut job);
+
+    match kind {
+        RunKind::Batch => batch::fill(context, state, index, &mut job),
+        RunKind::Plain => plain::fill(context, state, index, &mut job),
+        RunKind::Together => together::fill(context, state, index, &mut job),
+        _ => return Some((kind, job)),
+    }
+    // Only a plain run is of use with a single test.
+    let has_enough_tests = job.test.is_some() && (kind == RunKind::Plain || !job.others.is_empty());
+    if has_enough_tests { Some((kind, job)) } else { None }
+}
+
+/// Lets a run that can show a hang fail after a long time, once the usual time of the test at `index` is known.
+fn fail_if_it_hangs(state: &State, index: usize, kind: RunKind, job: &mut Job) {
+    let can_show_hang = matches!(kind, RunKind::Repeat | RunKind::Overlong);
+    if !can_show_hang || state.tests[index].runs() == 0 {
+        return;
+    }
+    if let Some(usual) = state.shares.tests[index].usual() {
+        job.fail_after(tuning::hang_time(usual));
+    }
+}
+
+/// Ends a `turn` without a run, and gives its entry no further ones.
+pub(super) fn retire(state: &mut State, turn: Turn) {
+    state.shares.end(turn, Ending::Other, Duration::ZERO, Duration::ZERO);
+    state.shares.tests[turn.test].is_settled = true;
+}

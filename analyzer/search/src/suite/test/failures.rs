@@ -1,0 +1,103 @@
+//! Counts the runs of a test, and enters them in its ledger.
+
+use std::fs;
+
+use peerscope_explore::scenario::kinds;
+use peerscope_run::target::TestId;
+
+use super::{Searched, beside, shown_in};
+use crate::campaign::Done;
+use crate::judge::history::{Purpose, Shown};
+use crate::judge::test::TestResult;
+use crate::suite::kind::RunKind;
+use crate::suite::lost::Loss;
+
+/// Counts a run of `test` that has finished. Returns it, unless the ledger keeps it for the report.
+pub(in crate::suite) fn count(test: &mut Searched, kind: RunKind, done: Done) -> Option<Done> {
+    let has_failed = done.verdict.has_failed();
+
+    // A failure always counts, but a run without one may have checked nothing.
+    let is_from_before_real_time = done.run.seed.is_some() && test.real_time.is_some();
+    if !has_failed && (test.obstacle.is_some() || is_from_before_real_time) {
+        test.history.add(kind.purpose(), Shown::Nothing);
+        return Some(done);
+    }
+    let faults = kinds::in_plan(&done.origin);
+    if !has_failed
+        && kind.tests_alone()
+        && let Some(flaw) = done.outcome.flaw_of_recording()
+    {
+        test.history.add(kind.purpose(), Shown::Nothing);
+        test.lost.add(Loss::Unrecorded(flaw), &faults);
+        return Some(done);
+    }
+
+    test.lost.add_checked(faults);
+    add_to_history(test, kind, &done);
+    if test.has_only_failed() {
+        test.early_failures = test.ledger.failures.len() + usize::from(has_failed);
+    }
+    if has_failed {
+        // The planned runs in real time were to find such a failure.
+        if kind == RunKind::Repeat {
+            test.planned.retain(|next| *next != RunKind::Repeat);
+        }
+        beside::follow_other_bugs(test, &done);
+    }
+    test.ledger.enter(done)
+}
+
+/// Adds what a run has shown to the history of `test`.
+fn add_to_history(test: &mut Searched, kind: RunKind, done: &Done) {
+    let is_group_in_real_time = kind == RunKind::Together && test.real_time.is_some();
+    let purpose = if is_group_in_real_time { Purpose::RealTime } else { kind.purpose() };
+    test.history.add(purpose, shown_in(done));
+    // A failure with a deciding choice comes with a twin, which has passed.
+    if done.verdict.has_failed() && done.verdict.deciding.is_some() {
+        test.history.add(Purpose::Experiment, Shown::Pass);
+    }
+}
+
+/// A failure that a test has by itself, and that its parent may have too.
+struct OwnFailure {
+    parent: Option<TestId>,
+    cause: String,
+    counts: bool,
+}
+
+/// Removes the failures of each test that one of its subtests has by itself, so that a report has each failure once.
+pub(in crate::suite) fn leave_to_subtests(tests: &mut [Searched]) {
+    let own_failures = own_failures(tests);
+    for test in tests.iter_mut().filter(|test| !test.ledger.failures.is_empty()) {
+        let counts = test.result().is_failure();
+        let is_of_subtest = |own: &&OwnFailure| own.parent.as_ref() == Some(&test.id) && own.counts == counts;
+        let of_subtests = Vec::from_iter(own_failures.iter().filter(is_of_subtest));
+        // A plain run has no trace, and so no cause to compare.
+        let is_repeated =
+            |done: &mut Done| of_subtests.iter().any(|own| done.run.is_plain || own.cause == done.verdict.cause());
+        for repeated in test.ledger.failures.extract_if(.., is_repeated) {
+            let _ = fs::remove_dir_all(repeated.folder);
+        }
+        if test.ledger.failures.is_empty() {
+            test.is_replaced = true;
+        }
+    }
+}
+
+/// Returns the failures of those `tests` that fail or are undecided.
+fn own_failures(tests: &[Searched]) -> Vec<OwnFailure> {
+    let mut all = Vec::new();
+    for test in tests {
+        for done in &test.ledger.failures {
+            let result = test.result();
+            if result <= TestResult::Undecided {
+                all.push(OwnFailure {
+                    parent: test.id.parent(),
+                    cause: done.verdict.cause(),
+                    counts: result.is_failure(),
+                });
+            }
+        }
+    }
+    all
+}

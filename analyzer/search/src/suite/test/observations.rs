@@ -1,0 +1,111 @@
+//! Learns from a run what kind of test it has run, and whether that can be searched.
+
+use std::time::Duration;
+
+use peerscope_explore::shares::Ending;
+use peerscope_run::outcome::Outcome;
+use peerscope_run::supervisor::End;
+
+use super::{Role, Searched, shown_in};
+use crate::campaign::Done;
+use crate::detect::finding::{Class, Severity};
+use crate::judge::history::Shown;
+use crate::judge::inquiry::Situation;
+use crate::profile::Profile;
+use crate::report::FindingNote;
+use crate::suite::kind::RunKind;
+
+/// Learns what a finished run of `test` shows, apart from its result. Returns whether it had a new line or order.
+pub(in crate::suite) fn observe(test: &mut Searched, kind: RunKind, done: &Done) -> Ending {
+    let outcome = &done.outcome;
+    if outcome.end == End::Status(0) {
+        test.has_passed_assertions = true;
+    }
+    // What has failed in a batch has not failed alone.
+    if kind == RunKind::Suspected && done.verdict.replay.is_none() {
+        test.needs_own_process = true;
+    }
+    if kind == RunKind::First {
+        observe_first_run(test, done);
+    }
+    // Only a run shows whether the filter matches any doc test.
+    if test.id.is_doc_tests() && outcome.matches_nothing() {
+        test.is_replaced = true;
+    }
+    if test.runs() == 0 && !done.verdict.has_failed() {
+        test.warnings = warnings(outcome);
+        test.obstacle = obstacle(test, done);
+    }
+
+    let mut ending = Ending::Familiar;
+    for trace in &outcome.traces {
+        let has_something_new = test.novelty.add(trace);
+        if has_something_new {
+            ending = Ending::New;
+        }
+    }
+    ending
+}
+
+/// Learns from its first run what kind of test `test` is, and whether it exists.
+fn observe_first_run(test: &mut Searched, done: &Done) {
+    let outcome = &done.outcome;
+    // Nodes exist only in a simulation, so no second opinion is possible.
+    if outcome.has_nodes {
+        test.situation = Situation::default();
+    }
+    test.situation.profile = Profile::of(outcome);
+    test.simulated_time = Duration::from_nanos(outcome.simulated_ns);
+    test.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
+    // The names of subtests can differ from run to run.
+    let is_missing_subtest = test.is_subtest() && outcome.subtests.is_empty() && !done.verdict.has_failed();
+    test.is_replaced = outcome.matches_nothing() || is_missing_subtest;
+}
+
+/// Returns the warnings about what has happened in a run, without those that only predict something.
+fn warnings(outcome: &Outcome) -> Vec<FindingNote> {
+    let findings = outcome.reports.iter().flat_map(|report| &report.findings);
+    findings.filter(|it| it.severity == Severity::Warning && it.class != Class::Predicted).cloned().collect()
+}
+
+/// Returns why the first finished run of `test`, which has not failed, is no check of it.
+fn obstacle(test: &Searched, done: &Done) -> Option<String> {
+    let outcome = &done.outcome;
+    // Outside a simulation, Go does not build a test with nodes, and Rust skips its scenario.
+    let is_skipped_by_us = shown_in(done) == Shown::Skip && outcome.unchecked_in_tests().next().is_some();
+    let is_absent = test.id.binary.is_some() && (outcome.matches_nothing() || outcome.files.is_empty());
+    if test.real_time.is_some() && (is_skipped_by_us || is_absent) {
+        return test.lacks_simulation();
+    }
+    if let Some(error) = &outcome.unreadable {
+        return Some(error.to_string());
+    }
+    let unrecorded = outcome.unrecorded.first()?;
+    Some(format!("it was not recorded: {}", unrecorded.cause))
+}
+
+/// Returns the names of the smaller tests in a run of `test` that deserve a search of their own.
+pub(in crate::suite) fn parts(test: &Searched, kind: RunKind, outcome: &Outcome) -> Vec<String> {
+    let can_be_split = !test.has_listed && !test.is_subtest() && test.role != Role::Race;
+    if kind != RunKind::First || !can_be_split {
+        return Vec::new();
+    }
+    // An entry without a name is a whole command, whose parts are its tests.
+    let Some(name) = &test.id.name else {
+        let have_run = outcome.tests.iter().map(|test| &test.name);
+        let left_out = outcome.left_out.iter().flat_map(|tests| &tests.tests);
+        return have_run.chain(left_out).cloned().collect();
+    };
+    // The cases of a sequential table are not worth it.
+    let has_only_one_order = outcome.choices().is_some_and(|choices| !choices.contains("order"));
+    if is_sequential(outcome, name) || has_only_one_order {
+        return Vec::new();
+    }
+    outcome.subtests.clone()
+}
+
+/// Whether the test with this name has made no choice of its own, unlike the code that ran before it.
+pub(in crate::suite) fn is_sequential(outcome: &Outcome, name: &str) -> bool {
+    let key = format!("sequential.{name}");
+    outcome.traces.iter().flat_map(|trace| trace.sources()).any(|source| source.header.meta(&key).is_some())
+}
