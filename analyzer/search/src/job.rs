@@ -45,6 +45,11 @@ impl Plan {
     pub fn new(provoker: Arc<Provoker>, seed: u64, injections: Vec<Injection>) -> Plan {
         Plan { provoker, seed, injections, sought: None }
     }
+
+    /// Returns its injections, apart from the rule that only counts arrivals.
+    fn without_census(&self) -> Vec<Injection> {
+        self.injections.iter().filter(|it| !it.is_census()).cloned().collect()
+    }
 }
 
 /// A finished run.
@@ -68,35 +73,51 @@ impl Job {
     /// Lets a run in real time go on until `limit`, where it fails. Setting it aside would hide a hang.
     pub(crate) fn fail_after(&mut self, limit: Duration) {
         self.run.time_limit = Some(limit);
-        self.run.allowance.iter_mut().for_each(|allowance| allowance.each = Duration::MAX);
+        if let Some(allowance) = &mut self.run.allowance {
+            allowance.each = Duration::MAX;
+        }
     }
 
+    /// Executes the run. With a plan, its failure is also shrunk, and the result is that of the shrunk run.
     pub fn execute(self, target: &dyn Target, slice: Option<&dyn Slice>) -> Result<Done, Error> {
-        let (Job { folder, mut run, mut test, mut others, plan }, begin) = (self, target.now());
-        let own = Run { test: test.as_deref(), others: &others, slice, ..run };
-        let origin = plan.iter().flat_map(|plan| &plan.injections).filter(|it| !it.is_census()).cloned().collect();
+        let Job { folder, mut run, mut test, mut others, plan } = self;
+        let begin = target.now();
+        let origin = plan.as_ref().map(Plan::without_census).unwrap_or_default();
         let origin_seed = plan.as_ref().map_or(0, |plan| plan.seed);
+        let first = Run { test: test.as_deref(), others: &others, slice, ..run };
+
         let (outcome, mut verdict, took) = match plan {
             Some(Plan { provoker, seed, injections, sought }) => {
                 let Executed { outcome, verdict, took, setup } =
-                    provoker.execute(target, &folder, &own, seed, injections, sought.as_ref())?;
-                (run.seed, run.shuffle) = (run.seed.and(Some(setup.seed)), setup.shuffle);
+                    provoker.execute(target, &folder, &first, seed, injections, sought.as_ref())?;
+                // Shrinking may have changed the seed, the order of the tests, and which of several tests run.
+                if run.seed.is_some() {
+                    run.seed = Some(setup.seed);
+                }
+                run.shuffle = setup.shuffle;
                 if !others.is_empty() {
-                    (test, others) = (setup.test, setup.others);
+                    test = setup.test;
+                    others = setup.others;
                 }
                 (outcome, verdict, took)
             }
             None => {
-                let place = Place::new(Some(&folder), Path::new("")).map_err(Error::Other)?;
-                let outcome = rerun::until_fair(target, (&place, &own), || target.run(&place, &own))?;
+                let outcome = execute_without_plan(target, &folder, &first)?;
                 let failure = causes::of_outcome(&outcome, target.session().checks());
                 (outcome, Verdict { failure, ..Verdict::default() }, target.now() - begin)
             }
         };
+
         let last = Run { test: test.as_deref(), ..run };
         verdict.owner = Owner::in_run(target, &last, &outcome, verdict.root_cause());
         Ok(Done { outcome, verdict, folder, run, test, others, origin, origin_seed, took, suspended: Duration::ZERO })
     }
+}
+
+/// Executes `run` in `folder` with the tests as they are.
+fn execute_without_plan(target: &dyn Target, folder: &Path, run: &Run<'_>) -> Result<Outcome, Error> {
+    let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?;
+    rerun::until_fair(target, (&place, run), || target.run(&place, run))
 }
 
 impl Done {
@@ -108,36 +129,52 @@ impl Done {
     /// The schedule that the search has written for this run, if it needed one.
     pub fn schedule(&self) -> Result<Option<(PathBuf, Schedule)>, Error> {
         let path = self.folder.join(schedules::SCHEDULE);
-        path.is_file().then(|| schedules::load(&path).map(|schedule| (path, schedule))).transpose()
+        if !path.is_file() {
+            return Ok(None);
+        }
+        let schedule = schedules::load(&path)?;
+        Ok(Some((path, schedule)))
     }
 
     /// This run as a saved failure, if it is simulated and has failed.
     pub fn to_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
-        let Some((failure, seed)) = self.verdict.failure.clone().zip(self.run.seed) else { return Ok(None) };
-        let only_seed = || {
-            let digest = digest::of_failed(&self.outcome, self.verdict.owner.test.as_deref(), session.checks());
-            Schedule::of(seed, true, &[], &|_| None).with_digest(digest)
+        let Some(failure) = self.verdict.failure.clone() else { return Ok(None) };
+        let Some(seed) = self.run.seed else { return Ok(None) };
+        let schedule = match self.schedule()? {
+            Some((_, schedule)) => schedule,
+            // The seed alone repeats it.
+            None => {
+                let digest = digest::of_failed(&self.outcome, self.verdict.owner.test.as_deref(), session.checks());
+                Schedule::of(seed, true, &[], &|_| None).with_digest(digest)
+            }
         };
-        let schedule = self.schedule()?.map_or_else(only_seed, |(_, it)| it);
         let saved = saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner);
-        Ok(Some(saved.with_cause(self.verdict.deciding.as_ref().map(|it| it.headline()))))
+        let headline = self.verdict.deciding.as_ref().map(|cause| cause.headline());
+        Ok(Some(saved.with_cause(headline)))
     }
 
-    /// The same, also for a run in real time. Its schedule then has at most some delays.
+    /// This run as a saved failure, if it has failed. The schedule of a run in real time has at most some delays.
     pub(crate) fn to_any_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
-        let Some(failure) = self.verdict.failure.clone().filter(|_| self.run.seed.is_none()) else {
+        if self.run.seed.is_some() {
             return self.to_saved(session);
+        }
+        let Some(failure) = self.verdict.failure.clone() else { return Ok(None) };
+        let schedule = match self.schedule()? {
+            Some((_, schedule)) => schedule,
+            None => Schedule::of(0, false, &[], &|_| None),
         };
-        let schedule = self.schedule()?.map_or_else(|| Schedule::of(0, false, &[], &|_| None), |(_, it)| it);
         Ok(Some(saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner)))
     }
 
     /// This run as an entry for the list of bugs, if it has failed. `root` is its source root in the working tree.
     pub fn to_bug(&self, session: &Session, root: &Path) -> Result<Option<Bug>, Error> {
         let Some(saved) = self.to_any_saved(session)? else { return Ok(None) };
-        let (cause, title) = (self.verdict.cause(), saved.failure().map_or("", |it| &it.title));
-        let replay = self.verdict.replay.as_ref().map(|it| format!("  replay: {}\n", it.command));
-        let details = format!("{cause}\n  {title}\n{}", replay.unwrap_or_default());
+        let cause = self.verdict.cause();
+        let title = saved.failure().map_or("", |failure| &failure.title);
+        let mut details = format!("{cause}\n  {title}\n");
+        if let Some(replay) = &self.verdict.replay {
+            details += &format!("  replay: {}\n", replay.command);
+        }
         let failures = vec![Occurrence::new(root, &saved, &self.origin(session))];
         Ok(Some(Bug { cause, details, failures, ..Bug::default() }))
     }

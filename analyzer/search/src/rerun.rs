@@ -6,11 +6,13 @@
 use std::fs;
 use std::time::Duration;
 
+use peerscope_explore::aim::Aim;
 use peerscope_explore::tuning::inquiry as tuning;
 use peerscope_run::Error;
 use peerscope_run::go::subtests;
 use peerscope_run::outcome::{Outcome, SPINS, Test};
 use peerscope_run::place::Place;
+use peerscope_run::session::Examined;
 use peerscope_run::supervisor::End;
 use peerscope_run::target::{Adaptation, Allowance, Run, Sharing, Target};
 
@@ -25,47 +27,52 @@ use super::saved;
 use crate::parallel::lock;
 use crate::report::escape::clip;
 
+/// How many characters of a failure's message a note shows.
+const TITLE_LENGTH: usize = 200;
+
 /// Returns the outcome of `execute`, which must do `run` in `place`, once none of its failures is known to be ours.
 pub fn until_fair(
     target: &dyn Target,
     (place, run): (&Place, &Run<'_>),
     execute: impl Fn() -> Result<Outcome, Error>,
 ) -> Result<Outcome, Error> {
-    until_fair_to(&|_| false, target, (place, run), execute)
+    let none_is_flaky = |_: &Cause| false;
+    until_fair_to(&none_is_flaky, target, (place, run), execute)
 }
 
-/// The same. The simulation is not blamed for the failure of a test that `is_flaky` in that way.
+/// Repeats `execute`, which must do `run` in `place`, until none of its failures is known to come from how we run the
+/// tests. The simulation is not blamed for the failure of a test that `is_flaky` in that way.
 pub(crate) fn until_fair_to(
     is_flaky: &dyn Fn(&Cause) -> bool,
     target: &dyn Target,
     (place, run): (&Place, &Run<'_>),
     execute: impl Fn() -> Result<Outcome, Error>,
 ) -> Result<Outcome, Error> {
+    // The search of a suite, whose runs have an allowance, schedules the opinions itself.
     if run.seed.is_none() || run.allowance.is_some() {
         return execute();
     }
-    let (session, inputs) = (target.session(), place.entries());
+    let session = target.session();
+    let inputs = place.entries();
     loop {
-        let adapted = lock(&session.examined).adaptations;
+        let adaptations_before = lock(&session.examined).adaptations;
         let outcome = execute()?;
         if !outcome.has_failed(session.checks()) || outcome.end == End::Interrupted {
             return Ok(outcome);
         }
         // A parallel run with the same failure waits for the result.
         let mut examined = lock(&session.examined);
-        let (mut failure, mut confirmed) = (Failure { target, place, run, outcome: &outcome, group: None }, 0);
-        for test in outcome.failed_tests(session.checks()) {
-            if confirmed < tuning::MAX_CONFIRMED && examined.tests.insert(test.name.clone()) {
-                *(if failure.examine(test, is_flaky)? { &mut examined.adaptations } else { &mut confirmed }) += 1;
-            }
-        }
-        if examined.adaptations == adapted || session.is_interrupted() {
+        let mut failure = Failure { target, place, run, outcome: &outcome, group: None };
+        failure.examine_new_tests(&mut examined, is_flaky)?;
+        let has_adapted = examined.adaptations != adaptations_before;
+        if !has_adapted || session.is_interrupted() {
             return Ok(outcome);
         }
         place.clear(&inputs);
     }
 }
 
+/// A run in which tests have failed.
 struct Failure<'a> {
     target: &'a dyn Target,
     place: &'a Place,
@@ -76,18 +83,41 @@ struct Failure<'a> {
 }
 
 impl Failure<'_> {
-    /// Returns whether the target now runs `test` in another way.
+    /// Examines each failed test that is not yet among those `examined`, and counts the adaptations there.
+    fn examine_new_tests(&mut self, examined: &mut Examined, is_flaky: &dyn Fn(&Cause) -> bool) -> Result<(), Error> {
+        // The failures that are the program's.
+        let mut confirmed = 0;
+        for test in self.outcome.failed_tests(self.target.session().checks()) {
+            if confirmed >= tuning::MAX_CONFIRMED {
+                break;
+            }
+            let is_new = examined.tests.insert(test.name.clone());
+            if !is_new {
+                continue;
+            }
+            if self.examine(test, is_flaky)? {
+                examined.adaptations += 1;
+            } else {
+                confirmed += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// Finds out whether the failure of `test` is ours. Returns whether the target now runs it in another way.
     fn examine(&mut self, test: &Test, is_flaky: &dyn Fn(&Cause) -> bool) -> Result<bool, Error> {
-        let session = self.target.session();
         let Some((cause, title)) = self.failure_of(test) else { return Ok(false) };
-        let is_flaky = self.run.test.is_some() && is_flaky(&cause);
         // The duration of a spin is only that of our patience, and says nothing about the time that the test needs.
         let duration_ns = if title.ends_with(SPINS) { 0 } else { test.duration_ns.unwrap_or(0) };
-        let Some(blame) = self.inquire(test, &cause, Duration::from_nanos(duration_ns), is_flaky)? else {
-            return Ok(false);
-        };
-        let at = cause.finding().1.map(|src| format!("{src}: ")).unwrap_or_default();
-        let (name, failure) = (&test.name, format!("{at}{}", clip(title.lines().next().unwrap_or_default(), 200)));
+        let duration = Duration::from_nanos(duration_ns);
+        let Some(blame) = self.inquire(test, &cause, duration, is_flaky)? else { return Ok(false) };
+        self.adapt(&test.name, blame, &one_line(&cause, &title))
+    }
+
+    /// Tells the user what has the `blame` for a `failure` of the test with this `name`, and changes how the target runs
+    /// that test. Returns whether there is such a change.
+    fn adapt(&self, name: &str, blame: Blame, failure: &str) -> Result<bool, Error> {
+        let session = self.target.session();
         let note = |text: String| session.options.observer.note(&text);
         let adaptation = match blame {
             Blame::Neighbors => {
@@ -101,7 +131,7 @@ impl Failure<'_> {
             }
             Blame::Simulator => {
                 if !self.is_accepted(name)? {
-                    lock(&session.undecided).insert(name.clone());
+                    lock(&session.undecided).insert(name.to_owned());
                 }
                 Adaptation::RealTime(format!("{} ({failure})", blame.reason()))
             }
@@ -114,97 +144,134 @@ impl Failure<'_> {
         Ok(true)
     }
 
+    /// Returns the root cause and the message of a failed `test`.
     fn failure_of(&self, test: &Test) -> Option<(Cause, String)> {
-        causes::of(End::Status(1), Some(Ok(self.outcome.report_of(test))), self.target.session().checks())
+        let report = self.outcome.report_of(test);
+        causes::of(End::Status(1), Some(Ok(report)), self.target.session().checks())
     }
 
     /// Whether a failure is accepted for each test of this name that has failed. All of them will run in real time.
     fn is_accepted(&self, name: &str) -> Result<bool, Error> {
         let session = self.target.session();
         let accepted = saved::aims(&saved::accepted(session)?, session);
-        let run = Run { test: Some(name), ..*self.run };
         let mut namesakes = self.outcome.failed_tests(session.checks()).filter(|test| test.name == name);
-        Ok(namesakes.all(|test| {
-            let Some((cause, _)) = self.failure_of(test) else { return false };
-            let (detector, src) = cause.finding();
-            let owner = Owner::of_failed(self.target, &run, Some(test));
-            accepted.iter().any(|aim| {
-                let is_of_test = aim.test().is_some_and(|it| subtests::contains(name, it));
-                let is_elsewhere = aim.failure.as_ref().is_some_and(|it| Owner::of(it).is_in_other_package(&owner));
-                is_of_test && !is_elsewhere && aim.is_same(detector, src)
-            })
-        }))
+        Ok(namesakes.all(|test| self.is_among(test, &accepted)))
     }
 
-    /// Asks for opinions while one of them could put the blame on us.
+    /// Whether the failure of `test` is one of the `accepted` ones.
+    fn is_among(&self, test: &Test, accepted: &[Aim]) -> bool {
+        let Some((cause, _)) = self.failure_of(test) else { return false };
+        let (detector, src) = cause.finding();
+        let run = Run { test: Some(&test.name), ..*self.run };
+        let owner = Owner::of_failed(self.target, &run, Some(test));
+        accepted.iter().any(|aim| {
+            let is_of_test = aim.test().is_some_and(|it| subtests::contains(&test.name, it));
+            let is_elsewhere = aim.failure.as_ref().is_some_and(|it| Owner::of(it).is_in_other_package(&owner));
+            is_of_test && !is_elsewhere && aim.is_same(detector, src)
+        })
+    }
+
+    /// Asks for opinions on `test`, which has failed after this `duration`, while one of them could put the blame on us.
     fn inquire(
         &mut self,
         test: &Test,
         cause: &Cause,
         duration: Duration,
-        is_flaky: bool,
+        is_flaky: &dyn Fn(&Cause) -> bool,
     ) -> Result<Option<Blame>, Error> {
-        let target = self.target;
-        let begin = target.now();
-        let can_select = target.command(&Run { test: Some(&test.name), ..*self.run }).is_some();
-        let is_quick = duration <= tuning::MAX_SLEEPS || self.outcome.was_slowed;
-        let mut situation = Situation {
-            may_be_disturbed: test.may_be_disturbed,
-            is_isolated: test.ran_alone && target.sharing() != Sharing::Never,
-            has_plain_build: target.session().is_go(),
-            can_run_in_real_time: !is_flaky && can_select && is_quick && self.run.others.is_empty(),
-            repeats_in_real_time: false,
-            profile: Profile::of(self.outcome),
-            seeds: tuning::SEEDS,
-        };
+        let is_known_as_flaky = self.run.test.is_some() && is_flaky(cause);
+        let begin = self.target.now();
+        let mut situation = self.situation(test, duration);
+        if is_known_as_flaky {
+            situation.can_run_in_real_time = false;
+        }
         let mut history = History::default();
         history.add(Purpose::Sample, shown_by(cause, self.outcome));
-        loop {
-            let opinion = match inquiry::pending(&history, situation)[..] {
-                [] | [Opinion::Calm] => return Ok(verdict(&history).blame),
-                // One failure of the user's own command saves all further runs.
-                [Opinion::Calm, Opinion::Plain, ..] if history.has_failed(Purpose::Opinion(Opinion::Calm)) => {
-                    Opinion::Plain
-                }
-                [first, ..] => first,
-            };
+        while let Some(opinion) = next_opinion(&history, situation) {
             let shown = self.ask(opinion, &history, test, tuning::real_time_limit(duration))?;
             history.add(Purpose::Opinion(opinion), shown.unwrap_or(Shown::Nothing));
-            if target.now() - begin > tuning::SEEDS_TIME {
+            if self.target.now() - begin > tuning::SEEDS_TIME {
                 situation.seeds = 1;
             }
         }
+        Ok(verdict(&history).blame)
     }
 
+    /// Says which opinions are possible on `test`, which has failed after this `duration`.
+    fn situation(&self, test: &Test, duration: Duration) -> Situation {
+        let only_this_test = Run { test: Some(&test.name), ..*self.run };
+        let can_select = self.target.command(&only_this_test).is_some();
+        let is_quick = duration <= tuning::MAX_SLEEPS || self.outcome.was_slowed;
+        Situation {
+            may_be_disturbed: test.may_be_disturbed,
+            is_isolated: test.ran_alone && self.target.sharing() != Sharing::Never,
+            has_plain_build: self.target.session().is_go(),
+            can_run_in_real_time: can_select && is_quick && self.run.others.is_empty(),
+            repeats_in_real_time: false,
+            profile: Profile::of(self.outcome),
+            seeds: tuning::SEEDS,
+        }
+    }
+
+    /// Executes the run for an `opinion` on `test`, and returns what it shows, or `None` if it cannot be simulated.
     fn ask(
         &mut self,
         opinion: Opinion,
         history: &History,
         test: &Test,
-        limit: Duration,
+        limit_in_real_time: Duration,
     ) -> Result<Option<Shown>, Error> {
-        let (name, checks) = (Some(&*test.name), self.target.session().checks());
+        let session = self.target.session();
+        let name = Some(test.name.as_str());
         let quiet =
             Run { echo: false, jobs: None, has_started: None, is_alone: true, ..opinion.run(self.run, history) };
         if opinion == Opinion::InGroup {
-            self.group = self.group.take().map_or_else(|| self.execute(&quiet), |group| Ok(Some(group)))?;
-            return Ok(self.group.as_ref().map(|group| opinion.shown(group, name, checks)));
+            if self.group.is_none() {
+                self.group = self.execute(&quiet)?;
+            }
+            return Ok(self.group.as_ref().map(|group| opinion.shown(group, name, session.checks())));
         }
-        let each = if opinion.is_in_real_time() { limit } else { tuning::LONGEST_RUN };
-        let each = self.target.session().options.time_limit.map_or(each, |limit| limit.min(each));
-        let allowance = Some(Allowance { each, until: Duration::MAX });
+
+        let mut limit = if opinion.is_in_real_time() { limit_in_real_time } else { tuning::LONGEST_RUN };
+        if let Some(users_limit) = session.options.time_limit {
+            limit = limit.min(users_limit);
+        }
+        let allowance = Some(Allowance { each: limit, until: Duration::MAX });
         let outcome = self.execute(&Run { test: name, allowance, is_together: false, ..quiet })?;
-        Ok(outcome.map(|outcome| opinion.shown(&outcome, name, checks)))
+        Ok(outcome.map(|outcome| opinion.shown(&outcome, name, session.checks())))
     }
 
-    /// Returns `None` if the run cannot be simulated. It leaves no files.
+    /// Executes `run`, and leaves no files. Returns `None` if it cannot be simulated.
     fn execute(&self, run: &Run<'_>) -> Result<Option<Outcome>, Error> {
         let folder = self.place.path().join("opinion");
-        let outcome = self.target.run(&Place::new(Some(&folder), "".as_ref()).map_err(Error::Other)?, run);
+        let place = Place::new(Some(&folder), "".as_ref()).map_err(Error::Other)?;
+        let outcome = self.target.run(&place, run);
         let _ = fs::remove_dir_all(&folder);
         match outcome {
+            Ok(outcome) => Ok(Some(outcome)),
             Err(Error::Refused(_)) => Ok(None),
-            other => other.map(Some),
+            Err(error) => Err(error),
         }
+    }
+}
+
+/// Returns the opinion to ask for next, or `None` if no further one could put the blame on us.
+fn next_opinion(history: &History, situation: Situation) -> Option<Opinion> {
+    match inquiry::pending(history, situation)[..] {
+        [] | [Opinion::Calm] => None,
+        // One failure of the user's own command saves all further runs.
+        [Opinion::Calm, Opinion::Plain, ..] if history.has_failed(Purpose::Opinion(Opinion::Calm)) => {
+            Some(Opinion::Plain)
+        }
+        [first, ..] => Some(first),
+    }
+}
+
+/// Describes a failure by its source line, if that is known, and the beginning of its message.
+fn one_line(cause: &Cause, title: &str) -> String {
+    let message = clip(title.lines().next().unwrap_or_default(), TITLE_LENGTH);
+    match cause.finding() {
+        (_, Some(src)) => format!("{src}: {message}"),
+        (_, None) => message.to_string(),
     }
 }
