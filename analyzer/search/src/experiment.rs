@@ -1,25 +1,31 @@
 //! Finds the choice that decides a flaky failure, by one ordered list of experiments.
 //!
-//! An experiment changes choices until one run fails and its twin passes. It may replace the failing run by a simpler
-//! one, from which the next experiment starts. A method that only asks a question takes that run by shared reference.
+//! An experiment changes choices until one run fails and its twin passes. It executes runs through [`Attempts`].
+//!
+//! In all of them, `best` is the run that shows the failure best so far. An experiment may replace it by a simpler one,
+//! from which the next experiment starts. A function that only asks a question takes that run by shared reference.
 
 pub(crate) mod attempts;
+pub(crate) mod budget;
 mod clock;
 pub(crate) mod effort;
 mod injections;
 pub mod leftovers;
 mod limits;
-mod lost_write;
-mod other_tests;
-mod passing_setup;
+pub(crate) mod lost_write;
+pub(crate) mod other_tests;
+pub(crate) mod passing_setup;
+mod preemptions;
 mod prevention;
+pub(crate) mod probes;
 mod real_time;
 mod reordering;
+pub(crate) mod scenario;
 mod seeds;
 mod shrink;
-mod single;
-pub mod story;
+pub(crate) mod single;
 pub(crate) mod trial;
+mod watching;
 mod window;
 
 use std::collections::BTreeSet;
@@ -27,9 +33,9 @@ use std::collections::BTreeSet;
 use peerscope_run::Error;
 
 use self::attempts::{Attempts, Logged};
-use super::experiment::trial::Trial;
-use super::verdict::Support;
+use self::trial::Trial;
 use crate::report::twin::Cause;
+use crate::verdict::Support;
 
 /// A cause, with the runs that support it.
 pub struct Claim {
@@ -56,60 +62,72 @@ enum Subject {
 
 /// The first claim ends the examination.
 const EXPERIMENTS: &[Experiment] = &[
-    Experiment { name: "other-tests", applies_to: Subject::OtherTests, run: |it, best| it.explain_by_others(best) },
-    Experiment { name: "real-time", applies_to: Subject::RealTime, run: |it, best| it.explain_in_real_time(best) },
-    Experiment { name: "injections", applies_to: Subject::Injections, run: |it, best| it.explain_injections(best) },
-    Experiment { name: "passing-setup", applies_to: Subject::Seed, run: |it, best| it.explain_in_passing_setup(best) },
-    Experiment { name: "prevention", applies_to: Subject::Seed, run: |it, best| it.explain_by_what_passes(best) },
+    Experiment { name: "other-tests", applies_to: Subject::OtherTests, run: other_tests::explain },
+    Experiment { name: "real-time", applies_to: Subject::RealTime, run: real_time::explain },
+    Experiment { name: "injections", applies_to: Subject::Injections, run: injections::explain },
+    Experiment { name: "passing-setup", applies_to: Subject::Seed, run: passing_setup::explain },
+    Experiment { name: "prevention", applies_to: Subject::Seed, run: prevention::explain },
 ];
 
 /// The experiment that finds which tests a failure needs, and those that take the tests as they are.
 const OF_TESTS: &[Experiment] = EXPERIMENTS.split_at(1).0;
 const OF_CHOICES: &[Experiment] = EXPERIMENTS.split_at(1).1;
 
-impl Attempts<'_> {
-    /// Shrinks the failure of `best`. Returns its cause, if the policy asks for one and an experiment finds it.
-    pub(crate) fn examine(&mut self, best: &mut Trial) -> Result<Option<Claim>, Error> {
-        if best.setup.others.is_empty() {
-            self.narrow(best)?;
-        }
-        let claim = self.first_claim(OF_TESTS, best)?;
-        if !best.setup.others.is_empty() {
-            return Ok(claim);
-        }
-        self.shrink(best)?;
-        if self.judge.policy.measures_margins() { self.first_claim(OF_CHOICES, best) } else { Ok(None) }
+/// Shrinks the failure of `best`. Returns its cause, if the policy asks for one and an experiment finds it.
+pub(crate) fn examine(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Claim>, Error> {
+    if best.setup.others.is_empty() {
+        shrink::to_failed_test(attempts, best)?;
     }
-
-    fn first_claim(&mut self, experiments: &[Experiment], best: &mut Trial) -> Result<Option<Claim>, Error> {
-        for experiment in experiments {
-            let first_run = self.log.borrow().len();
-            if self.has(experiment.applies_to, best)
-                && let Some(cause) = (experiment.run)(self, best)?
-            {
-                let support = support(experiment, &self.log.borrow()[first_run..], best);
-                return Ok(Some(Claim { cause, support }));
-            }
-        }
-        Ok(None)
+    let claim = first_claim(attempts, OF_TESTS, best)?;
+    let needs_other_tests = !best.setup.others.is_empty();
+    if needs_other_tests {
+        return Ok(claim);
     }
+    shrink::injections(attempts, best)?;
+    if !attempts.judge.policy.measures_margins() {
+        return Ok(None);
+    }
+    first_claim(attempts, OF_CHOICES, best)
+}
 
-    fn has(&self, subject: Subject, best: &Trial) -> bool {
-        let is_simulated = self.run.seed.is_some();
-        match subject {
+/// Runs those of the `experiments` that apply to the failure of `best`, until one finds its cause.
+fn first_claim(
+    attempts: &mut Attempts<'_>,
+    experiments: &[Experiment],
+    best: &mut Trial,
+) -> Result<Option<Claim>, Error> {
+    for experiment in experiments {
+        if !experiment.applies(attempts, best) {
+            continue;
+        }
+        let first_run = attempts.log.borrow().len();
+        if let Some(cause) = (experiment.run)(attempts, best)? {
+            let support = experiment.support(&attempts.log.borrow()[first_run..], best);
+            return Ok(Some(Claim { cause, support }));
+        }
+    }
+    Ok(None)
+}
+
+impl Experiment {
+    /// Whether the failure of `best` has what this experiment varies.
+    fn applies(&self, attempts: &Attempts<'_>, best: &Trial) -> bool {
+        let is_simulated = attempts.is_simulated();
+        match self.applies_to {
             Subject::OtherTests => !best.setup.others.is_empty(),
             Subject::RealTime => !is_simulated,
             Subject::Injections => is_simulated && !best.fired.is_empty(),
-            Subject::Seed => is_simulated && best.fired.is_empty() && self.can_pass(),
+            Subject::Seed => is_simulated && best.fired.is_empty() && attempts.can_pass(),
         }
     }
-}
 
-fn support(experiment: &Experiment, runs: &[Logged], best: &Trial) -> Support {
-    Support {
-        name: experiment.name,
-        failed: runs.iter().filter(|run| run.failure.as_ref() == best.cause()).count(),
-        passed: runs.iter().filter(|run| run.has_passed).count(),
-        seeds: BTreeSet::from_iter(runs.iter().map(|run| run.seed)).len(),
+    /// Counts how many of its `runs` have failed like `best`, how many have passed, and their seeds.
+    fn support(&self, runs: &[Logged], best: &Trial) -> Support {
+        Support {
+            name: self.name,
+            failed: runs.iter().filter(|run| run.failure.as_ref() == best.cause()).count(),
+            passed: runs.iter().filter(|run| run.has_passed).count(),
+            seeds: BTreeSet::from_iter(runs.iter().map(|run| run.seed)).len(),
+        }
     }
 }

@@ -16,9 +16,11 @@ const REDUCTION: u32 = 6;
 /// A root cause, with the test binary that it belongs to.
 type Bug = (Cause, Option<usize>);
 
+/// Identifies the bug behind a failure in this test `binary`. A bug of Raft is the same one in all binaries.
 fn bug(cause: &Cause, binary: Option<usize>) -> Bug {
     let (detector, line) = cause.finding();
-    (cause.clone(), if identity::blames_raft(detector, line) { None } else { binary })
+    let binary = if identity::blames_raft(detector, line) { None } else { binary };
+    (cause.clone(), binary)
 }
 
 pub struct Effort {
@@ -44,31 +46,42 @@ impl Effort {
     pub fn add(&self, time: Duration, cause: Option<&Cause>, binary: Option<usize>, test: Option<&str>) {
         let mut left = lock(&self.left);
         *left = left.saturating_sub(time);
-        if let Some(cause) = cause.filter(|it| !it.is_assertion()) {
-            let mut proved = lock(&self.proved);
-            let bug = bug(cause, binary);
-            if proved.get(&bug).is_none_or(|first| is_part_of(test, first.as_deref())) {
-                proved.insert(bug, test.map(str::to_owned));
-            }
+
+        let Some(cause) = cause else { return };
+        // Only a detector proves a bug.
+        if cause.is_assertion() {
+            return;
+        }
+        let mut proved = lock(&self.proved);
+        let bug = bug(cause, binary);
+        // A subtest takes the place of its parent, because a report leaves the failure to the subtest.
+        let is_first = proved.get(&bug).is_none_or(|earlier| is_part_of(test, earlier.as_deref()));
+        if is_first {
+            proved.insert(bug, test.map(str::to_owned));
         }
     }
 
     /// Notes a failure of `test` that does not count. Returns whether it is new among the subtests of one parent.
     pub(crate) fn add_excused(&self, cause: &Cause, test: Option<&str>) -> bool {
-        let parent = test.and_then(|test| test.split_once('/')).map(|(parent, _)| parent);
-        parent.is_none_or(|parent| lock(&self.excused).insert((cause.clone(), parent.to_owned())))
+        let Some((parent, _)) = test.and_then(|test| test.split_once('/')) else { return true };
+        lock(&self.excused).insert((cause.clone(), parent.to_owned()))
     }
 
     /// Whether another test has already shown this bug. Its parent does not count: a report leaves the failure to a subtest.
     pub(crate) fn is_explained(&self, cause: &Cause, binary: Option<usize>, test: Option<&str>) -> bool {
-        lock(&self.proved).get(&bug(cause, binary)).is_some_and(|first| !is_part_of(test, first.as_deref()))
+        let proved = lock(&self.proved);
+        let Some(first_test) = proved.get(&bug(cause, binary)) else { return false };
+        !is_part_of(test, first_test.as_deref())
     }
 }
 
 /// Whether `test` is `whole`, or one of its subtests.
 fn is_part_of(test: Option<&str>, whole: Option<&str>) -> bool {
-    let rest = test.zip(whole).and_then(|(test, whole)| test.strip_prefix(whole));
-    test == whole || rest.is_some_and(|rest| rest.starts_with('/'))
+    if test == whole {
+        return true;
+    }
+    let (Some(test), Some(whole)) = (test, whole) else { return false };
+    test.strip_prefix(whole).is_some_and(|rest| rest.starts_with('/'))
 }
 
 #[cfg(test)]

@@ -8,12 +8,11 @@ use peerscope_explore::tuning::experiment as tuning;
 use peerscope_explore::{order, schedule};
 use peerscope_run::Error;
 
-use super::attempts::{Attempts, fails_alike};
-use super::clock::is_clock;
-use super::seeds::Backing;
-use crate::experiment::trial::{Setup, Trial};
+use super::attempts::Attempts;
+use super::seeds::{self, Backing};
+use super::trial::{Trial, calm, fails_alike};
+use super::{clock, limits, reordering, shrink, window};
 use crate::report::twin::{Cause, CauseKind};
-use crate::schedules;
 
 /// The ways in which injections can be a cause that a reader can act on.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,6 +24,45 @@ enum Shape {
     OneLine,
 }
 
+/// What the experiments have found out about the deciding injections.
+struct Measured {
+    effects: Effects,
+    /// The last run that passed with shorter delays.
+    near_miss: Option<NearMiss>,
+    /// Whether they only break the test at its time of day.
+    needs_clock: bool,
+}
+
+/// Returns the injections of `best` as the cause of its failure, if experiments bear that out.
+pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Cause>, Error> {
+    // 1. Give the injections their final places and lengths.
+    let reads_clock = best.used_base().iter().any(clock::is_clock);
+    let near_miss = place_and_measure(attempts, best)?;
+    let Some(shape) = shape(best) else { return Ok(None) };
+    if attempts.target.session().is_interrupted() {
+        return Ok(None);
+    }
+    if shape == Shape::Few && !pin_arrivals(attempts, best)? {
+        return Ok(None);
+    }
+
+    // 2. Compare the failure with the same run without them.
+    if !has_twin(attempts, best, near_miss.as_ref())? {
+        return Ok(None);
+    }
+    let effects =
+        if holds_tasks(best, shape) { reordering::find_effects(attempts, best, &[])? } else { Effects::default() };
+    let may_need_clock = shape == Shape::Few && best.counts() && reads_clock;
+    let needs_clock = may_need_clock && clock::is_phase_needed(attempts, best)?;
+
+    // 3. Check them under other seeds.
+    if may_be_chance(attempts, best, shape, &effects)? {
+        return Ok(None);
+    }
+    describe(attempts, best, Measured { effects, near_miss, needs_clock })
+}
+
+/// Returns `None` if the injections of `best` are too many and too diverse to be named as a cause.
 fn shape(best: &Trial) -> Option<Shape> {
     if best.fired.len() <= MAX_DECIDING {
         return Some(Shape::Few);
@@ -39,137 +77,133 @@ fn shape(best: &Trial) -> Option<Shape> {
 
 /// Whether a failure counts, and comes from holding up a few tasks.
 fn holds_tasks(best: &Trial, shape: Shape) -> bool {
-    shape == Shape::Few && best.counts() && !best.fired.iter().any(|it| it.exact.is_choice())
+    let injects_values = best.fired.iter().any(|it| it.exact.is_choice());
+    shape == Shape::Few && best.counts() && !injects_values
 }
 
-impl Attempts<'_> {
-    pub(super) fn explain_injections(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        let reads_clock = best.used_base().iter().any(is_clock);
-        let near_miss = self.place_and_measure(best)?;
-        let Some(shape) = shape(best) else { return Ok(None) };
-        if self.target.session().is_interrupted() {
-            return Ok(None);
-        }
-        if shape == Shape::Few && !self.pin_arrivals(best)? {
-            return Ok(None);
-        }
-        if !self.has_twin(best, near_miss.as_ref())? {
-            return Ok(None);
-        }
-        let effects = if holds_tasks(best, shape) { self.find_effects(best, &[])? } else { Effects::default() };
-        let may_need_clock = shape == Shape::Few && best.counts() && reads_clock;
-        let needs_clock = may_need_clock && self.needs_phase_of_clock(best)?;
-        if self.may_be_chance(best, shape, &effects)? {
-            return Ok(None);
-        }
-        self.describe(best, effects, near_miss.as_ref(), needs_clock)
+/// Moves a hold to the last place at which it breaks the test, and makes delays as short as possible. Returns the last
+/// run that passed with shorter ones.
+fn place_and_measure(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Option<NearMiss>, Error> {
+    let mut near_miss = None;
+    if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
+        near_miss = limits::find_margin(attempts, best)?;
+    }
+    let has_moved = window::move_to_end(attempts, best)?;
+    // Moving a delay makes it a little longer.
+    if has_moved && best.delays() > 0 {
+        near_miss = limits::find_margin(attempts, best)?;
+    }
+    Ok(near_miss)
+}
+
+/// Gives `best` the plan of its replay, with a rule for each arrival. Returns whether it still fails.
+fn pin_arrivals(attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error> {
+    shrink::base(attempts, best)?;
+    clock::avoid_midnight(attempts, best)?;
+    let setup = best.setup.clone();
+    // The simulators record more about a rule for one line, and a replay has the rules in this order.
+    let mut exact = best.by_arrival();
+    exact.sort_by_key(schedule::position);
+    attempts.replace(best, &setup, &exact, fails_alike)
+}
+
+/// Whether the same run passes without the injections. The judge then compares `best` with the runs that pass.
+fn has_twin(attempts: &mut Attempts<'_>, best: &mut Trial, near_miss: Option<&NearMiss>) -> Result<bool, Error> {
+    // A failure that does not count has had its control, which is its twin.
+    if best.counts() {
+        let Some(twin) = attempts.keep_twin(&best.setup, &[])? else { return Ok(false) };
+        attempts.baseline = twin.baseline();
+        attempts.assess(best);
+    }
+    // A timeout that the twin has too may still be one that decides.
+    if let Some(near_miss) = near_miss
+        && best.counts()
+    {
+        attempts.baseline = near_miss.baseline.clone();
+        attempts.assess(best);
+    }
+    Ok(true)
+}
+
+/// Whether the injections may only have shifted the later events of this one seed.
+fn may_be_chance(attempts: &mut Attempts<'_>, best: &Trial, shape: Shape, effects: &Effects) -> Result<bool, Error> {
+    let is_assertion = best.cause().is_some_and(|cause| cause.is_assertion());
+    let breaks_assertion = holds_tasks(best, shape) && is_assertion;
+    // Where further runs can check nothing, as in a lab, preemptions are a cause only with an exact pair of operations.
+    let needs_pair = breaks_assertion && best.delays() == 0 && !best.profile.cross_checks;
+    if needs_pair && !effects.swaps_two_lines() {
+        return Ok(true);
     }
 
-    /// Moves a hold to the end of its window, and makes delays as short as possible.
-    fn place_and_measure(&self, best: &mut Trial) -> Result<Option<NearMiss>, Error> {
-        let mut near_miss = None;
-        if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
-            near_miss = self.find_margin(best)?;
+    let is_short = has_short_pause(best);
+    let mut plan = if shape == Shape::OneLine {
+        let rule = Rule { at: best.fired[0].exact.rule.at.clone(), ..Rule::default() };
+        order::at_every_point(&rule, Effect::Preempt { rank: None })
+    } else if is_short || breaks_assertion {
+        best.by_arrival()
+    } else {
+        return Ok(false);
+    };
+    if is_short {
+        // Random delays of the same size would hide it.
+        for injection in &mut plan {
+            injection.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR;
         }
-        if self.move_to_end_of_window(best)? && best.delays() > 0 {
-            near_miss = self.find_margin(best)?;
-        }
-        Ok(near_miss)
+    }
+    let decides = seeds::decides_elsewhere(attempts, best, &plan, backing(best, shape, effects))?;
+    Ok(!decides)
+}
+
+/// Whether `best` has pauses, but they are shorter in all than the lateness of a timer.
+fn has_short_pause(best: &Trial) -> bool {
+    (1..tuning::SHORT_PAUSE_NS).contains(&best.paused_ns())
+}
+
+/// Returns what already shows how the injections of `best` break the test, before any run with another seed.
+fn backing(best: &Trial, shape: Shape, effects: &Effects) -> Backing {
+    // Two tasks that change places at one line may only arrange what the other injections need.
+    let has_proved_pair = if best.fired.len() > 1 { effects.swaps_two_lines() } else { effects.is_confirmed };
+    let has_experiment = has_proved_pair || effects.is_necessary || best.delays() > 0;
+    if has_experiment {
+        return if has_short_pause(best) { Backing::Trace } else { Backing::Experiment };
+    }
+    if shape == Shape::Few && effects.order.is_none() { Backing::None } else { Backing::Trace }
+}
+
+/// Finds the limit of time that the injections of `best` exceed, if any, and puts the cause into words.
+fn describe(attempts: &Attempts<'_>, best: &Trial, measured: Measured) -> Result<Option<Cause>, Error> {
+    let Measured { mut effects, near_miss, needs_clock } = measured;
+    let sources = attempts.sources();
+    let mut limit = limits::find_limit(attempts, best, near_miss.as_ref())?;
+    let innocent = limits::rule_out_timers(attempts, best, &mut effects.timers, limit.as_ref(), near_miss.as_ref())?;
+    if let Some(Doubt::Timeout(line)) = &limit
+        && innocent.contains(line)
+    {
+        limit = None;
     }
 
-    /// Gives `best` the plan of its replay, with a rule for each arrival. Returns whether it still fails.
-    fn pin_arrivals(&self, best: &mut Trial) -> Result<bool, Error> {
-        self.reduce_base(best)?;
-        self.avoid_midnight(best)?;
-        // The simulators record more about a rule for one line, and a replay has the rules in this order.
-        let (setup, mut exact) = (best.setup.clone(), best.by_arrival());
-        exact.sort_by_key(schedule::position);
-        self.replace(best, (&setup, &exact), fails_alike)
+    let [trace] = &best.outcome.traces[..] else { return Ok(None) };
+    let deciding =
+        Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources };
+    let Some(mut cause) = deciding.cause() else { return Ok(None) };
+    if cause.is_race_in_program && cause.kind == CauseKind::Order {
+        let starts = explain::starts_in_test(trace, &sources);
+        cause.is_race_in_program = !fails_without_overlap(attempts, best, starts)?;
     }
+    Ok(Some(cause))
+}
 
-    /// Whether the same run passes without the injections. The judge then compares `best` with the runs that pass.
-    fn has_twin(&mut self, best: &mut Trial, near_miss: Option<&NearMiss>) -> Result<bool, Error> {
-        // One that does not count has had its control, which is its twin.
-        if best.counts() {
-            let Some(twin) = self.keep_twin(&best.setup, &[])? else { return Ok(false) };
-            self.baseline = twin.baseline();
-            self.assess(best);
-        }
-        // A timeout that the twin has too may still be one that decides.
-        if let Some(near_miss) = near_miss
-            && best.counts()
-        {
-            self.baseline = near_miss.baseline.clone();
-            self.assess(best);
-        }
-        Ok(true)
-    }
-
-    /// Whether the injections may only have shifted the later events of this one seed.
-    fn may_be_chance(&mut self, best: &Trial, shape: Shape, effects: &Effects) -> Result<bool, Error> {
-        let breaks_assertion = holds_tasks(best, shape) && best.cause().is_some_and(|cause| cause.is_assertion());
-        let needs_pair = breaks_assertion && best.delays() == 0 && !best.profile.cross_checks;
-        if needs_pair && !effects.swaps_two_lines() {
+/// Whether the failure also happens before the task that the test starts at one of these lines has begun. The test
+/// has then made two calls in the wrong order, and nothing in the program has raced.
+fn fails_without_overlap(attempts: &Attempts<'_>, best: &Trial, starts: Vec<String>) -> Result<bool, Error> {
+    let setup = calm(&best.setup);
+    for line in starts.into_iter().take(MAX_DECIDING) {
+        let Some(trial) = attempts.observe(&setup, &order::start_last(line))? else { continue };
+        let Some(held) = trial.fired.first() else { continue };
+        let [trace] = &trial.outcome.traces[..] else { continue };
+        if trial.cause() == best.cause() && explain::fails_during(trace, held) {
             return Ok(true);
         }
-        let is_short = (1..tuning::SHORT_PAUSE_NS).contains(&best.paused_ns());
-        let mut plan = match shape {
-            Shape::OneLine => {
-                let rule = Rule { at: best.fired[0].exact.rule.at.clone(), ..Rule::default() };
-                order::at_every_point(&rule, Effect::Preempt { rank: None })
-            }
-            _ if is_short || breaks_assertion => best.by_arrival(),
-            _ => return Ok(false),
-        };
-        if is_short {
-            // Random delays of the same size would hide it.
-            plan.iter_mut().for_each(|it| it.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR);
-        }
-        // Two tasks that change places at one line may only arrange what the other injections need.
-        let is_proved = if best.fired.len() > 1 { effects.swaps_two_lines() } else { effects.is_confirmed };
-        let backing = match is_proved || effects.is_necessary || best.delays() > 0 {
-            true if !is_short => Backing::Experiment,
-            false if shape == Shape::Few && effects.order.is_none() => Backing::None,
-            _ => Backing::Trace,
-        };
-        Ok(!self.decides_elsewhere(best, &plan, backing)?)
     }
-
-    fn describe(
-        &self,
-        best: &Trial,
-        mut effects: Effects,
-        near_miss: Option<&NearMiss>,
-        needs_clock: bool,
-    ) -> Result<Option<Cause>, Error> {
-        let sources = schedules::sources(self.target.session().source_root());
-        let mut limit = self.find_limit(best, near_miss)?;
-        let innocent = self.rule_out_timers(best, &mut effects.timers, (limit.as_ref(), near_miss))?;
-        limit.take_if(|it| matches!(it, Doubt::Timeout(line) if innocent.contains(line)));
-        let [trace] = &best.outcome.traces[..] else { return Ok(None) };
-        let mut cause =
-            Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources }
-                .cause();
-        if let Some(cause) = cause.as_mut().filter(|it| it.is_race_in_program && it.kind == CauseKind::Order) {
-            let starts = explain::starts_in_test(trace, &sources);
-            cause.is_race_in_program = !self.fails_without_overlap(best, starts)?;
-        }
-        Ok(cause)
-    }
-
-    /// Whether the failure also happens before the task that the test starts at one of these lines has begun. The test
-    /// has then made two calls in the wrong order, and nothing in the program has raced.
-    fn fails_without_overlap(&self, best: &Trial, starts: Vec<String>) -> Result<bool, Error> {
-        let setup = Setup { seed: order::calm_seed(best.setup.seed), ..best.setup.clone() };
-        for at in starts.into_iter().take(MAX_DECIDING) {
-            if let Some(trial) = self.observe(&setup, &order::start_last(at))?
-                && let ([held, ..], [trace]) = (&trial.fired[..], &trial.outcome.traces[..])
-                && trial.cause() == best.cause()
-                && explain::fails_during(trace, held)
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
+    Ok(false)
 }

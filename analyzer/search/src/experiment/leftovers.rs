@@ -12,7 +12,7 @@ use peerscope_run::Error;
 use peerscope_run::target::Run;
 
 use super::attempts::Attempts;
-use crate::experiment::trial::Trial;
+use super::trial::Trial;
 use crate::parallel::lock;
 
 const WEEK: u64 = 7 * 24 * 3600;
@@ -30,30 +30,38 @@ pub struct Leftovers {
 impl Leftovers {
     /// Whether the run of `best` passes on an unused date, and then fails when it is repeated on that date.
     pub fn explain(&self, attempts: &Attempts<'_>, best: &Trial) -> Result<bool, Error> {
-        let is_possible = best.outcome.has_written && attempts.run.seed.is_some();
-        let Some(failed) = best.failed.as_ref().filter(|it| is_possible && it.cause.is_assertion()) else {
+        let Some(failed) = &best.failed else { return Ok(false) };
+        let is_possible = best.outcome.has_written && attempts.is_simulated() && failed.cause.is_assertion();
+        if !is_possible {
             return Ok(false);
-        };
-        let message = failed.title.clone();
-        if lock(&self.messages).contains(&message) {
+        }
+        if lock(&self.messages).contains(&failed.title) {
             return Ok(true);
         }
         // An earlier search with the same seed has left its files too.
-        let unused = self.checks.fetch_add(1, Relaxed) + u64::from(std::process::id());
-        for weeks in WEEKS.map(|limit| 1 + unused % limit) {
-            if passes_later(attempts, best, weeks)? == Some(true) {
-                let fails_again = passes_later(attempts, best, weeks)? == Some(false);
-                lock(&self.messages).extend(fails_again.then_some(message));
-                return Ok(fails_again);
+        let unused_number = self.checks.fetch_add(1, Relaxed) + u64::from(std::process::id());
+        for most_weeks in WEEKS {
+            let weeks = 1 + unused_number % most_weeks;
+            let first = repeat_later(attempts, best, weeks)?;
+            if !first.is_some_and(|trial| trial.has_passed()) {
+                continue;
             }
+            let second = repeat_later(attempts, best, weeks)?;
+            let fails_again = second.is_some_and(|trial| !trial.has_passed());
+            if fails_again {
+                lock(&self.messages).insert(failed.title.clone());
+            }
+            return Ok(fails_again);
         }
         Ok(false)
     }
 }
 
-/// Repeats the run of `best` some weeks later. Returns `None` if no time is left for that.
-fn passes_later(attempts: &Attempts<'_>, best: &Trial, weeks: u64) -> Result<Option<bool>, Error> {
-    let date = Date::not_before(attempts.target.session().date(attempts.run).seconds() + weeks * WEEK);
-    let later = Attempts { run: &Run { date, ..*attempts.run }, ..attempts.clone() };
-    Ok(later.observe(&best.setup, &best.plan)?.map(|trial| trial.has_passed()))
+/// Repeats the run of `best` on a date that is some `weeks` later. Returns `None` if no time is left for that.
+fn repeat_later(attempts: &Attempts<'_>, best: &Trial, weeks: u64) -> Result<Option<Trial>, Error> {
+    let own_date = attempts.target.session().date(attempts.run);
+    let date = Date::not_before(own_date.seconds() + weeks * WEEK);
+    let run = Run { date, ..*attempts.run };
+    let later = Attempts { run: &run, ..attempts.clone() };
+    later.observe(&best.setup, &best.plan)
 }

@@ -1,6 +1,6 @@
 //! Measures the deciding delays of a failure: how long they must be, and which limit of time they exceed.
 
-use peerscope_explore::fairness::Doubt;
+use peerscope_explore::fairness::{Baseline, Doubt};
 use peerscope_explore::margin::{self, NearMiss};
 use peerscope_explore::pair::{Timer, Watch};
 use peerscope_explore::plan::{Injection, Rule};
@@ -8,100 +8,190 @@ use peerscope_explore::tuning::experiment as tuning;
 use peerscope_explore::{explain, order, pauses};
 use peerscope_run::Error;
 
-use super::attempts::{Attempts, Probe, fails_alike};
-use crate::experiment::trial::Trial;
+use super::attempts::{Attempts, Change};
+use super::probes::Probe;
+use super::trial::{Trial, fails_alike};
+use super::{preemptions, shrink, watching};
 
-impl Attempts<'_> {
-    /// Shortens the delays and pauses as far as the failure allows. If it needs no time at all, preemptions replace them.
-    /// Returns the last run that passed with shorter ones.
-    pub(super) fn find_margin(&self, best: &mut Trial) -> Result<Option<NearMiss>, Error> {
-        let (setup, exact, whole) = (best.setup.clone(), best.by_arrival(), best.paused_ns());
-        let as_preemption = |it: &Injection| match it.takes_time() {
-            true => order::at_every_point(&Rule { at: it.rule.at.clone(), ..Rule::default() }, order::LAST),
-            false => vec![it.clone()],
-        };
-        if self.adopt(best, &setup, &Vec::from_iter(exact.iter().flat_map(as_preemption)))? == Some(true) {
-            return self.minimize(best).map(|()| None);
+/// The state of a bisection for the margin, which is the shortest sum of pauses that breaks a test.
+struct Margin {
+    /// The longest sum that has not caused the failure.
+    harmless_ns: u64,
+    /// The shortest sum that has.
+    failing_ns: u64,
+    /// The last run that has passed: the sum of its pauses, and what clocks decided in it.
+    last_pass: Option<(u64, Baseline)>,
+}
+
+impl Margin {
+    /// Returns the next sum to try, or `None` once the margin is known to this fraction of itself.
+    fn next_ns(&self, longest_that_counts_ns: u64, precision: u64) -> Option<u64> {
+        // The first question is whether the failure counts.
+        if self.harmless_ns < longest_that_counts_ns && longest_that_counts_ns < self.failing_ns {
+            return Some(longest_that_counts_ns);
         }
-        let scaled = |ns: u64| {
-            let scale = |own: u64| (u128::from(own) * u128::from(ns) / u128::from(whole)) as u64;
-            let mut plan = exact.clone();
-            plan.iter_mut()
-                .filter(|it| it.rule.duration_ns > 0)
-                .for_each(|it| it.rule.duration_ns = scale(it.rule.duration_ns).max(1));
-            plan
-        };
-        let (limit, mut passes, mut fails) = (self.judge.policy.pause_ns(), 0, whole);
-        let mut passing = None;
-        while !self.is_spent(best) {
-            let precision = if best.counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
-            // The first question is whether the failure counts. Short margins are the most common.
-            let ns = match passes {
-                _ if passes < limit && limit < fails => limit,
-                _ if fails - passes <= (fails / precision).max(tuning::MIN_PRECISION_NS) => break,
-                0 => fails / 4,
-                _ => passes.midpoint(fails),
-            };
-            let is_alike = self.replace(best, (&setup, &scaled(ns)), |trial, best| {
-                passing = trial.has_passed().then(|| (ns, trial.baseline())).or(passing.take());
-                fails_alike(trial, best)
-            })?;
-            *(if is_alike { &mut fails } else { &mut passes }) = ns;
+        let tolerance_ns = (self.failing_ns / precision).max(tuning::MIN_PRECISION_NS);
+        if self.failing_ns - self.harmless_ns <= tolerance_ns {
+            return None;
         }
-        if (1..tuning::SHORT_PAUSE_NS).contains(&fails)
-            && self.blame_order(best, &setup, 1..=tuning::TRIES_WITHOUT_PAUSE)?
-        {
-            return self.minimize(best).map(|()| None);
+        if self.harmless_ns == 0 {
+            // Short margins are the most common.
+            return Some(self.failing_ns / 4);
         }
-        Ok(passing.map(|(ns, baseline)| NearMiss { baseline, shorter_ns: fails - ns }))
+        Some(self.harmless_ns.midpoint(self.failing_ns))
+    }
+}
+
+/// Shortens the delays and pauses of `best` as far as its failure allows. If it needs no time at all, preemptions
+/// replace them. Returns the last run that passed with shorter ones.
+pub(super) fn find_margin(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Option<NearMiss>, Error> {
+    let setup = best.setup.clone();
+    let without_time = with_preemptions_for_delays(best.by_arrival());
+    if attempts.adopt(best, &setup, &without_time)? == Change::Accepted {
+        shrink::lines_and_arrivals(attempts, best)?;
+        return Ok(None);
     }
 
-    /// Keeps only the `timers` that decide: the test passes if they are a little longer. Returns the lines of those with
-    /// which it still fails.
-    pub(super) fn rule_out_timers(
-        &self,
-        best: &Trial,
-        timers: &mut Vec<Timer>,
-        (limit, near_miss): (Option<&Doubt>, Option<&NearMiss>),
-    ) -> Result<Vec<String>, Error> {
-        let Some(trace) = best.outcome.traces.first().filter(|_| best.profile.cross_checks) else {
-            return Ok(Vec::new());
-        };
-        let mut innocent = Vec::new();
-        let mut deciding = Vec::new();
-        // A shorter pause passes, so a timer that decides must only gain the difference. Tokio rounds it to milliseconds.
-        let duration_ns = 2 * near_miss.map_or(best.paused_ns(), |it| it.shorter_ns) + tuning::BRIEF_PAUSE_NS;
-        for (line, is_at_margin) in explain::suspected_timers(trace, &best.fired_in(trace), timers, limit) {
-            let longest = |all: &[Timer]| all.iter().filter(|it| it.src == line).map(|it| it.length_ns).max();
-            let watch = Watch { duration_ns, timers_at: Some(line.clone()), ..Watch::default() };
-            let Some((run, result)) = self.watch_in(best, (&best.setup, &best.by_arrival()), watch)? else { continue };
-            let is_longer = longest(&run.timers) >= longest(timers).map(|ns| ns + duration_ns / 2);
-            match result {
-                Probe::Passes => deciding.push(line),
-                Probe::FailsAlike if is_longer => innocent.push(line),
-                // The simulator cannot change every timer. A pause that ends before this one has passed instead.
-                _ if is_at_margin => deciding.push(line),
-                _ => {}
+    let margin = bisect_margin(attempts, best)?;
+
+    // For a pause that is shorter than a timer's lateness, preemptions are also tried under other seeds.
+    let is_short = (1..tuning::SHORT_PAUSE_NS).contains(&margin.failing_ns);
+    if is_short && preemptions::break_passing_seed(attempts, best, &setup, 1..=tuning::TRIES_WITHOUT_PAUSE)? {
+        shrink::lines_and_arrivals(attempts, best)?;
+        return Ok(None);
+    }
+    let Some((passing_ns, baseline)) = margin.last_pass else { return Ok(None) };
+    Ok(Some(NearMiss { baseline, shorter_ns: margin.failing_ns - passing_ns }))
+}
+
+/// Replaces each injection of `plan` that takes time by preemptions at its line.
+fn with_preemptions_for_delays(plan: Vec<Injection>) -> Vec<Injection> {
+    let mut result = Vec::new();
+    for injection in plan {
+        if injection.takes_time() {
+            let rule = Rule { at: injection.rule.at, ..Rule::default() };
+            result.extend(order::at_every_point(&rule, order::LAST));
+        } else {
+            result.push(injection);
+        }
+    }
+    result
+}
+
+/// Shortens all pauses of `best` by one factor, and bisects for the shortest that fail. That run replaces `best`.
+fn bisect_margin(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Margin, Error> {
+    let setup = best.setup.clone();
+    let original = best.by_arrival();
+    let original_ns = best.paused_ns();
+    let mut margin = Margin { harmless_ns: 0, failing_ns: original_ns, last_pass: None };
+    while !attempts.budget.is_spent(best) {
+        let precision = if best.counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
+        let Some(ns) = margin.next_ns(attempts.judge.policy.pause_ns(), precision) else { break };
+        let plan = scaled(&original, original_ns, ns);
+        let has_failed_alike = attempts.replace(best, &setup, &plan, |trial, best| {
+            if trial.has_passed() {
+                margin.last_pass = Some((ns, trial.baseline()));
             }
+            fails_alike(trial, best)
+        })?;
+        if has_failed_alike {
+            margin.failing_ns = ns;
+        } else {
+            margin.harmless_ns = ns;
         }
-        timers.retain(|it| deciding.contains(&it.src));
-        Ok(innocent)
     }
+    Ok(margin)
+}
 
-    /// Returns the limit of time that the delays of `best` exceed.
-    pub(super) fn find_limit(&self, best: &Trial, near_miss: Option<&NearMiss>) -> Result<Option<Doubt>, Error> {
-        let shown = near_miss.zip(best.outcome.traces.first()).and_then(|(it, trace)| it.limit(trace));
-        let suspected = best.failed.as_ref().and_then(|failed| failed.limit.clone()).filter(|_| shown.is_none());
-        // Nothing records that a sleep ended too early for the work after a delay. A longer one then repairs the test.
-        let Some(Doubt::Slept(line)) = suspected else {
-            return Ok(if near_miss.is_some() { shown } else { suspected });
-        };
-        if best.outcome.traces.first().is_some_and(|trace| margin::is_routine_of_others(trace, &line)) {
-            return Ok(None);
-        }
-        let mut longer = pauses::at(&(line.clone(), false), 1, false, 2 * best.paused_ns());
-        longer.rule.nth = None;
-        let plan = [best.by_arrival(), vec![longer]].concat();
-        Ok((self.probe(best, &best.setup.clone(), &plan)? == Probe::Passes).then_some(Doubt::Slept(line)))
+/// Scales the pauses of `plan`, whose sum is `from_ns`, to a sum of `to_ns`. Each keeps at least one nanosecond.
+fn scaled(plan: &[Injection], from_ns: u64, to_ns: u64) -> Vec<Injection> {
+    let mut plan = plan.to_vec();
+    for pause in plan.iter_mut().filter(|it| it.rule.duration_ns > 0) {
+        let ns = u128::from(pause.rule.duration_ns) * u128::from(to_ns) / u128::from(from_ns);
+        pause.rule.duration_ns = (ns as u64).max(1);
     }
+    plan
+}
+
+/// Keeps only the `timers` that decide the failure of `best`: the test passes if they are a little longer. Returns the
+/// lines of those with which it still fails.
+pub(super) fn rule_out_timers(
+    attempts: &Attempts<'_>,
+    best: &Trial,
+    timers: &mut Vec<Timer>,
+    limit: Option<&Doubt>,
+    near_miss: Option<&NearMiss>,
+) -> Result<Vec<String>, Error> {
+    if !best.profile.cross_checks {
+        return Ok(Vec::new());
+    }
+    let Some(trace) = best.outcome.traces.first() else { return Ok(Vec::new()) };
+    // A shorter pause passes, so a timer that decides must only gain the difference. Tokio rounds it to milliseconds.
+    let difference_ns = near_miss.map_or(best.paused_ns(), |it| it.shorter_ns);
+    let added_ns = 2 * difference_ns + tuning::BRIEF_PAUSE_NS;
+
+    let mut innocent = Vec::new();
+    let mut deciding = Vec::new();
+    for (line, is_at_margin) in explain::suspected_timers(trace, &best.fired_in(trace), timers, limit) {
+        let lengthen = Watch { duration_ns: added_ns, timers_at: Some(line.clone()), ..Watch::default() };
+        let Some(run) = watching::run(attempts, best, &best.setup, &best.by_arrival(), lengthen)? else { continue };
+        let expected_ns = longest_timer_ns(timers, &line).map(|ns| ns + added_ns / 2);
+        let was_lengthened = longest_timer_ns(&run.watched.timers, &line) >= expected_ns;
+        if run.result == Probe::Passes {
+            deciding.push(line);
+        } else if run.result == Probe::FailsAlike && was_lengthened {
+            innocent.push(line);
+        } else if is_at_margin {
+            // The simulator cannot change every timer. A pause that ends before this one has passed instead.
+            deciding.push(line);
+        }
+    }
+    timers.retain(|it| deciding.contains(&it.src));
+    Ok(innocent)
+}
+
+/// Returns the length of the longest of the `timers` that this `line` has started.
+fn longest_timer_ns(timers: &[Timer], line: &str) -> Option<u64> {
+    timers.iter().filter(|it| it.src == line).map(|it| it.length_ns).max()
+}
+
+/// Returns the limit of time that the delays of `best` exceed, such as a timeout or a sleep.
+pub(super) fn find_limit(
+    attempts: &Attempts<'_>,
+    best: &Trial,
+    near_miss: Option<&NearMiss>,
+) -> Result<Option<Doubt>, Error> {
+    // A run that passes with slightly shorter pauses shows the limit best.
+    if let Some(near_miss) = near_miss
+        && let Some(trace) = best.outcome.traces.first()
+        && let Some(limit) = near_miss.limit(trace)
+    {
+        return Ok(Some(limit));
+    }
+    let suspected_by_judge = best.failed.as_ref().and_then(|failed| failed.limit.clone());
+    match suspected_by_judge {
+        Some(Doubt::Slept(line)) => {
+            let is_limit = is_sleep_too_short(attempts, best, &line)?;
+            Ok(is_limit.then_some(Doubt::Slept(line)))
+        }
+        // The near miss has not borne it out.
+        _ if near_miss.is_some() => Ok(None),
+        suspected => Ok(suspected),
+    }
+}
+
+/// Whether the failure of `best` goes away if the sleep at `line` is longer. Nothing in a trace records that a sleep
+/// ended too early for the work after a delay.
+fn is_sleep_too_short(attempts: &Attempts<'_>, best: &Trial, line: &str) -> Result<bool, Error> {
+    if best.outcome.traces.first().is_some_and(|trace| margin::is_routine_of_others(trace, line)) {
+        return Ok(false);
+    }
+    let is_async = false;
+    let is_stall = false;
+    let mut pause = pauses::at(&(line.to_owned(), is_async), 1, is_stall, 2 * best.paused_ns());
+    // It applies to every arrival at that line.
+    pause.rule.nth = None;
+    let mut plan = best.by_arrival();
+    plan.push(pause);
+    Ok(attempts.probe(best, &best.setup, &plan)? == Probe::Passes)
 }

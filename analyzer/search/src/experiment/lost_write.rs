@@ -3,15 +3,16 @@
 //! A loss of power undoes many changes that a correct system does not need. The experiment therefore repeats the scenario
 //! with the changes of one line synced at once.
 
-use std::cell::RefCell;
 use std::collections::BTreeSet;
 
+use peerscope_explore::plan::Injection;
 use peerscope_explore::scenario::{LostWrite, keep_writes};
 use peerscope_run::Error;
 
-use super::attempts::{Attempts, fails_alike};
+use super::attempts::Attempts;
+use super::trial::{Trial, fails_alike, reseeded};
 use crate::detect::finding::Severity;
-use crate::experiment::trial::{Trial, reseeded};
+use crate::model::Event;
 use crate::nodes;
 use crate::report::twin::Unsynced;
 
@@ -21,52 +22,81 @@ const PAIRS: u64 = 4;
 const SEEDS_PER_PAIR: u64 = 10;
 const MOST_LINES: usize = 8;
 
-impl Attempts<'_> {
-    /// Returns a line if keeping its changes prevents the failure of `best`, and repeatedly turns a failure of its steps
-    /// into a pass. For the `proved` lines, an earlier failure has shown the latter.
-    pub(crate) fn find_lost_write(
-        &self,
-        best: &Trial,
-        proved: &[String],
-    ) -> Result<Option<(LostWrite, Unsynced)>, Error> {
-        let mut lines = lost_lines(best);
-        lines.sort_by_key(|line| !proved.contains(&line.write.src));
-        for Line { origin, file, write } in lines {
-            let prevents = RefCell::default();
-            let twin_plan = [&*best.plan, &[keep_writes(origin)]].concat();
-            let pair = |number| {
-                let setup = if number == 0 { best.setup.clone() } else { reseeded(&best.setup, number) };
-                let twin = self.observe(&setup, &twin_plan)?.filter(|twin| !fails_alike(twin, best));
-                let Some(twin) = twin else { return Ok(Pair::Contradicts) };
-                if number == 0 {
-                    prevents.replace(prevented(best, &twin));
-                }
-                let fails = number == 0 || self.observe(&setup, &best.plan)?.is_some_and(|it| it.counts());
-                Ok(match (fails, twin.has_passed()) {
-                    (true, true) => Pair::Supports,
-                    (false, false) => Pair::Contradicts,
-                    _ => Pair::SaysNothing,
-                })
-            };
-            // The pair of `best` was selected, so it is no evidence by itself.
-            let needed = if proved.contains(&write.src) { 1 } else { 1 + PAIRS };
-            if let Some(runs) = collect(needed, pair)? {
-                let (src, text) = (write.src.clone(), write.text.clone());
-                let unsynced = Unsynced { src, file, text, prevents: prevents.take() };
-                return Ok(Some((LostWrite { prevented: needed, runs, ..write }, unsynced)));
-            }
+/// A line whose unsynced change has caused a failure.
+pub(crate) struct Loss {
+    /// For the description of the scenario.
+    pub write: LostWrite,
+    /// For the file beside the traces.
+    pub unsynced: Unsynced,
+}
+
+/// Returns a line if keeping its changes prevents the failure of `best`, and repeatedly turns a failure of its steps
+/// into a pass. For the `proved` lines, an earlier failure has shown the latter.
+pub(crate) fn find(attempts: &Attempts<'_>, best: &Trial, proved: &[String]) -> Result<Option<Loss>, Error> {
+    let mut lines = lost_lines(best);
+    // The proved lines come first.
+    lines.sort_by_key(|line| !proved.contains(&line.write.src));
+    for line in lines {
+        // The pair of `best` was selected, so it is no evidence by itself.
+        let needed_pairs = if proved.contains(&line.write.src) { 1 } else { 1 + PAIRS };
+        if let Some(loss) = try_line(attempts, best, line, needed_pairs)? {
+            return Ok(Some(loss));
         }
-        Ok(None)
+    }
+    Ok(None)
+}
+
+/// Runs the scenario of `best` with and without syncing the changes of `line`, until `needed_pairs` seeds show that
+/// this prevents its failure.
+fn try_line(attempts: &Attempts<'_>, best: &Trial, line: Line, needed_pairs: u64) -> Result<Option<Loss>, Error> {
+    let mut synced_plan = best.plan.clone();
+    synced_plan.push(keep_writes(line.origin));
+
+    // The first pair is `best` itself and its twin.
+    let Some(twin) = attempts.observe(&best.setup, &synced_plan)? else { return Ok(None) };
+    if fails_alike(&twin, best) {
+        return Ok(None);
+    }
+    let prevents = prevented(best, &twin);
+    let own_pair = if twin.has_passed() { Pair::Supports } else { Pair::SaysNothing };
+    // Its trace can be large, and many more runs follow.
+    drop(twin);
+
+    let pair = |number| if number == 0 { Ok(own_pair) } else { run_pair(attempts, best, &synced_plan, number) };
+    let Some(runs) = collect(needed_pairs, pair)? else { return Ok(None) };
+    let Line { file, write, .. } = line;
+    let unsynced = Unsynced { src: write.src.clone(), file, text: write.text.clone(), prevents };
+    Ok(Some(Loss { write: LostWrite { prevented: needed_pairs, runs, ..write }, unsynced }))
+}
+
+/// Runs `synced_plan`, and then the plan of `best`, under the other seed with this `number`.
+fn run_pair(attempts: &Attempts<'_>, best: &Trial, synced_plan: &[Injection], number: u64) -> Result<Pair, Error> {
+    let setup = reseeded(&best.setup, number);
+    let Some(synced) = attempts.observe(&setup, synced_plan)? else { return Ok(Pair::Contradicts) };
+    if fails_alike(&synced, best) {
+        return Ok(Pair::Contradicts);
+    }
+    let fails_unsynced = attempts.observe(&setup, &best.plan)?.is_some_and(|trial| trial.counts());
+    let passes_synced = synced.has_passed();
+    if fails_unsynced && passes_synced {
+        Ok(Pair::Supports)
+    } else if !fails_unsynced && !passes_synced {
+        Ok(Pair::Contradicts)
+    } else {
+        Ok(Pair::SaysNothing)
     }
 }
 
 /// Returns the detectors that find an error in `best`, but none in its `twin`.
 fn prevented(best: &Trial, twin: &Trial) -> Vec<String> {
-    let [failing, synced] = [best, twin].map(|trial| {
-        let findings = trial.outcome.reports.iter().flat_map(|report| &report.findings);
-        BTreeSet::from_iter(findings.filter(|it| it.severity == Severity::Error).map(|it| it.detector))
-    });
-    failing.difference(&synced).map(|name| (*name).to_owned()).collect()
+    let in_failure = detectors_with_errors(best);
+    let in_twin = detectors_with_errors(twin);
+    in_failure.difference(&in_twin).map(|name| (*name).to_owned()).collect()
+}
+
+fn detectors_with_errors(trial: &Trial) -> BTreeSet<&str> {
+    let findings = trial.outcome.reports.iter().flat_map(|report| &report.findings);
+    findings.filter(|it| it.severity == Severity::Error).map(|it| it.detector).collect()
 }
 
 /// What two runs with one seed show about a line.
@@ -77,9 +107,11 @@ enum Pair {
     Contradicts,
 }
 
-/// Returns how many seeds it has taken to get the `needed` pairs that support a line.
+/// Asks for the `pair` of one seed after another. Returns how many seeds it has taken to get the `needed` pairs that
+/// support a line, or `None` if one contradicts it or they are too rare.
 fn collect(needed: u64, pair: impl Fn(u64) -> Result<Pair, Error>) -> Result<Option<u64>, Error> {
-    let (mut found, mut seeds) = (0, 0);
+    let mut found = 0;
+    let mut seeds = 0;
     while found < needed && seeds <= SEEDS_PER_PAIR * found.max(1) {
         match pair(seeds)? {
             Pair::Supports => found += 1,
@@ -99,17 +131,25 @@ struct Line {
     write: LostWrite,
 }
 
-/// Returns the lines that have lost a change. Writes come first, because syncing one also keeps the name of its file.
+impl Line {
+    /// Reads the event of a change that a loss of power has undone.
+    fn of(change: Event<'_>) -> Option<Line> {
+        let origin = change.field("origin")?;
+        let file: &str = change.field("file")?;
+        Some(Line { origin, file: file.into(), write: LostWrite::of(change)? })
+    }
+}
+
+/// Returns the first few lines that have lost a change in `trial`, each of them once.
 fn lost_lines(trial: &Trial) -> Vec<Line> {
     let changes = trial.outcome.traces.iter().flat_map(nodes::damaged_changes);
     let mut lost = Vec::from_iter(changes.filter(|it| it.field("fate") != Some("interrupted")));
+    // Writes come first, because syncing one also keeps the name of its file.
     lost.sort_by_key(|it| it.field("change") != Some("write"));
-    let lost = lost.into_iter().filter_map(|it| {
-        Some(Line { origin: it.field("origin")?, file: it.field::<&str>("file")?.into(), write: LostWrite::of(it)? })
-    });
     let mut lines = Vec::<Line>::new();
-    for line in lost {
-        if lines.len() < MOST_LINES && lines.iter().all(|other| other.origin != line.origin) {
+    for line in lost.into_iter().filter_map(Line::of) {
+        let is_new = lines.iter().all(|other| other.origin != line.origin);
+        if is_new && lines.len() < MOST_LINES {
             lines.push(line);
         }
     }

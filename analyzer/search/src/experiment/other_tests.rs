@@ -6,82 +6,141 @@ use peerscope_explore::explain;
 use peerscope_explore::plan::Injection;
 use peerscope_explore::tuning::experiment as tuning;
 use peerscope_run::Error;
-use peerscope_run::target::Meeting;
+use peerscope_run::target::{Meeting, Target};
 
-use super::attempts::{Attempts, Probe, minimize};
-use crate::experiment::trial::{Setup, Trial, reseeded};
+use super::attempts::{Attempts, Change};
+use super::probes::Probe;
+use super::trial::{Setup, Trial, reseeded};
+use super::{seeds, shrink};
 use crate::report::twin::{Cause, PASSING};
 
-impl Attempts<'_> {
-    /// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.
-    pub(super) fn explain_by_others(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        let Setup { test, others, .. } = best.setup.clone();
-        let id = best.failed.as_ref().and_then(|failed| failed.test.as_ref());
-        // The report of a data race names no test.
-        let victim = best.outcome.tests.iter().find(|test| Some(&test.id) == id);
-        let Some(victim) = victim.or_else(|| best.outcome.failed_tests(self.target.session().checks()).next()) else {
-            return Ok(None);
-        };
-        let (victim, plan) = (victim.name.clone(), best.plan.clone());
-        let others = Vec::from_iter(test.into_iter().chain(others).filter(|name| *name != victim));
-        (best.setup.test, best.setup.others) = (Some(victim), others.clone());
-        let is_at_once = self.are_at_once(best);
-        let seeds = if is_at_once { tuning::SEEDS_AT_ONCE } else { 1 };
-        let fails_in = |best: &mut Trial, setup: Setup, plan: &[Injection]| {
-            for number in 0..seeds {
-                let setup = if number == 0 { setup.clone() } else { reseeded(&setup, number) };
-                match self.adopt(best, &setup, plan)? {
-                    Some(false) => {}
-                    result => return Ok(result),
-                }
-            }
-            Ok(Some(false))
-        };
-        let alone = |best: &Trial| Setup { others: Vec::new(), shuffle: None, ..best.setup.clone() };
-        if fails_in(best, alone(best), &plan)? != Some(false) {
-            return Ok(None);
-        }
-        if best.setup.shuffle.is_some() && self.target.meeting() != Meeting::Shuffled {
-            fails_in(best, Setup { shuffle: None, ..best.setup.clone() }, &plan)?;
-        }
+/// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.
+pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Cause>, Error> {
+    // 1. Try the failed test alone.
+    let Some(victim) = name_of_victim(attempts.target, best) else { return Ok(None) };
+    let others = tests_besides(&best.setup, &victim);
+    best.setup.test = Some(victim);
+    best.setup.others = others.clone();
+    let is_at_once = are_at_once(attempts.target, best);
+    let seeds = if is_at_once { tuning::SEEDS_AT_ONCE } else { 1 };
+    let mut plan = best.plan.clone();
+    if adopt_with_any_seed(attempts, best, &alone(&best.setup), &plan, seeds)? != Change::Rejected {
+        return Ok(None);
+    }
+
+    // 2. Do without the shuffling, and without as many of the other tests as possible.
+    if best.setup.shuffle.is_some() && attempts.target.meeting() != Meeting::Shuffled {
+        let in_order = Setup { shuffle: None, ..best.setup.clone() };
+        adopt_with_any_seed(attempts, best, &in_order, &plan, seeds)?;
+    }
+    let is_simulated_race = is_at_once && attempts.is_simulated();
+    if is_simulated_race {
         // A few aimed preemptions break far more seeds than the random ones do, which makes each trial below cheaper.
-        let is_simulated = self.run.seed.is_some();
-        if is_at_once && is_simulated {
-            self.shrink(best)?;
+        shrink::injections(attempts, best)?;
+    }
+    if !best.fired.is_empty() {
+        plan = best.plan.clone();
+    }
+    shrink::minimize(others, |others| {
+        let setup = Setup { others: others.to_vec(), ..best.setup.clone() };
+        adopt_with_any_seed(attempts, best, &setup, &plan, seeds)
+    })?;
+
+    // 3. Check that the tests which are left are a cause.
+    let needs_others = needs_others(attempts, best, &plan, seeds)?;
+    shrink::injections(attempts, best)?;
+
+    // 4. Describe it. Tests that run at once race like any other tasks.
+    if needs_others && is_simulated_race && best.counts() {
+        let claim = super::first_claim(attempts, super::OF_CHOICES, best)?;
+        if let Some(race) = claim.and_then(|claim| claim.cause.order) {
+            return Ok(Some(explain::other_tests(&best.setup.others, is_at_once, Some(race))));
         }
-        let plan = if best.fired.is_empty() { plan } else { best.plan.clone() };
-        minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }, &plan))?;
-        self.reserve_a_third();
-        // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
-        let (mut recurs, setup) = (self.run.seed.is_some() && self.cannot_vary(&alone(best))?, best.setup.clone());
-        for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
-            recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
+        let _ = fs::remove_dir_all(attempts.folder.join(PASSING));
+    }
+    shrink::base(attempts, best)?;
+    if !needs_others {
+        return Ok(None);
+    }
+    let twin = attempts.keep_twin(&alone(&best.setup), &[])?;
+    Ok(twin.map(|_| explain::other_tests(&best.setup.others, is_at_once, None)))
+}
+
+/// Whether the tests of `trial` run at the same time.
+pub(crate) fn are_at_once(target: &dyn Target, trial: &Trial) -> bool {
+    target.meeting() == Meeting::AtOnce || trial.outcome.has_parallel_tests()
+}
+
+/// Returns the name of the test that has failed in `trial`.
+fn name_of_victim(target: &dyn Target, trial: &Trial) -> Option<String> {
+    // The report of a data race names no test.
+    let first_failed = || trial.outcome.failed_tests(target.session().checks()).next();
+    let victim = trial.named_test().or_else(first_failed)?;
+    Some(victim.name.clone())
+}
+
+/// Returns all tests of `setup` except the `victim`.
+fn tests_besides(setup: &Setup, victim: &str) -> Vec<String> {
+    let all = setup.test.iter().chain(&setup.others);
+    all.filter(|name| *name != victim).cloned().collect()
+}
+
+/// Returns `setup` without its other tests.
+fn alone(setup: &Setup) -> Setup {
+    Setup { others: Vec::new(), shuffle: None, ..setup.clone() }
+}
+
+/// Tries `setup` with up to this many `seeds`, starting with its own. The first run that fails alike replaces `best`.
+fn adopt_with_any_seed(
+    attempts: &Attempts<'_>,
+    best: &mut Trial,
+    setup: &Setup,
+    plan: &[Injection],
+    seeds: u64,
+) -> Result<Change, Error> {
+    for number in 0..seeds {
+        let setup = if number == 0 { setup.clone() } else { reseeded(setup, number) };
+        let change = attempts.adopt(best, &setup, plan)?;
+        if change != Change::Rejected {
+            return Ok(change);
         }
-        self.reserve_a_third();
+    }
+    Ok(Change::Rejected)
+}
+
+/// Whether the other tests cause the failure of `best`. The test may instead be flaky by itself, and the others only
+/// shift its timing. It then passes under most seeds.
+fn needs_others(attempts: &mut Attempts<'_>, best: &Trial, plan: &[Injection], used_seeds: u64) -> Result<bool, Error> {
+    attempts.budget.reserve_a_third();
+    let always_passes_alone = attempts.is_simulated() && passes_without_choices(attempts, &alone(&best.setup))?;
+    let recurs = always_passes_alone || fails_with_new_seed(attempts, best, plan, used_seeds)?;
+
+    attempts.budget.reserve_a_third();
+    if recurs && !attempts.is_simulated() {
         // In real time, a rare failure beside other tests does not show that it needs them.
-        let recurs = recurs && (is_simulated || self.always(best, &setup, &plan, Probe::FailsAlike)?);
-        self.shrink(best)?;
-        // Tests that run at once race like any other tasks.
-        if recurs && is_at_once && is_simulated && best.counts() {
-            let race = self.first_claim(super::OF_CHOICES, best)?.and_then(|claim| claim.cause.order);
-            if race.is_some() {
-                return Ok(Some(explain::other_tests(&best.setup.others, true, race)));
-            }
-            let _ = fs::remove_dir_all(self.folder.join(PASSING));
+        return seeds::always_fail(attempts, best, &best.setup, plan);
+    }
+    Ok(recurs)
+}
+
+/// Whether the failure of `best` recurs with `plan` under one of a few seeds that come after the `used_seeds`.
+fn fails_with_new_seed(
+    attempts: &Attempts<'_>,
+    best: &Trial,
+    plan: &[Injection],
+    used_seeds: u64,
+) -> Result<bool, Error> {
+    for number in 1..=used_seeds.max(tuning::OTHER_SEEDS) {
+        let setup = reseeded(&best.setup, used_seeds + number);
+        if attempts.probe(best, &setup, plan)? == Probe::FailsAlike {
+            return Ok(true);
         }
-        self.reduce_base(best)?;
-        let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
-        Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once, None)))
     }
+    Ok(false)
+}
 
-    /// Whether the tests of `trial` run at the same time.
-    pub(crate) fn are_at_once(&self, trial: &Trial) -> bool {
-        self.target.meeting() == Meeting::AtOnce || trial.outcome.has_parallel_tests()
-    }
-
-    /// Whether `setup` passes without making any choice, and so with every seed.
-    fn cannot_vary(&self, setup: &Setup) -> Result<bool, Error> {
-        let passing = self.observe(setup, &[])?.filter(Trial::has_passed);
-        Ok(passing.is_some_and(|trial| trial.outcome.choices().is_some_and(|kinds| kinds.is_empty())))
-    }
+/// Whether `setup` passes without making any choice, and so with every seed.
+fn passes_without_choices(attempts: &Attempts<'_>, setup: &Setup) -> Result<bool, Error> {
+    let Some(trial) = attempts.observe(setup, &[])? else { return Ok(false) };
+    Ok(trial.has_passed() && trial.outcome.choices().is_some_and(|kinds| kinds.is_empty()))
 }

@@ -6,51 +6,66 @@ use peerscope_explore::plan::Injection;
 use peerscope_explore::tuning::experiment as tuning;
 use peerscope_run::Error;
 
-use super::attempts::{Attempts, Probe, fails_alike, minimize};
-use super::seeds::Values;
-use crate::experiment::trial::{Setup, Trial, reseeded};
+use super::attempts::{Attempts, Change};
+use super::probes::Probe;
+use super::seeds::{self, Plans, Values};
+use super::trial::{Setup, Trial, fails_alike, reseeded};
+use super::{reordering, shrink};
 use crate::report::twin::Cause;
-use crate::schedules;
 
-impl Attempts<'_> {
-    pub(super) fn explain_by_what_passes(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        let Some(plan) = self.passing_order(best)? else { return Ok(None) };
-        let Some(twin) = self.keep_twin(&best.setup, &plan)? else { return Ok(None) };
-        let effects = self.find_effects(best, &plan)?;
-        let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
-        let sources = schedules::sources(self.target.session().source_root());
-        Ok(Deciding { trace, fired: &twin.fired, limit: None, needs_clock: false, effects, sources: &sources }
-            .cause_of_pass())
+/// Explains a failure that happens with every seed, by the preemptions with which the test passes.
+pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Cause>, Error> {
+    let Some(plan) = preventing_plan(attempts, best)? else { return Ok(None) };
+    let Some(twin) = attempts.keep_twin(&best.setup, &plan)? else { return Ok(None) };
+    let effects = reordering::find_effects(attempts, best, &plan)?;
+    let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
+    let sources = attempts.sources();
+    let deciding = Deciding { trace, fired: &twin.fired, limit: None, needs_clock: false, effects, sources: &sources };
+    Ok(deciding.cause_of_pass())
+}
+
+/// Returns a few preemptions with which the test always passes, and without which it always fails.
+fn preventing_plan(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Option<Vec<Injection>>, Error> {
+    if !seeds::always_fail(attempts, best, &best.setup, &[])? {
+        return Ok(None);
     }
-
-    /// Returns the preemptions without which the test always fails.
-    fn passing_order(&self, best: &mut Trial) -> Result<Option<Vec<Injection>>, Error> {
-        if !self.always(best, &best.setup.clone(), &[], Probe::FailsAlike)? {
-            return Ok(None);
+    let Some((setup, preemptions)) = find_passing_order(attempts, best)? else { return Ok(None) };
+    let plan = shrink::minimize(preemptions, |plan| {
+        if attempts.budget.is_spent(best) {
+            return Ok(Change::NotTried);
         }
-        let Some((setup, plan)) = self.find_passing_order(best)? else { return Ok(None) };
-        let passes = |plan: &[Injection]| {
-            if self.is_spent(best) { Ok(None) } else { Ok(Some(self.probe(best, &setup, plan)? == Probe::Passes)) }
-        };
-        let plan = minimize(plan, passes)?;
-        if plan.len() > MAX_DECIDING
-            || !self.always(best, &setup, &plan, Probe::Passes)?
-            || !self.replace(best, (&setup, &[]), fails_alike)?
-            || self.tally(best, [&plan, &[]], Values::Other)?.is_contradicted()
+        let result = attempts.probe(best, &setup, plan)?;
+        Ok(Change::accepted_if(result == Probe::Passes))
+    })?;
+    if plan.len() > MAX_DECIDING {
+        return Ok(None);
+    }
+    if !seeds::always_pass(attempts, best, &setup, &plan)? {
+        return Ok(None);
+    }
+    // The failure moves to the seed of its twin, so that the two differ only in the preemptions.
+    if !attempts.replace(best, &setup, &[], fails_alike)? {
+        return Ok(None);
+    }
+    let tally = seeds::tally(attempts, best, Plans { passing: &plan, failing: &[] }, Values::Other)?;
+    if tally.is_contradicted() {
+        return Ok(None);
+    }
+    Ok(Some(plan))
+}
+
+/// Returns a setup that passes with random preemptions, and those preemptions.
+fn find_passing_order(attempts: &Attempts<'_>, best: &Trial) -> Result<Option<(Setup, Vec<Injection>)>, Error> {
+    for number in 1..=tuning::TRIES {
+        if attempts.budget.is_spent(best) {
+            break;
+        }
+        let setup = reseeded(&best.setup, number);
+        if let Some(trial) = attempts.observe(&setup, &order::sample())?
+            && trial.has_passed()
         {
-            return Ok(None);
+            return Ok(Some((setup, trial.by_arrival())));
         }
-        Ok(Some(plan))
     }
-
-    /// Returns a setup that passes with preemptions, and those preemptions.
-    fn find_passing_order(&self, best: &Trial) -> Result<Option<(Setup, Vec<Injection>)>, Error> {
-        for number in (1..=tuning::TRIES).take_while(|_| !self.is_spent(best)) {
-            let setup = reseeded(&best.setup, number);
-            if let Some(trial) = self.observe(&setup, &order::sample())?.filter(Trial::has_passed) {
-                return Ok(Some((setup, trial.by_arrival())));
-            }
-        }
-        Ok(None)
-    }
+    Ok(None)
 }

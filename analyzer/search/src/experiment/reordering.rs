@@ -9,41 +9,48 @@ use peerscope_explore::pair::{Access, Conflicts, Runs, Watch, Watched};
 use peerscope_explore::plan::{Effect, Injection};
 use peerscope_run::Error;
 
-use self::bisection::{Pair, Swap, overtaken, overtaken_tasks};
+use self::bisection::{Bisection, Pair, Passing, Swap, overtaken, overtaken_tasks};
 use super::attempts::Attempts;
-use crate::experiment::trial::Trial;
+use super::probes::Probe;
+use super::trial::Trial;
+use super::watching;
+use crate::model::Event;
 use crate::report::twin::Order;
-use crate::schedules;
 
-impl Attempts<'_> {
-    /// Compares the failure of `best` with its twin, which has `twin_plan`.
-    pub(super) fn find_effects(&self, best: &Trial, twin_plan: &[Injection]) -> Result<Effects, Error> {
-        let plan = best.by_arrival();
-        let Some(failing) = self.watch(best, &plan, Watch::default(), true)? else { return Ok(Effects::default()) };
-        let Some(twin) = self.watch(best, twin_plan, Watch::default(), false)? else { return Ok(Effects::default()) };
-        let sources = schedules::sources(self.target.session().source_root());
-        let found = Found::default();
-        let mut search =
-            PairSearch { attempts: self, best, failing: &failing, twin: &twin, twin_plan, sources: &sources, found };
+/// The length of a hold that lets no time pass.
+const PREEMPTION_NS: u64 = 0;
 
-        let runs = search.runs();
-        search.found.confirmed = search.describe(runs, runs.with_other_result().map(|(a, b)| [a.key, b.key]));
-        if plan.is_empty() {
-            search.try_each_task()?;
-        }
-        for index in (0..plan.len()).rev() {
-            search.try_injection(&plan, index)?;
-        }
-        let Found { confirmed, likely, necessary, indirect, may_end_early } = search.found;
-        Ok(Effects {
-            is_confirmed: confirmed.is_some(),
-            is_necessary: necessary.is_some(),
-            order: confirmed.or(likely),
-            indirect: necessary.or(indirect),
-            may_end_early,
-            timers: failing.timers,
-        })
+/// Compares the failure of `best` with its twin, which has `twin_plan`, to find the operations whose order decides.
+pub(super) fn find_effects(attempts: &Attempts<'_>, best: &Trial, twin_plan: &[Injection]) -> Result<Effects, Error> {
+    // Both runs are repeated, so that they record their operations.
+    let plan = best.by_arrival();
+    let Some(failing) = watching::expecting(attempts, best, &plan, Watch::default(), Probe::FailsAlike)? else {
+        return Ok(Effects::default());
+    };
+    let Some(twin) = watching::expecting(attempts, best, twin_plan, Watch::default(), Probe::Passes)? else {
+        return Ok(Effects::default());
+    };
+
+    let sources = attempts.sources();
+    let mut search =
+        PairSearch { attempts, best, failing: &failing, twin: &twin, sources: &sources, found: Found::default() };
+    search.try_other_result();
+    if plan.is_empty() {
+        search.try_each_task(twin_plan)?;
     }
+    for index in (0..plan.len()).rev() {
+        search.try_injection(&plan, index)?;
+    }
+
+    let Found { confirmed, likely, necessary, indirect, may_end_early } = search.found;
+    Ok(Effects {
+        is_confirmed: confirmed.is_some(),
+        is_necessary: necessary.is_some(),
+        order: confirmed.or(likely),
+        indirect: necessary.or(indirect),
+        may_end_early,
+        timers: failing.timers,
+    })
 }
 
 /// The first order of each kind that a search has found.
@@ -66,130 +73,205 @@ struct PairSearch<'s> {
     best: &'s Trial,
     failing: &'s Watched,
     twin: &'s Watched,
-    twin_plan: &'s [Injection],
     sources: Sources<'s>,
     found: Found,
 }
-
-/// A run that passes because it lacks one injection, and the injections that it keeps.
-type Passing<'p> = (&'p Watched, &'p [Injection]);
 
 impl<'s> PairSearch<'s> {
     fn runs(&self) -> Runs<'s> {
         Runs::new(self.failing, self.twin)
     }
 
-    /// Returns `None` unless the two `runs` have `pair` in opposite orders.
-    fn describe(&self, runs: Runs<'_>, pair: Option<Pair>) -> Option<Order> {
-        runs.order(pair?, self.best.outcome.traces.first()?, self.sources)
+    /// Describes the order of `pair`. Returns `None` unless the two `runs` have it in opposite orders.
+    fn describe(&self, runs: Runs<'_>, pair: Pair) -> Option<Order> {
+        let trace = self.best.outcome.traces.first()?;
+        runs.order(pair, trace, self.sources)
     }
 
-    /// For a failure without an injection, where nothing says which task is late.
-    fn try_each_task(&mut self) -> Result<(), Error> {
+    /// Holds up `task` in the `passing` run for `hold_ns`, and returns the pair whose order then decides the result.
+    fn bisect(
+        &self,
+        passing: Passing<'_>,
+        scope: Conflicts,
+        task: Option<u64>,
+        hold_ns: u64,
+    ) -> Result<Option<Swap>, Error> {
+        let PairSearch { attempts, best, failing, .. } = *self;
+        Bisection { attempts, best, failing, passing, scope, hold_ns }.find_swap(task)
+    }
+
+    /// Looks for a pair in which an operation succeeds in one order, and fails in the other. That needs no further run.
+    fn try_other_result(&mut self) {
+        if let Some((first, second)) = self.runs().with_other_result() {
+            self.found.confirmed = self.describe(self.runs(), [first.key, second.key]);
+        }
+    }
+
+    /// Holds up one overtaken task of the twin after another. In a failure without injections, nothing says which is late.
+    fn try_each_task(&mut self, twin_plan: &[Injection]) -> Result<(), Error> {
+        let passing = Passing { run: self.twin, plan: twin_plan };
         for task in overtaken_tasks(self.runs()) {
             if self.found.confirmed.is_some() {
                 break;
             }
-            let compared = (self.failing, self.twin, Conflicts::OnOneObject);
-            let swap = self.attempts.bisect(self.best, compared, self.twin_plan, Some(task), 0)?;
-            self.found.confirmed = self.describe(self.runs(), swap.and_then(Swap::sufficient));
+            let swap = self.bisect(passing, Conflicts::OnOneObject, Some(task), PREEMPTION_NS)?;
+            if let Some(Swap::Sufficient(pair)) = swap {
+                self.found.confirmed = self.describe(self.runs(), pair);
+            }
         }
         Ok(())
     }
 
-    /// Looks for the effect of the injection with this `index` in the failure's `plan`.
+    /// Looks for the two operations that the injection with this `index` in the failure's `plan` has swapped.
     fn try_injection(&mut self, plan: &[Injection], index: usize) -> Result<(), Error> {
         if self.found.confirmed.is_some() {
             return Ok(());
         }
-        let held = &plan[index];
-        let trace = self.best.outcome.traces.first();
-        let event = trace.and_then(|trace| Some(trace.event(self.best.fired_in(trace).get(index)?.event)));
-        let task = event.and_then(|event| self.failing.task_of(event));
-        let mut late = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
-        let may_be_indirect = held.is_preemption() && self.best.profile.cross_checks;
-        // The task that is held up may only have to wake the one that must not be late.
-        if may_be_indirect {
-            for other in self.failing.failed_task.into_iter().chain(overtaken_tasks(self.runs())).map(Some) {
-                late.extend(Some(other).filter(|other| !late.contains(other)));
-            }
-        }
+        let hold = &plan[index];
+        let event = self.event_of_injection(index);
+        let held_task = event.and_then(|event| self.failing.task_of(event));
+
         // A watch rule cannot hold up an async task.
-        let is_async = matches!(held.effect, Effect::PreemptTask { .. } | Effect::PauseTask);
-        let rest = [&plan[..index], &plan[index + 1..]].concat();
-        let needs_own_twin = !is_async && !rest.is_empty();
-        let own_twin =
-            if needs_own_twin { self.attempts.watch(self.best, &rest, Watch::default(), false)? } else { None };
-        if let Some(passing) = own_twin.as_ref().or((!is_async && rest.is_empty()).then_some(self.twin)) {
-            for task in late {
-                self.try_one_object((passing, &rest), task, held.rule.duration_ns)?;
+        if matches!(hold.effect, Effect::PreemptTask { .. } | Effect::PauseTask) {
+            if hold.is_preemption() && self.found.likely.is_none() {
+                self.found.likely = self.first_conflict(held_task);
             }
-            if may_be_indirect {
-                self.try_any_objects((passing, &rest), task)?;
-            }
+            return Ok(());
         }
-        if held.is_preemption() && is_async && self.found.likely.is_none() {
-            self.found.likely = self.first_conflict(task);
+
+        // The comparison needs a run that lacks only this injection, and passes.
+        let mut rest = plan.to_vec();
+        rest.remove(index);
+        let own_twin;
+        let passing = if rest.is_empty() {
+            Passing { run: self.twin, plan: &rest }
+        } else {
+            own_twin = watching::expecting(self.attempts, self.best, &rest, Watch::default(), Probe::Passes)?;
+            let Some(run) = &own_twin else { return Ok(()) };
+            Passing { run, plan: &rest }
+        };
+
+        let mut late_tasks = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
+        // The task that is held up may only have to wake the one that must not be late.
+        let may_be_indirect = hold.is_preemption() && self.best.profile.cross_checks;
+        if may_be_indirect {
+            self.add_other_suspects(&mut late_tasks);
+        }
+        for task in late_tasks {
+            self.try_one_object(passing, task, hold.rule.duration_ns)?;
+        }
+        if may_be_indirect {
+            self.try_any_objects(passing, held_task)?;
         }
         Ok(())
     }
 
-    /// Holds up `task` in the passing run.
-    fn try_one_object(&mut self, (passing, rest): Passing<'_>, task: Option<u64>, hold_ns: u64) -> Result<(), Error> {
+    /// Returns the event of the injection that has fired as number `index` in the failing run.
+    fn event_of_injection(&self, index: usize) -> Option<Event<'s>> {
+        let trace = self.best.outcome.traces.first()?;
+        let fired = self.best.fired_in(trace);
+        Some(trace.event(fired.get(index)?.event))
+    }
+
+    /// Adds the task that has failed and those that are overtaken to the `late_tasks`, unless they are among them.
+    fn add_other_suspects(&self, late_tasks: &mut Vec<Option<u64>>) {
+        for task in self.failing.failed_task.into_iter().chain(overtaken_tasks(self.runs())) {
+            if !late_tasks.contains(&Some(task)) {
+                late_tasks.push(Some(task));
+            }
+        }
+    }
+
+    /// Holds up `task` in the `passing` run, to find two operations on one object whose order decides the result.
+    fn try_one_object(&mut self, passing: Passing<'_>, task: Option<u64>, hold_ns: u64) -> Result<(), Error> {
         if self.found.confirmed.is_some() {
             return Ok(());
         }
-        let attempts = self.attempts;
-        let swap = attempts.bisect(self.best, (self.failing, passing, Conflicts::OnOneObject), rest, task, hold_ns)?;
+        let Some(swap) = self.bisect(passing, Conflicts::OnOneObject, task, hold_ns)? else { return Ok(()) };
+        let can_cross_check = hold_ns == PREEMPTION_NS && self.best.profile.cross_checks;
         // This hold can be a second way to break the test, which the failing run does not depend on. Or several tasks
         // have overtaken the one that is held there, and each is enough.
-        if let Some(Swap::Sufficient(pair) | Swap::Necessary(pair)) = swap
-            && hold_ns == 0
-            && self.best.profile.cross_checks
-            && attempts.fails_in_other_order(self.best, self.failing, pair)?
-        {
+        if can_cross_check && self.fails_in_other_order(swap.pair())? {
             return Ok(());
         }
-        if let (Some(Swap::Necessary(pair)), None) = (swap, &self.found.necessary) {
-            let pair = Some(pair).filter(|pair| self.failing.goes_on(*pair));
-            // With both sides at one line, it would only say where the task is held up.
-            self.found.necessary = self.describe(self.runs(), pair).filter(Order::has_two_lines);
-        }
-        let pair = swap.and_then(Swap::sufficient);
-        self.found.confirmed = self.describe(self.runs(), pair);
-        // A `select` can still take another case.
-        let is_case = |key| passing.get(key).or(self.failing.get(key)).is_some_and(Access::is_case);
-        if let Some(pair) = pair.filter(|pair| self.found.confirmed.is_some() && !pair.iter().copied().any(is_case))
-            && hold_ns == 0
-            && rest.is_empty()
-            && self.best.profile.cross_checks
-            && attempts.passes_elsewhere(self.best, pair)?
-        {
-            self.found.confirmed = None;
+        match swap {
+            Swap::Necessary(pair) => {
+                if self.found.necessary.is_none() && self.failing.goes_on(pair) {
+                    // With both sides at one line, it would only say where the task is held up.
+                    self.found.necessary = self.describe(self.runs(), pair).filter(Order::has_two_lines);
+                }
+            }
+            Swap::Sufficient(pair) => {
+                let Some(order) = self.describe(self.runs(), pair) else { return Ok(()) };
+                let is_chance = can_cross_check && self.is_refuted_by_other_seeds(passing, pair)?;
+                if !is_chance {
+                    self.found.confirmed = Some(order);
+                }
+            }
         }
         Ok(())
     }
 
-    fn try_any_objects(&mut self, (passing, rest): Passing<'_>, task: Option<u64>) -> Result<(), Error> {
-        let Found { confirmed: None, necessary: None, indirect: None, .. } = self.found else {
-            return Ok(());
+    /// Whether the failing run also fails if its `first` operation waits for the `second` one.
+    fn fails_in_other_order(&self, [first, second]: Pair) -> Result<bool, Error> {
+        let PairSearch { attempts, best, failing, .. } = *self;
+        let Some(held) = failing.get(first) else { return Ok(false) };
+        if !held.can_wait() {
+            return Ok(false);
+        }
+        let plan = best.by_arrival();
+
+        // The longest possible hold shows which number the second operation then has.
+        let longest_hold = Watch { hold: held.number, ..Watch::default() };
+        let Some(longest) = watching::run(attempts, best, &best.setup, &plan, longest_hold)? else { return Ok(false) };
+        let Some(awaited) = longest.watched.get(second) else {
+            // A crash can end the run before either operation.
+            return Ok(longest.result == Probe::FailsAlike && longest.watched.get(first).is_none());
         };
-        let failing = self.failing;
-        let swap = self.attempts.bisect(self.best, (failing, passing, Conflicts::Anywhere), rest, task, 0)?;
-        let pair = swap.and_then(Swap::sufficient);
-        self.found.may_end_early |= pair.is_some();
+
+        let exact_hold = Watch { hold: held.number, until: awaited.number, ..Watch::default() };
+        let swapped = watching::expecting(attempts, best, &plan, exact_hold, Probe::FailsAlike)?;
+        Ok(swapped.is_some_and(|run| run.has_before(second, first)))
+    }
+
+    /// Whether most other seeds pass with the failing order of `pair`. Only a failure with one injection is checked.
+    fn is_refuted_by_other_seeds(&self, passing: Passing<'_>, pair: Pair) -> Result<bool, Error> {
+        // A `select` can still take another case.
+        let is_case = |key| passing.run.get(key).or(self.failing.get(key)).is_some_and(Access::is_case);
+        if pair.into_iter().any(is_case) || !passing.plan.is_empty() {
+            return Ok(false);
+        }
+        other_seeds::mostly_pass(self.attempts, self.best, pair)
+    }
+
+    /// Holds up `task` in the `passing` run, to find two operations on any objects whose order decides the result.
+    fn try_any_objects(&mut self, passing: Passing<'_>, task: Option<u64>) -> Result<(), Error> {
+        let Found { confirmed, necessary, indirect, .. } = &self.found;
+        if confirmed.is_some() || necessary.is_some() || indirect.is_some() {
+            return Ok(());
+        }
+        let swap = self.bisect(passing, Conflicts::Anywhere, task, PREEMPTION_NS)?;
+        let Some(Swap::Sufficient(pair)) = swap else { return Ok(()) };
+        self.found.may_end_early = true;
         // All other tasks go on too. An unrecorded operation of the one that fails is the likeliest to matter.
-        let pair = pair.filter(|pair| failing.failed_task.is_none() || failing.involves_failed_task(passing, *pair));
-        self.found.indirect =
-            self.describe(self.runs().with(Conflicts::Anywhere), pair.filter(|pair| failing.goes_on(*pair)));
+        let is_relevant = self.failing.failed_task.is_none() || self.failing.involves_failed_task(passing.run, pair);
+        if is_relevant && self.failing.goes_on(pair) {
+            self.found.indirect = self.describe(self.runs().with(Conflicts::Anywhere), pair);
+        }
         Ok(())
     }
 
+    /// Describes the first operation of `task` that another one overtakes in the failing run, apart from bookkeeping.
     fn first_conflict(&self, task: Option<u64>) -> Option<Order> {
         let runs = self.runs();
-        let pair_of = |second: &Access| {
-            Some([runs.overtakers(second).into_iter().find(|it| !it.is_bookkeeping())?.key, second.key])
-        };
-        self.describe(runs, overtaken(runs, task).into_iter().filter(|it| !it.is_bookkeeping()).find_map(pair_of))
+        for second in overtaken(runs, task) {
+            if second.is_bookkeeping() {
+                continue;
+            }
+            if let Some(first) = runs.overtakers(second).into_iter().find(|it| !it.is_bookkeeping()) {
+                return self.describe(runs, [first.key, second.key]);
+            }
+        }
+        None
     }
 }

@@ -1,80 +1,124 @@
 //! Removes what a failure does not need: other tests, injections, and rules of its base.
 
+use std::slice;
+
 use peerscope_explore::explain::MAX_DECIDING;
 use peerscope_explore::plan::Injection;
+use peerscope_explore::shrink;
 use peerscope_run::Error;
 use peerscope_run::target::Sharing;
 
-use super::attempts::{Attempts, Probe, fails_alike, minimize};
-use crate::experiment::trial::{Setup, Trial};
+use super::attempts::{Attempts, Change};
+use super::probes::Probe;
+use super::trial::{Setup, Trial, fails_alike};
 
-impl Attempts<'_> {
-    /// Leaves out the other tests and their rules, if the failure remains.
-    pub(crate) fn narrow(&self, best: &mut Trial) -> Result<(), Error> {
-        let (tests, id) = (&best.outcome.tests, best.failed.as_ref().and_then(|failed| failed.test.as_ref()));
-        let Some(failed) = tests.iter().find(|test| Some(&test.id) == id) else { return Ok(()) };
-        if self.target.sharing() == Sharing::Never && self.run.test.is_none()
-            || tests.iter().any(|other| other.name != failed.name)
-        {
-            let setup = Setup { test: Some(failed.name.clone()), ..best.setup.clone() };
-            let mut own = best.by_line();
-            own.retain(|it| it.rule.test.is_none() || it.rule.test.as_ref() == id);
-            self.replace(best, (&setup, &own), fails_alike)?;
-        }
-        Ok(())
+/// Leaves out the other tests and their rules, if the failure of `best` remains.
+pub(super) fn to_failed_test(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
+    let Some(failed) = best.named_test() else { return Ok(()) };
+    let runs_all_tests_apart = attempts.target.sharing() == Sharing::Never && attempts.run.test.is_none();
+    let has_other_tests = best.outcome.tests.iter().any(|other| other.name != failed.name);
+    if !runs_all_tests_apart && !has_other_tests {
+        return Ok(());
     }
+    let setup = Setup { test: Some(failed.name.clone()), ..best.setup.clone() };
+    let mut own_rules = best.by_line();
+    own_rules.retain(|it| it.rule.test.as_ref().is_none_or(|test| *test == failed.id));
+    attempts.replace(best, &setup, &own_rules, fails_alike)?;
+    Ok(())
+}
 
-    /// Tries to do without any injection, and else without some.
-    pub fn shrink(&self, best: &mut Trial) -> Result<(), Error> {
-        let setup = best.setup.clone();
-        // A failure in doubt has had its control.
-        if best.fired.is_empty() || best.counts() && self.adopt(best, &setup, &[])? != Some(false) {
+/// Tries the failure of `best` without any injection, then with only one kind of them, and then without single ones.
+pub(super) fn injections(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
+    if best.fired.is_empty() {
+        return Ok(());
+    }
+    let setup = best.setup.clone();
+    // A failure in doubt has had its control, which is the run without any.
+    if best.counts() {
+        let without_any = attempts.adopt(best, &setup, &[])?;
+        if without_any != Change::Rejected {
             return Ok(());
         }
-        let (preemptions, delays): (Vec<_>, Vec<_>) = best.by_line().into_iter().partition(Injection::is_preemption);
-        if !preemptions.is_empty() && !delays.is_empty() && self.adopt(best, &setup, &preemptions)? == Some(false) {
-            self.adopt(best, &setup, &delays)?;
-        }
-        self.minimize(best)
     }
-
-    /// Removes the injections of whole lines, and then single ones. Only in a simulation does an arrival keep its number.
-    pub fn minimize(&self, best: &mut Trial) -> Result<(), Error> {
-        let setup = best.setup.clone();
-        minimize(best.by_line(), |plan| self.adopt(best, &setup, plan))?;
-        if self.run.seed.is_none() {
-            return Ok(());
+    let (preemptions, delays): (Vec<_>, Vec<_>) = best.by_line().into_iter().partition(Injection::is_preemption);
+    if !preemptions.is_empty() && !delays.is_empty() {
+        let only_preemptions = attempts.adopt(best, &setup, &preemptions)?;
+        if only_preemptions == Change::Rejected {
+            attempts.adopt(best, &setup, &delays)?;
         }
-        // In a stress test, any one of many arrivals will do, and each run is slow.
-        if let [first, others @ ..] = &best.by_arrival()[..]
-            && others.len() >= MAX_DECIDING
-        {
-            self.adopt(best, &setup, std::slice::from_ref(first))?;
-        }
-        minimize(best.by_arrival(), |plan| self.adopt(best, &setup, plan)).map(drop)
     }
+    lines_and_arrivals(attempts, best)
+}
 
-    /// Leaves to the seed all kinds of choice that can be left to it, so that the schedule is small.
-    pub(super) fn reduce_base(&self, best: &mut Trial) -> Result<(), Error> {
-        let (setup, plan) = (best.setup.clone(), best.by_arrival());
-        let fails_with = |best: &mut Trial, base: &[Injection]| {
+/// Removes the injections of whole lines from `best`, and then single ones, as far as its failure allows.
+pub(super) fn lines_and_arrivals(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
+    let setup = best.setup.clone();
+    minimize(best.by_line(), |plan| attempts.adopt(best, &setup, plan))?;
+    // Only in a simulation does an arrival keep its number.
+    if !attempts.is_simulated() {
+        return Ok(());
+    }
+    // In a stress test, any one of many arrivals will do, and each run is slow.
+    let arrivals = best.by_arrival();
+    if arrivals.len() > MAX_DECIDING {
+        attempts.adopt(best, &setup, slice::from_ref(&arrivals[0]))?;
+    }
+    minimize(best.by_arrival(), |plan| attempts.adopt(best, &setup, plan))?;
+    Ok(())
+}
+
+/// Removes rules from the base of `best`, so that its schedule is small. The seed then makes those kinds of choice.
+pub(super) fn base(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
+    let setup = best.setup.clone();
+    let plan = best.by_arrival();
+    let mut base = if plan.iter().any(Injection::is_choice) {
+        // The twin may make choices that the failing run does not.
+        Vec::from_iter(setup.base.iter().filter(|it| it.is_choice()).cloned())
+    } else {
+        best.used_base()
+    };
+    if best.counts() && !base.is_empty() {
+        let mut try_base = |base: &[Injection]| {
             let setup = Setup { base: base.to_vec(), ..setup.clone() };
-            // The injections must still be what decides.
-            let is_needed = plan.is_empty() || self.probe(best, &setup, &[])? == Probe::Passes;
-            if is_needed { self.adopt(best, &setup, &plan) } else { Ok(Some(false)) }
+            adopt_if_plan_decides(attempts, best, &setup, &plan)
         };
-        let mut base = best.used_base();
-        if plan.iter().any(Injection::is_choice) {
-            // The twin may make choices that the failing run does not.
-            base = Vec::from_iter(setup.base.iter().filter(|it| it.is_choice()).cloned());
+        base = if try_base(&[])? == Change::Accepted { Vec::new() } else { minimize(base, try_base)? };
+    }
+    best.setup.base = base;
+    Ok(())
+}
+
+/// Moves the failure of `best` to `setup`, if it fails there with `plan`, and passes without those injections.
+fn adopt_if_plan_decides(
+    attempts: &Attempts<'_>,
+    best: &mut Trial,
+    setup: &Setup,
+    plan: &[Injection],
+) -> Result<Change, Error> {
+    if !plan.is_empty() && attempts.probe(best, setup, &[])? != Probe::Passes {
+        return Ok(Change::Rejected);
+    }
+    attempts.adopt(best, setup, plan)
+}
+
+/// Returns a smallest part of `items` that `try_part` accepts, by delta debugging. It stops at the first error, or at
+/// the first part that is not tried.
+pub(super) fn minimize<T: Clone + PartialEq>(
+    items: Vec<T>,
+    mut try_part: impl FnMut(&[T]) -> Result<Change, Error>,
+) -> Result<Vec<T>, Error> {
+    let mut first_error = None;
+    let fewest = shrink::minimize(items, |part| match try_part(part) {
+        Ok(Change::Accepted) => Some(true),
+        Ok(Change::Rejected) => Some(false),
+        Ok(Change::NotTried) => None,
+        Err(error) => {
+            first_error = Some(error);
+            None
         }
-        if best.counts() && !base.is_empty() {
-            base = match fails_with(best, &[])? {
-                Some(true) => Vec::new(),
-                _ => minimize(base, |base| fails_with(best, base))?,
-            };
-        }
-        best.setup.base = base;
-        Ok(())
+    });
+    match first_error {
+        Some(error) => Err(error),
+        None => Ok(fewest),
     }
 }

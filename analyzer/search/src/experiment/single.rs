@@ -6,41 +6,51 @@ use peerscope_explore::plan::{Injection, Rule};
 use peerscope_explore::tuning::experiment as tuning;
 use peerscope_run::Error;
 
-use super::attempts::Attempts;
-use crate::experiment::trial::{Setup, Trial};
+use super::attempts::{Attempts, Change};
+use super::trial::{Setup, Trial};
 
-impl Attempts<'_> {
-    /// Tries each delay of a failure alone, if it may only be their sum that makes it too long to count.
-    pub(crate) fn isolate_delay(&self, best: &mut Trial) -> Result<(), Error> {
-        let (setup, longest_ns) = (best.setup.clone(), self.judge.policy.pause_ns());
-        let delays = Vec::from_iter(best.by_arrival().into_iter().filter(Injection::takes_time));
-        // A run can have thousands of preemptions, and a rule for each would make it slow.
-        let others = Vec::from_iter(best.plan.iter().filter(|it| !it.takes_time()).cloned());
-        // Among several tests, each of them gets the pauses of a line.
-        let most = if setup.others.is_empty() { MAX_DECIDING } else { tuning::SINGLE_HOLDS };
-        if !(2..=most).contains(&delays.len()) || self.run.seed.is_none() || !best.profile.moves_holds {
-            return Ok(());
-        }
-        for delay in delays.into_iter().filter(|it| (1..=longest_ns).contains(&it.rule.duration_ns)) {
-            if self.replace(best, (&setup, &[&others[..], &[delay]].concat()), |trial, _| trial.counts())? {
-                break;
-            }
-        }
-        Ok(())
+/// Tries each delay of a failure alone, if it may only be their sum that makes it too long to count.
+pub(crate) fn isolate_delay(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
+    if !attempts.is_simulated() || !best.profile.moves_holds {
+        return Ok(());
+    }
+    let setup = best.setup.clone();
+    let delays = Vec::from_iter(best.by_arrival().into_iter().filter(Injection::takes_time));
+    // Among several tests, each of them gets the pauses of a line.
+    let most_delays = if setup.others.is_empty() { MAX_DECIDING } else { tuning::SINGLE_HOLDS };
+    if delays.len() < 2 || delays.len() > most_delays {
+        return Ok(());
     }
 
-    /// Preempts all tasks at one of the rarest lines of `best` after another, until that breaks the `passing` setup.
-    pub(super) fn hold_at_one_line(&self, best: &mut Trial, passing: &Setup) -> Result<bool, Error> {
-        if !best.profile.moves_holds {
-            return Ok(false);
+    // A run can have thousands of preemptions, and a rule for each would make it slow.
+    let other_rules = Vec::from_iter(best.plan.iter().filter(|it| !it.takes_time()).cloned());
+    let lengths_that_count = 1..=attempts.judge.policy.pause_ns();
+    for delay in delays {
+        if !lengths_that_count.contains(&delay.rule.duration_ns) {
+            continue;
         }
-        let lines = best.outcome.traces.first().map(order::rare_lines).unwrap_or_default();
-        for line in lines.into_iter().take(tuning::SINGLE_HOLDS) {
-            let plan = order::at_every_point(&Rule { at: Some(line), ..Rule::default() }, order::LAST);
-            if self.adopt(best, passing, &plan)? == Some(true) {
-                return Ok(true);
-            }
+        let mut plan = other_rules.clone();
+        plan.push(delay);
+        if attempts.replace(best, &setup, &plan, |trial, _| trial.counts())? {
+            break;
         }
-        Ok(false)
     }
+    Ok(())
+}
+
+/// Preempts all tasks at one of the rarest lines of `best` after another, until that breaks the `passing` setup.
+/// Returns whether such a run has replaced `best`.
+pub(super) fn hold_at_one_line(attempts: &Attempts<'_>, best: &mut Trial, passing: &Setup) -> Result<bool, Error> {
+    if !best.profile.moves_holds {
+        return Ok(false);
+    }
+    let lines = best.outcome.traces.first().map(order::rare_lines).unwrap_or_default();
+    for line in lines.into_iter().take(tuning::SINGLE_HOLDS) {
+        let rule = Rule { at: Some(line), ..Rule::default() };
+        let plan = order::at_every_point(&rule, order::LAST);
+        if attempts.adopt(best, passing, &plan)? == Change::Accepted {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

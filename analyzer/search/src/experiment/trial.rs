@@ -18,6 +18,12 @@ use crate::model::Trace;
 use crate::profile::Profile;
 use crate::report::Report;
 
+/// A delay in the code is as hard to follow as this many steps of a scenario.
+const STEPS_PER_DELAY: usize = 3;
+/// The seeds of a search are consecutive, so those of an experiment are this far apart, modulo a prime.
+const SEED_DISTANCE: u64 = 7_777_777;
+const SEED_MODULUS: u64 = 1_000_000_007;
+
 /// How a trial failed.
 pub(crate) struct Failed {
     pub cause: Cause,
@@ -26,7 +32,7 @@ pub(crate) struct Failed {
     pub test: Option<String>,
     /// Why our delays may have caused it. It then does not count.
     pub doubt: Option<Doubt>,
-    /// The same, even if the delays were so short that it counts.
+    /// The limit of time that our delays may have exceeded, even if they were so short that it counts.
     pub limit: Option<Doubt>,
 }
 
@@ -44,14 +50,31 @@ pub struct Setup {
 }
 
 impl Setup {
+    /// Whether a rule of its base makes the choices of this kind.
+    fn has_rule_for(&self, wanted: Choice) -> bool {
+        self.base.iter().any(|rule| matches!(rule.effect, Effect::Choose { kind, .. } if kind == wanted))
+    }
+
     pub(crate) fn equals_but_for_seed(&self, other: &Setup) -> bool {
         Setup { seed: other.seed, ..self.clone() } == *other
     }
 }
 
-/// `setup` with another seed. The seeds of a search are consecutive, so these are far from them.
+/// Returns `setup` with another seed, which is a different one for each `number`.
 pub(crate) fn reseeded(setup: &Setup, number: u64) -> Setup {
-    Setup { seed: (setup.seed % 1_000_000_007 + 7_777_777 * number) % 1_000_000_007, ..setup.clone() }
+    let seed = (setup.seed % SEED_MODULUS + SEED_DISTANCE * number) % SEED_MODULUS;
+    Setup { seed, ..setup.clone() }
+}
+
+/// Returns `setup` with a seed under which each task runs until it blocks.
+pub(super) fn calm(setup: &Setup) -> Setup {
+    Setup { seed: order::calm_seed(setup.seed), ..setup.clone() }
+}
+
+/// Whether `trial` has the failure of `best`, and leaves no more doubt about it.
+pub(super) fn fails_alike(trial: &Trial, best: &Trial) -> bool {
+    let adds_doubt = best.counts() && !trial.counts();
+    trial.cause() == best.cause() && !adds_doubt
 }
 
 pub(crate) struct Trial {
@@ -75,8 +98,9 @@ pub(crate) struct Trial {
 impl Trial {
     pub fn new(setup: Setup, place: Place, outcome: Outcome, plan: Vec<Injection>) -> Trial {
         let all = outcome.traces.iter().flat_map(plan::fired);
-        let (fired, chosen): (Vec<_>, Vec<_>) = all.partition(|it| it.rule < plan.len());
-        let chosen = chosen.iter().map(|it| it.exact.effect).collect();
+        // The rules of the base are numbered after those of the plan.
+        let (fired, of_base): (Vec<_>, Vec<_>) = all.partition(|it| it.rule < plan.len());
+        let chosen = of_base.iter().map(|it| it.exact.effect).collect();
         Trial {
             setup,
             place,
@@ -91,22 +115,23 @@ impl Trial {
         }
     }
 
-    /// The rules of the base that have made a choice. Midnight also moves the clock before the test, which no event shows.
+    /// The rules of the base that have made a choice.
     pub(crate) fn used_base(&self) -> Vec<Injection> {
-        let is_midnight =
-            |effect| matches!(effect, Effect::Choose { kind: Choice::Clock, salt } if is_at_midnight(salt));
-        self.setup
-            .base
-            .iter()
-            .filter(|it| self.chosen.contains(&it.effect) || is_midnight(it.effect))
-            .cloned()
-            .collect()
+        let mut used = self.setup.base.clone();
+        used.retain(|rule| {
+            // Midnight also moves the clock before the test, which no event shows.
+            let is_midnight =
+                matches!(rule.effect, Effect::Choose { kind: Choice::Clock, salt } if is_at_midnight(salt));
+            is_midnight || self.chosen.contains(&rule.effect)
+        });
+        used
     }
 
-    /// The lines of its events.
+    /// The source lines of its events.
     pub fn lines(&self) -> BTreeSet<String> {
         let events = self.outcome.traces.iter().flat_map(Trace::events);
-        BTreeSet::from_iter(events.filter_map(|event| event.src())).into_iter().map(str::to_owned).collect()
+        let lines = BTreeSet::from_iter(events.filter_map(|event| event.src()));
+        lines.into_iter().map(str::to_owned).collect()
     }
 
     /// The lines at which a rule has made a choice whose result depends on the line.
@@ -118,21 +143,28 @@ impl Trial {
         fired.filter(depends_on_line).filter_map(|it| it.exact.rule.at).collect()
     }
 
-    /// The test that its failure belongs to.
-    pub(crate) fn failed_test(&self) -> Option<&Test> {
+    /// The first test with the ID that its failure names.
+    pub(super) fn named_test(&self) -> Option<&Test> {
         let id = self.failed.as_ref()?.test.as_ref()?;
-        let namesakes = || self.outcome.tests.iter().filter(|test| test.id == *id);
-        namesakes().find(|test| !test.findings.1.is_empty()).or_else(|| namesakes().next())
+        self.outcome.tests.iter().find(|test| test.id == *id)
+    }
+
+    /// The test that its failure belongs to. Among several with one ID, one that has findings is preferred.
+    pub(crate) fn failed_test(&self) -> Option<&Test> {
+        let first = self.named_test()?;
+        let has_findings = |test: &Test| !test.findings.1.is_empty();
+        let with_findings = self.outcome.tests.iter().find(|test| test.id == first.id && has_findings(test));
+        Some(with_findings.unwrap_or(first))
     }
 
     /// Whether the rules of its base have made all its choices, so that it is the same run with any seed.
     pub(crate) fn ignores_seed(&self) -> bool {
-        // The seed also decides how much time passes.
-        let is_made_by_base = |name: &&str| {
-            let kind = Choice::from_name(name).filter(|kind| *kind != Choice::Clock);
-            self.setup.base.iter().any(|it| matches!(it.effect, Effect::Choose { kind: own, .. } if Some(own) == kind))
-        };
-        self.outcome.choices().is_some_and(|names| names.iter().all(is_made_by_base))
+        let Some(names) = self.outcome.choices() else { return false };
+        names.iter().all(|name| match Choice::from_name(name) {
+            // The seed also decides how much time passes.
+            None | Some(Choice::Clock) => false,
+            Some(kind) => self.setup.has_rule_for(kind),
+        })
     }
 
     /// The length of all its delays and pauses.
@@ -151,10 +183,13 @@ impl Trial {
     /// What clocks have decided in it.
     pub fn baseline(&self) -> Baseline {
         let mut baseline = Baseline::default();
-        self.outcome.traces.iter().for_each(|trace| baseline.add(trace));
+        for trace in &self.outcome.traces {
+            baseline.add(trace);
+        }
         baseline
     }
 
+    /// The number of its injections that took time.
     pub fn delays(&self) -> usize {
         self.fired.iter().filter(|it| it.exact.takes_time()).count()
     }
@@ -164,24 +199,31 @@ impl Trial {
         self.by_arrival().into_iter().filter(Injection::is_step).collect()
     }
 
+    /// Whether its test executes the steps of a scenario.
     pub(crate) fn is_scenario(&self) -> bool {
+        let is_named_so = self.setup.test.as_deref().is_some_and(course::is_scenario);
+        let is_one_test_with_nodes = self.outcome.has_nodes && self.outcome.tests.len() == 1;
         // The schedule of a single run does not name its test.
-        self.setup.test.as_deref().is_some_and(course::is_scenario)
-            || self.outcome.has_nodes && self.outcome.tests.len() == 1
-            || self.plan.iter().any(Injection::is_step)
+        let has_steps = self.plan.iter().any(Injection::is_step);
+        is_named_so || is_one_test_with_nodes || has_steps
     }
 
-    /// Returns what has led to its failure, if it is a scenario.
-    pub fn story(&self) -> Option<Story> {
-        self.time_of_failure().filter(|_| self.is_scenario()).map(|(trace, ns)| Story::of(trace, ns))
+    /// Returns the steps that have led to its failure, in words, if it is a scenario.
+    pub fn scenario(&self) -> Option<Story> {
+        if !self.is_scenario() {
+            return None;
+        }
+        let (trace, failed_at_ns) = self.time_of_failure()?;
+        Some(Story::of(trace, failed_at_ns))
     }
 
-    /// Returns the number of steps and conditions that a reader of its story has to follow. A delay in the code is as
-    /// hard to follow as several steps.
-    pub(crate) fn story_length(&self) -> usize {
-        self.story().map_or(0, |story| story.steps.len() + 3 * self.lines_besides_steps().len())
+    /// Returns the number of steps and conditions that a reader of its scenario has to follow.
+    pub(crate) fn scenario_length(&self) -> usize {
+        let Some(scenario) = self.scenario() else { return 0 };
+        scenario.steps.len() + STEPS_PER_DELAY * self.lines_besides_steps().len()
     }
 
+    /// Returns a rule for each line with injections, apart from the steps of a scenario.
     pub(crate) fn lines_besides_steps(&self) -> Vec<Injection> {
         self.by_line().into_iter().filter(|it| !it.is_step()).collect()
     }
@@ -199,8 +241,8 @@ impl Trial {
 
     /// Returns the injections of a scenario that came before its failure.
     pub(crate) fn before_failure(&self) -> impl Iterator<Item = Injection> {
-        let Some((trace, ns)) = self.time_of_failure() else { return self.by_arrival().into_iter() };
-        let early = self.fired_in(trace).into_iter().filter(|it| trace.event(it.event).ts() <= ns);
+        let Some((trace, failed_at_ns)) = self.time_of_failure() else { return self.by_arrival().into_iter() };
+        let early = self.fired_in(trace).into_iter().filter(|it| trace.event(it.event).ts() <= failed_at_ns);
         Vec::from_iter(early.map(|it| it.exact)).into_iter()
     }
 
@@ -211,12 +253,18 @@ impl Trial {
 
     /// Returns the trace that shows its failure, and when. In Rust, each test of a run has its own trace.
     fn time_of_failure(&self) -> Option<(&Trace, u64)> {
-        let cause = self.cause()?.finding();
-        let found = self.traces().find_map(|(trace, report)| {
-            let mut findings = report.findings.iter().filter(|it| (Some(it.detector), it.src()) == cause);
-            Some((trace, findings.find_map(|it| it.witnesses.iter().map(|witness| witness.ts).max())?))
-        });
-        found.or_else(|| Some((self.traces().next()?.0, u64::MAX)))
+        let (detector, src) = self.cause()?.finding();
+        for (trace, report) in self.traces() {
+            for finding in &report.findings {
+                let is_cause = Some(finding.detector) == detector && finding.src() == src;
+                if is_cause && let Some(last_ns) = finding.witnesses.iter().map(|witness| witness.ts).max() {
+                    return Some((trace, last_ns));
+                }
+            }
+        }
+        // Without a finding that has a time, the whole first trace has led to the failure.
+        let (first_trace, _) = self.traces().next()?;
+        Some((first_trace, u64::MAX))
     }
 
     pub fn cause(&self) -> Option<&Cause> {
@@ -249,19 +297,29 @@ impl Trial {
         self.failed.as_ref().is_some_and(|failed| failed.doubt.is_none())
     }
 
+    /// The injections that fired, with one rule for each source line.
     pub fn by_line(&self) -> Vec<Injection> {
         order::by_line(&self.plan, &self.fired)
     }
 
+    /// The injections that fired, with one rule for each of them.
     pub(crate) fn by_arrival(&self) -> Vec<Injection> {
         self.fired.iter().map(|it| it.exact.clone()).collect()
     }
 
     /// The first `count` of the injections that fired, in words. Preemptions come first.
     pub fn describe(&self, count: usize) -> Vec<String> {
-        let fired = self.traces().flat_map(|(trace, _)| plan::fired(trace).into_iter().map(move |it| (trace, it)));
-        let fired = fired.filter(|(_, it)| it.rule < self.plan.len() && !it.exact.is_step());
-        let (preemptions, delays): (Vec<_>, Vec<_>) = fired.partition(|(_, it)| it.exact.is_preemption());
+        let mut preemptions = Vec::new();
+        let mut delays = Vec::new();
+        for (trace, _) in self.traces() {
+            for fired in self.fired_in(trace).into_iter().filter(|it| !it.exact.is_step()) {
+                if fired.exact.is_preemption() {
+                    preemptions.push((trace, fired));
+                } else {
+                    delays.push((trace, fired));
+                }
+            }
+        }
         preemptions.iter().chain(&delays).take(count).map(|(trace, it)| order::describe(trace, it)).collect()
     }
 }

@@ -43,19 +43,32 @@ fn reached(trial: &Trial) -> Option<String> {
     trial.failed.as_ref()?;
     trial.traces().find_map(|(trace, report)| {
         let stub = trace.events_of(&[Kind::Log]).find(|event| is_stub(*event))?;
-        // A wait for the thread that panics can begin before the panic.
-        let is_earlier =
-            |it: &&FindingNote| !fairness::reports_wait(it) && it.witnesses.iter().all(|it| it.ts < stub.ts());
+        let has_failed_before = report.findings.iter().any(|finding| is_error_before(finding, stub));
         // The other tests of a lab show such a bug as well.
-        if report.findings.iter().filter(is_earlier).any(|it| it.severity == Severity::Error) && !trial.outcome.is_lab {
+        if has_failed_before && !trial.outcome.is_lab {
             return None;
         }
         stub.src().map(str::to_owned)
     })
 }
 
+/// Whether `finding` is an error that the panic of `stub` cannot have caused.
+fn is_error_before(finding: &FindingNote, stub: Event<'_>) -> bool {
+    // A wait for the thread that panics can begin before the panic.
+    if fairness::reports_wait(finding) {
+        return false;
+    }
+    finding.severity == Severity::Error && finding.witnesses.iter().all(|witness| witness.ts < stub.ts())
+}
+
+/// Whether `event` is the panic of `unimplemented!()` or `todo!()`.
 fn is_stub(event: Event<'_>) -> bool {
-    let (Some("panic" | "thread"), Body::Log(log)) = (event.topic(), event.body()) else { return false };
-    let message = log.args.and_then(|args| args.get("message")).and_then(<&str>::from_value).unwrap_or_default();
-    matches!(message.split([':', '\n']).next(), Some("not implemented" | "not yet implemented"))
+    if !matches!(event.topic(), Some("panic" | "thread")) {
+        return false;
+    }
+    let Body::Log(log) = event.body() else { return false };
+    let message = log.args.and_then(|args| args.get("message"));
+    let text = message.and_then(<&str>::from_value).unwrap_or_default();
+    let opening = text.split([':', '\n']).next();
+    matches!(opening, Some("not implemented" | "not yet implemented"))
 }

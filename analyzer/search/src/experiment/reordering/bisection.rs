@@ -7,8 +7,11 @@ use peerscope_explore::pair::{Access, Conflicts, Runs, Watch, Watched};
 use peerscope_explore::plan::Injection;
 use peerscope_run::Error;
 
-use crate::experiment::attempts::{Attempts, Probe};
-use crate::experiment::trial::{Setup, Trial};
+use super::PREEMPTION_NS;
+use crate::experiment::attempts::Attempts;
+use crate::experiment::probes::Probe;
+use crate::experiment::trial::Trial;
+use crate::experiment::watching::{self, UNTIL_ALL};
 
 /// How many operations of a task are compared with those of the other run.
 const MAX_CANDIDATES: usize = 300;
@@ -31,28 +34,47 @@ pub(super) enum Swap {
 }
 
 impl Swap {
-    pub(super) fn sufficient(self) -> Option<Pair> {
-        if let Swap::Sufficient(pair) = self { Some(pair) } else { None }
+    pub(super) fn pair(self) -> Pair {
+        match self {
+            Swap::Sufficient(pair) | Swap::Necessary(pair) => pair,
+        }
     }
 }
 
-/// Returns how many of the first `count` indexes pass `test`, assuming that those come first. Index 0 is tried first.
+/// A run that passes, and its injections.
+#[derive(Clone, Copy)]
+pub(super) struct Passing<'p> {
+    pub run: &'p Watched,
+    pub plan: &'p [Injection],
+}
+
+/// Returns how many of the first `count` indexes pass `test`, assuming that those come first.
+///
+/// It tries index 0, or the first few of a long list, and then bisects.
 pub fn leading(count: usize, mut test: impl FnMut(usize) -> Result<bool, Error>) -> Result<usize, Error> {
+    let tried_in_order = if count >= LONG_LIST { FIRST_ROUND } else { 1 };
     let mut open = 0..count;
-    let in_order = if count >= LONG_LIST { FIRST_ROUND } else { 1 };
     while !open.is_empty() {
-        let index = if open.start < in_order { open.start } else { open.start.midpoint(open.end) };
-        if test(index)? { open.start = index + 1 } else { open.end = index }
+        let index = if open.start < tried_in_order { open.start } else { open.start.midpoint(open.end) };
+        if test(index)? {
+            open.start = index + 1;
+        } else {
+            open.end = index;
+        }
     }
     Ok(open.start)
 }
 
 /// Returns the operations of `task` that are overtaken in the failing run. By default it is the first task with one.
 pub(super) fn overtaken<'w>(runs: Runs<'w>, task: Option<u64>) -> Vec<&'w Access> {
-    let is_overtaken = |access: &&Access| runs.is_overtaken(access);
-    let all = runs.after_parting().iter();
-    let task = task.or_else(|| Some(all.clone().take(MAX_CANDIDATES).find(is_overtaken)?.task));
-    all.filter(|access| Some(access.task) == task).take(MAX_CANDIDATES).filter(is_overtaken).collect()
+    let all = runs.after_parting();
+    let first_overtaken_task = || {
+        let first = all.iter().take(MAX_CANDIDATES).find(|access| runs.is_overtaken(access))?;
+        Some(first.task)
+    };
+    let Some(task) = task.or_else(first_overtaken_task) else { return Vec::new() };
+    let candidates = all.iter().filter(|access| access.task == task).take(MAX_CANDIDATES);
+    candidates.filter(|access| runs.is_overtaken(access)).collect()
 }
 
 /// Returns the first few tasks with an operation that is overtaken in the failing run.
@@ -66,101 +88,138 @@ pub(super) fn overtaken_tasks(runs: Runs<'_>) -> Vec<u64> {
     tasks
 }
 
-impl Attempts<'_> {
-    /// Holds up `task` in the `passing` run, which has `plan`. Returns the pair whose order decides the result.
-    pub(super) fn bisect(
-        &self,
-        best: &Trial,
-        (failing, passing, scope): (&Watched, &Watched, Conflicts),
-        plan: &[Injection],
-        task: Option<u64>,
-        duration_ns: u64,
-    ) -> Result<Option<Swap>, Error> {
-        let cross_checks = best.profile.cross_checks;
-        let fails = |hold, until| match self.is_spent(best) {
-            true => Ok(None),
-            false => self.watch(best, plan, Watch { hold, until, duration_ns, timers_at: None }, true),
-        };
-        let candidates = overtaken(Runs::new(failing, passing).with(scope), task);
-        let mut latest = None;
+/// Holds up operations of the `passing` run, until it fails like `best`.
+pub(super) struct Bisection<'b> {
+    pub attempts: &'b Attempts<'b>,
+    pub best: &'b Trial,
+    /// The operations of `best`.
+    pub failing: &'b Watched,
+    pub passing: Passing<'b>,
+    pub scope: Conflicts,
+    /// The length of each hold.
+    pub hold_ns: u64,
+}
+
+impl Bisection<'_> {
+    /// Holds up `task` in the passing run. Returns the pair of operations whose order decides the result.
+    pub(super) fn find_swap(&self, task: Option<u64>) -> Result<Option<Swap>, Error> {
+        // Hold the task later and later, while the test still fails.
+        let candidates = overtaken(self.compared_with(self.failing), task);
+        let mut latest_failure = None;
         let count = leading(candidates.len(), |index| {
-            Ok(fails(candidates[index].number, 0)?.map(|run| latest = Some(run)).is_some())
+            let Some(run) = self.failure_with_hold(candidates[index], UNTIL_ALL)? else { return Ok(false) };
+            latest_failure = Some(run);
+            Ok(true)
         })?;
-        // The last candidate may be another case of the `select` that matters.
-        let tries = if duration_ns == 0 && scope == Conflicts::OnOneObject { MAX_CASES } else { 1 };
-        let is_same_select = |it: &&&Access| it.number == candidates[count - 1].number || it.is_case();
+
+        // Then find out what must not overtake the operation at which that has ended.
         let mut swap = None;
-        for second in candidates[..count].iter().rev().take(tries).take_while(is_same_select) {
-            let held = if latest.is_some() { latest.take() } else { fails(second.number, 0)? };
-            let Some(held) = held else { break };
-            let overtakers = Runs::new(&held, passing).with(scope).overtakers(second);
-            if duration_ns == 0 {
-                let is_too_early = |index: usize| Ok(fails(second.number, overtakers[index].number)?.is_none());
-                if let Some(first) = overtakers.get(leading(overtakers.len(), is_too_early)?) {
-                    // It may only be the next use of that object after the operation that matters.
-                    let may_be_later =
-                        scope == Conflicts::OnOneObject && cross_checks && first.number > second.number + 1;
-                    let sooner = may_be_later.then(|| fails(second.number, first.number - 1)).transpose()?.flatten();
-                    let is_chance = sooner.is_some_and(|run| run.has_before(second.key, first.key));
-                    swap = (!is_chance).then_some(Swap::Sufficient([first.key, second.key]));
+        for second in self.latest_operations(&candidates[..count]) {
+            let failure = match latest_failure.take() {
+                Some(run) => Some(run),
+                None => self.failure_with_hold(second, UNTIL_ALL)?,
+            };
+            let Some(failure) = failure else { break };
+            let overtakers = self.compared_with(&failure).overtakers(second);
+            if self.is_preemption() {
+                if let Some(first) = self.earliest_that_breaks(&overtakers, second)? {
+                    let is_chance = self.fails_with_earlier_release(first, second)?;
+                    swap = if is_chance { None } else { Some(Swap::Sufficient([first.key, second.key])) };
                     break;
-                } else if !cross_checks || swap.is_some() || scope == Conflicts::Anywhere {
+                }
+                let wants_necessary_pair = self.can_cross_check() && swap.is_none();
+                if !wants_necessary_pair {
                     continue;
                 }
             }
-            // If the hold also works later, this operation does not matter.
-            let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
-            let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
-            // The pause is already at its margin. An operation early in it also goes first in a run that passes.
-            // A lab's margins are seldom measured.
-            let needs_hold =
-                |first: &&&Access| duration_ns == 0 || !cross_checks || first.ts >= second.ts + duration_ns / 2;
-            let pair = overtakers.last().filter(needs_hold).filter(|_| !works_later).map(|it| [it.key, second.key]);
-            swap = pair.map(if duration_ns == 0 { Swap::Necessary } else { Swap::Sufficient });
+            swap = self.swap_with_last_overtaker(&overtakers, second)?;
         }
-        Ok(swap.filter(|_| !self.is_spent(best)))
+
+        // Once the budget is spent, every hold seems to be harmless.
+        if swap.is_some() && self.attempts.budget.is_spent(self.best) {
+            return Ok(None);
+        }
+        Ok(swap)
     }
 
-    /// Whether the `failing` run also fails if its first operation of this pair waits for the second one.
-    pub(super) fn fails_in_other_order(
+    fn is_preemption(&self) -> bool {
+        self.hold_ns == PREEMPTION_NS
+    }
+
+    /// Whether further runs can check a pair.
+    fn can_cross_check(&self) -> bool {
+        self.best.profile.cross_checks && self.scope == Conflicts::OnOneObject
+    }
+
+    /// Compares a `failing` run with the passing one.
+    fn compared_with<'w>(&'w self, failing: &'w Watched) -> Runs<'w> {
+        Runs::new(failing, self.passing.run).with(self.scope)
+    }
+
+    /// Repeats the passing run, and holds up `held` until the operation with the number `until` is done. Returns that
+    /// run if it has the failure, and `None` if it does not or the budget is spent.
+    fn failure_with_hold(&self, held: &Access, until: u64) -> Result<Option<Watched>, Error> {
+        if self.attempts.budget.is_spent(self.best) {
+            return Ok(None);
+        }
+        let watch = Watch { hold: held.number, until, duration_ns: self.hold_ns, timers_at: None };
+        watching::expecting(self.attempts, self.best, self.passing.plan, watch, Probe::FailsAlike)
+    }
+
+    /// Returns the last of the operations at which a hold breaks the test, and the cases of a `select` right before it.
+    /// The last one may be another case of the `select` that matters.
+    fn latest_operations<'w>(&self, breaking: &[&'w Access]) -> Vec<&'w Access> {
+        let Some(last) = breaking.last() else { return Vec::new() };
+        let most = if self.is_preemption() && self.scope == Conflicts::OnOneObject { MAX_CASES } else { 1 };
+        let latest_first = breaking.iter().copied().rev().take(most);
+        latest_first.take_while(|it| it.number == last.number || it.is_case()).collect()
+    }
+
+    /// Returns the earliest of the `overtakers` for which `second` must wait so that the test fails.
+    fn earliest_that_breaks<'w>(
         &self,
-        best: &Trial,
-        failing: &Watched,
-        [first, second]: Pair,
-    ) -> Result<bool, Error> {
-        let Some(hold) = failing.get(first).filter(|it| it.can_wait()).map(|it| it.number) else { return Ok(false) };
-        let plan = best.by_arrival();
-        let longest = Watch { hold, ..Watch::default() };
-        let Some((longest, result)) = self.watch_in(best, (&best.setup, &plan), longest)? else { return Ok(false) };
-        // A crash can end the run before either operation.
-        let Some(until) = longest.get(second).map(|it| it.number) else {
-            return Ok(result == Probe::FailsAlike && longest.get(first).is_none());
-        };
-        let swapped = self.watch(best, &plan, Watch { hold, until, ..Watch::default() }, true)?;
-        Ok(swapped.is_some_and(|run| run.has_before(second, first)))
+        overtakers: &[&'w Access],
+        second: &Access,
+    ) -> Result<Option<&'w Access>, Error> {
+        let too_early = leading(overtakers.len(), |index| {
+            let failure = self.failure_with_hold(second, overtakers[index].number)?;
+            Ok(failure.is_none())
+        })?;
+        Ok(overtakers.get(too_early).copied())
     }
 
-    /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.
-    pub fn watch(&self, best: &Trial, plan: &[Injection], watch: Watch, fails: bool) -> Result<Option<Watched>, Error> {
-        let expected = if fails { Probe::FailsAlike } else { Probe::Passes };
-        Ok(self.watch_in(best, (&best.setup, plan), watch)?.filter(|it| it.1 == expected).map(|it| it.0))
+    /// Whether the test also fails if the hold of `second` ends just before `first`. That one may only be the next use
+    /// of the object after the operation that matters.
+    fn fails_with_earlier_release(&self, first: &Access, second: &Access) -> Result<bool, Error> {
+        let has_operations_between = first.number > second.number + 1;
+        if !self.can_cross_check() || !has_operations_between {
+            return Ok(false);
+        }
+        let failure = self.failure_with_hold(second, first.number - 1)?;
+        Ok(failure.is_some_and(|run| run.has_before(second.key, first.key)))
     }
 
-    /// The same for any setup and any result.
-    pub(crate) fn watch_in(
-        &self,
-        best: &Trial,
-        (setup, plan): (&Setup, &[Injection]),
-        watch: Watch,
-    ) -> Result<Option<(Watched, Probe)>, Error> {
-        let Some(trial) = self.observe(&Setup { watch: Some(watch), ..setup.clone() }, plan)? else { return Ok(None) };
-        let [trace] = &trial.outcome.traces[..] else { return Ok(None) };
-        let result = match trial.cause() == best.cause() {
-            true => Probe::FailsAlike,
-            false if trial.has_passed() => Probe::Passes,
-            false => Probe::Unknown,
-        };
-        Ok(Some((Watched::read(trace), result)))
+    /// Pairs `second` with the last of its `overtakers`, for a hold that cannot end right after one of them.
+    fn swap_with_last_overtaker(&self, overtakers: &[&Access], second: &Access) -> Result<Option<Swap>, Error> {
+        // If the hold also works later, this operation does not matter.
+        let is_later_in_task = |it: &&Access| it.task == second.task && it.number > second.number;
+        if let Some(next) = self.passing.run.accesses.iter().find(is_later_in_task)
+            && self.failure_with_hold(next, UNTIL_ALL)?.is_some()
+        {
+            return Ok(None);
+        }
+        let Some(first) = overtakers.last() else { return Ok(None) };
+        let pair = [first.key, second.key];
+        if self.is_preemption() {
+            return Ok(Some(Swap::Necessary(pair)));
+        }
+        // The pause is already at its margin. An operation early in it also goes first in a run that passes.
+        // A lab's margins are seldom measured.
+        let is_early_in_pause = first.ts < second.ts + self.hold_ns / 2;
+        if is_early_in_pause && self.best.profile.cross_checks {
+            return Ok(None);
+        }
+        Ok(Some(Swap::Sufficient(pair)))
     }
 }
 

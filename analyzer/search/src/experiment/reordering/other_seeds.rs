@@ -7,33 +7,50 @@ use peerscope_explore::tuning::experiment as tuning;
 use peerscope_run::Error;
 
 use super::bisection::Pair;
-use crate::experiment::attempts::{Attempts, Probe};
+use crate::experiment::attempts::Attempts;
+use crate::experiment::probes::Probe;
 use crate::experiment::trial::{Setup, Trial, reseeded};
+use crate::experiment::watching::{self, UNTIL_ALL};
 
-impl Attempts<'_> {
-    /// Whether most runs still pass if they get the failing order of `pair`.
-    pub(super) fn passes_elsewhere(&self, best: &Trial, pair: Pair) -> Result<bool, Error> {
-        let (own, mut lead) = (best.setup.clone(), 0);
-        for setup in (1..=tuning::SEEDS_FOR_PAIR).map(|number| reseeded(&own, number)) {
-            if self.is_spent(best) || lead <= -tuning::LEAD_OF_RESULT || lead > tuning::LEAD_OF_RESULT {
-                break;
-            }
-            lead += self.passes_in_order(best, &setup, pair)?.map_or(0, |has_passed| if has_passed { 1 } else { -1 });
+/// Whether most runs with other seeds still pass if they get the failing order of `pair`.
+pub(super) fn mostly_pass(attempts: &Attempts<'_>, best: &Trial, pair: Pair) -> Result<bool, Error> {
+    // How many more runs have passed than failed.
+    let mut lead = 0;
+    for number in 1..=tuning::SEEDS_FOR_PAIR {
+        let is_decided = lead <= -tuning::LEAD_OF_RESULT || lead > tuning::LEAD_OF_RESULT;
+        if attempts.budget.is_spent(best) || is_decided {
+            break;
         }
-        Ok(lead >= tuning::LEAD_OF_RESULT)
+        match force_order(attempts, best, &reseeded(&best.setup, number), pair)? {
+            Probe::Passes => lead += 1,
+            Probe::FailsAlike => lead -= 1,
+            Probe::Unknown => {}
+        }
     }
+    Ok(lead >= tuning::LEAD_OF_RESULT)
+}
 
-    /// Returns `None` if `setup` fails anyway, or cannot get that order.
-    fn passes_in_order(&self, best: &Trial, setup: &Setup, [first, second]: Pair) -> Result<Option<bool>, Error> {
-        let run = |hold, until| {
-            let watched = self.watch_in(best, (setup, &[]), Watch { hold, until, ..Watch::default() })?;
-            let known = watched.filter(|(_, result)| *result != Probe::Unknown);
-            Ok::<_, Error>(known.map(|(watched, result)| (watched, result == Probe::Passes)))
-        };
-        let Some((usual, true)) = run(0, 0)? else { return Ok(None) };
-        let Some(hold) = usual.get(second).map(|it| it.number) else { return Ok(None) };
-        let Some((longest, _)) = run(hold, 0)?.filter(|(it, _)| it.has_before(first, second)) else { return Ok(None) };
-        let forced = run(hold, longest.get(first).map_or(0, |it| it.number))?;
-        Ok(forced.filter(|(it, _)| it.has_before(first, second)).map(|(_, has_passed)| has_passed))
+/// Returns how `setup` ends if its `second` operation waits for the `first`. That is unknown if it fails anyway, or
+/// cannot get that order.
+fn force_order(attempts: &Attempts<'_>, best: &Trial, setup: &Setup, [first, second]: Pair) -> Result<Probe, Error> {
+    let run = |watch| watching::run(attempts, best, setup, &[], watch);
+
+    // A run without a hold shows which number the second operation has.
+    let Some(usual) = run(Watch::default())? else { return Ok(Probe::Unknown) };
+    if usual.result != Probe::Passes {
+        return Ok(Probe::Unknown);
+    }
+    let Some(hold) = usual.watched.get(second).map(|it| it.number) else { return Ok(Probe::Unknown) };
+
+    // The longest possible hold of it shows which number the first one then has.
+    let Some(longest) = run(Watch { hold, ..Watch::default() })? else { return Ok(Probe::Unknown) };
+    if longest.result == Probe::Unknown || !longest.watched.has_before(first, second) {
+        return Ok(Probe::Unknown);
+    }
+    let until = longest.watched.get(first).map_or(UNTIL_ALL, |it| it.number);
+
+    match run(Watch { hold, until, ..Watch::default() })? {
+        Some(forced) if forced.watched.has_before(first, second) => Ok(forced.result),
+        _ => Ok(Probe::Unknown),
     }
 }
