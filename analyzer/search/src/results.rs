@@ -6,7 +6,9 @@ mod ci;
 pub mod fix;
 mod html;
 mod json;
+pub(crate) mod limits;
 mod markdown;
+mod new_failure;
 pub mod run;
 pub mod search;
 pub mod soak;
@@ -50,6 +52,7 @@ impl Exit {
     }
 }
 
+/// The results of any command that runs tests.
 #[derive(Clone, Copy)]
 pub enum Results<'r> {
     Test(&'r run::Tested),
@@ -94,7 +97,7 @@ impl<'r> Results<'r> {
         }
     }
 
-    /// Only `search` offers the formats for browsers and CI systems.
+    /// Returns the results of a search, or else an error. Only `search` offers the formats for browsers and CI systems.
     fn of_search(self) -> io::Result<&'r search::Summary> {
         match self {
             Results::Search(summary) => Ok(summary),

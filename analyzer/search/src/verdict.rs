@@ -1,6 +1,4 @@
-//! What a provoked run showed, as the journal stores it and as reports print it.
-
-use std::io::{self, Write};
+//! What a provoked run showed, as the journal stores it.
 
 use peerscope_explore::aim::Aim;
 use peerscope_explore::evidence::Count;
@@ -11,9 +9,8 @@ use peerscope_explore::tuning::experiment as tuning;
 use peerscope_run::simulation::replay::Replay;
 use serde::{Deserialize, Serialize};
 
-use super::causes::Cause;
-use super::identity::Owner;
-use crate::report::escape::{Escaped, clip};
+use crate::causes::Cause;
+use crate::identity::Owner;
 use crate::report::twin;
 
 /// What the preemptions and delays of a run did.
@@ -33,6 +30,7 @@ pub struct Provocation {
     /// Of either kind of failure: the number of entries in its schedule, and the first of them in words.
     pub(crate) needed: usize,
     pub delays: Vec<String>,
+    /// The steps of its scenario that lead to the failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub story: Option<Story>,
     /// The wait that nothing can end, in words, if its test has timed out on one.
@@ -56,88 +54,10 @@ pub struct Provocation {
 }
 
 impl Provocation {
-    /// Writes the preemptions and delays that a failure needs.
-    pub fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
-        // In real time, a test may fail by itself during a run with delays.
-        let is_chance = self.reproduced.is_some_and(|(failed, all)| 3 * failed < 2 * all);
-        self.write_conditions(out, indent, !is_chance)
-    }
-
-    /// The same, if the caller knows whether they are a cause. Otherwise they may only have shifted later events.
-    pub(crate) fn write_conditions(&self, out: &mut dyn Write, indent: &str, are_cause: bool) -> io::Result<()> {
-        if let Some(Story { steps, beyond_course, has_nodes, lost_write }) = &self.story {
-            let start = if steps.is_empty() { " the cluster starts" } else { "" };
-            let whose = if *has_nodes { "" } else { " of Peerscope's own (not a test of the course)" };
-            writeln!(out, "{indent}in this scenario{whose}:{start}")?;
-            for line in numbered(steps) {
-                writeln!(out, "{indent}{}", Escaped(line))?;
-            }
-            if let Some(LostWrite { src, prevented, runs, .. }) = lost_write {
-                let src = Escaped(src);
-                let result = match runs {
-                    1 => "the same run passes".into(),
-                    _ => format!("{prevented} of {runs} runs of these steps change from failing to passing"),
-                };
-                writeln!(out, "{indent}If the change at {src} is synced right away, {result}.")?;
-            }
-            if !beyond_course.is_empty() {
-                let faults = Escaped(beyond_course.join(", or "));
-                let result = match self.within_course {
-                    Count { failed: 1.., .. } => "The bug also happens without that.".into(),
-                    Count { runs: 0, .. } => "Peerscope has not tried these steps without that.".into(),
-                    Count { runs, .. } => format!("Without that, {runs} runs of these steps did not show the bug."),
-                };
-                writeln!(out, "{indent}The course's tester does not produce {faults}. {result}")?;
-            }
-        } else if self.needed == 0 {
-            writeln!(out, "{indent}fails with no delay at all")?;
-        }
-        let opening = if are_cause { "fails when" } else { "in this run," };
-        for (index, delay) in self.delays.iter().enumerate() {
-            writeln!(out, "{indent}{} {}", if index == 0 { opening } else { "       and" }, Escaped(delay))?;
-        }
-        if self.needed > self.delays.len() {
-            writeln!(out, "{indent}       and {} more", self.needed - self.delays.len())?;
-        }
-        if let Some((failed, all)) = self.reproduced {
-            writeln!(out, "{indent}in real time, this failed again in {failed} of {all} runs")?;
-        }
-        Ok(())
-    }
-
-    /// Writes a failure that our delays may have caused. `runs` precedes its heading.
-    pub fn write_excused(&self, out: &mut dyn Write, runs: &str, replay: Option<&Replay>) -> io::Result<()> {
-        let Some(message) = &self.excused else { return Ok(()) };
-        writeln!(out, "\n{runs}fails only with delays: {}", Escaped(clip(message, 600)))?;
-        // Older journals have only the message.
-        if let Some(doubt) = &self.doubt {
-            self.write(out, "  ")?;
-            writeln!(out, "  not counted, because {}", Escaped(doubt))?;
-        }
-        replay.map_or(Ok(()), |replay| replay.write(out, "  "))
-    }
-
     /// Whether this is the first run that failed only with delays, and in this way. Its traces are kept.
     pub(crate) fn is_first_excused(&self) -> bool {
         self.excused.is_some() && self.shrunk
     }
-}
-
-/// Returns the numbered `steps` of a scenario. Those of a long one share lines, to leave room for the failure itself.
-fn numbered(steps: &[String]) -> Vec<String> {
-    const MOST_LINES: usize = 6;
-    const WIDTH: usize = 110;
-    let mut lines = Vec::<String>::new();
-    for (step, number) in steps.iter().zip(1..) {
-        let step = format!("{number:3}. {step}");
-        match lines.last_mut() {
-            Some(line) if steps.len() > MOST_LINES && line.len() + step.len() < WIDTH => {
-                *line += &format!("; {}", step.trim())
-            }
-            _ => lines.push(step),
-        }
-    }
-    lines
 }
 
 /// The runs of the experiment that has found a cause.
@@ -177,13 +97,34 @@ impl Verdict {
         self.failure.as_ref().map(|(cause, _)| cause)
     }
 
+    /// Returns the detector and the line of its root cause, as far as it has them.
+    pub(crate) fn finding(&self) -> (Option<&str>, Option<&str>) {
+        self.root_cause().map(Cause::finding).unwrap_or_default()
+    }
+
+    /// Returns the message of its failure, whether that counts or not.
+    pub(crate) fn message(&self) -> Option<&str> {
+        match &self.failure {
+            Some((_, message)) => Some(message),
+            None => self.provocation.excused.as_deref(),
+        }
+    }
+
+    /// Returns its deciding choice, unless a detector has proved a bug, which then is the cause.
+    pub(crate) fn choice_of_assertion(&self) -> Option<&twin::Cause> {
+        if self.is_proved() { None } else { self.deciding.as_ref() }
+    }
+
+    /// Returns the change to a file that a loss of power has undone, if an experiment has proved that to be the cause.
     pub(crate) fn lost_write(&self) -> Option<&LostWrite> {
         self.provocation.story.as_ref()?.lost_write.as_ref()
     }
 
-    /// Moves its failure to those that do not count.
+    /// Makes its failure one that does not count, because of `doubt`.
     pub(crate) fn excuse(&mut self, doubt: &Doubt) {
-        (self.provocation.excused_cause, self.provocation.excused) = self.failure.take().unzip();
+        let (cause, message) = self.failure.take().unzip();
+        self.provocation.excused_cause = cause;
+        self.provocation.excused = message;
         self.provocation.doubt = Some(doubt.to_string());
     }
 
@@ -199,24 +140,31 @@ impl Verdict {
 
     /// Whether it explains a failure better than `other` does.
     pub(crate) fn improves_on(&self, other: &Verdict) -> bool {
-        if self.lost_write().is_none() && other.lost_write().is_some() {
+        let drops_proved_cause = self.lost_write().is_none() && other.lost_write().is_some();
+        if drops_proved_cause || !self.provocation.shrunk {
             return false;
         }
-        let is_better = match (&self.deciding, &other.deciding) {
-            (Some(own), Some(other)) => is_better(own, other),
-            (own, _) => own.is_some(),
-        };
         // A scenario is only shrunk again if it is already shorter.
-        self.provocation.shrunk && (self.provocation.story.is_some() || is_better || !other.provocation.shrunk)
+        let is_scenario = self.provocation.story.is_some();
+        if is_scenario || !other.provocation.shrunk {
+            return true;
+        }
+        match (&self.deciding, &other.deciding) {
+            (Some(own), Some(other)) => is_better(own, other),
+            (Some(_), None) => true,
+            (None, _) => false,
+        }
     }
 
-    /// Whether the run had this known failure.
+    /// Whether the run had the known failure that `aim` describes.
     pub fn is(&self, aim: &Aim) -> bool {
-        let Some((detector, src)) = self.root_cause().map(Cause::finding) else { return false };
-        aim.is_same(detector, src) && aim.failure.as_ref().is_some_and(|failure| self.may_have(failure))
+        let Some(cause) = self.root_cause() else { return false };
+        let Some(failure) = &aim.failure else { return false };
+        let (detector, src) = cause.finding();
+        aim.is_same(detector, src) && self.may_have(failure)
     }
 
-    /// Whether the run was one of a test in which the root cause of `failure` would be the same bug.
+    /// Whether this run's test can have the bug of `failure`. In another test, the same root cause can be another bug.
     pub(crate) fn may_have(&self, failure: &Failure) -> bool {
         self.owner.shares_bug(&Owner::of(failure), failure.detector.as_deref(), failure.at.as_deref())
     }
@@ -229,27 +177,31 @@ impl Verdict {
     }
 }
 
-/// Prefers the cause that needs a clearly shorter pause. Two measurements of one margin differ a little.
+/// Whether the deciding choice `own` is a better explanation than `other`.
+///
+/// A clearly shorter pause wins. Two measurements of one margin differ a little, so between similar ones precision decides.
 fn is_better(own: &twin::Cause, other: &twin::Cause) -> bool {
-    let [own_ns, other_ns] = [own, other].map(|it| (it.margin_ms.unwrap_or(0.0) * 1e6) as u64);
-    if own_ns != other_ns && own_ns.min(other_ns) <= tuning::shorter_pause_ns(own_ns.max(other_ns)) {
+    let own_ns = margin_ns(own);
+    let other_ns = margin_ns(other);
+    let shorter_ns = own_ns.min(other_ns);
+    let longer_ns = own_ns.max(other_ns);
+    let differ_clearly = shorter_ns < longer_ns && shorter_ns <= tuning::shorter_pause_ns(longer_ns);
+    if differ_clearly {
         return own_ns < other_ns;
     }
     (own.precision, own_ns) < (other.precision, other_ns)
+}
+
+/// Returns the shortest pause with which `choice` breaks its test, or 0 if it needs none.
+pub(crate) fn margin_ns(choice: &twin::Cause) -> u64 {
+    const NS_PER_MS: f64 = 1e6;
+    (choice.margin_ms.unwrap_or(0.0) * NS_PER_MS) as u64
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::report::twin::Precision::{Exact, Partial};
-
-    #[test]
-    fn only_the_steps_of_a_long_scenario_share_lines() {
-        let steps = |count| numbered(&vec!["peer 1 is cut off".to_owned(); count]);
-        assert_eq!(steps(2), ["  1. peer 1 is cut off", "  2. peer 1 is cut off"]);
-        let long = steps(12);
-        assert!(long.len() < 6 && long.concat().matches("cut off").count() == 12, "{long:?}");
-    }
 
     #[test]
     fn precision_decides_between_similar_margins() {

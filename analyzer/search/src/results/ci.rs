@@ -4,6 +4,8 @@ use std::io::{self, Write};
 
 use peerscope_run::cache;
 
+use super::limits::MAX_MESSAGE;
+use super::search::headline::{counts, headline, title};
 use super::search::{Found, Standing, Summary, Test};
 use super::{Results, text};
 use crate::judge::account::Weight;
@@ -11,6 +13,7 @@ use crate::judge::test::TestResult;
 use crate::report::ci::suite::{self, Case, Outcome, Suite};
 use crate::report::escape::{Escaped, clip};
 
+/// Writes the text report, and then the annotations for GitHub Actions.
 pub(super) fn write_github(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     // The text has the tests' own messages, which must not act as commands.
     let token = cache::key((summary.seed, summary.elapsed));
@@ -20,30 +23,8 @@ pub(super) fn write_github(summary: &Summary, out: &mut dyn Write) -> io::Result
     suite_of(summary).write_github(out)
 }
 
+/// Returns the results of a search as a suite with a case for each test, and one for each error.
 pub(super) fn suite_of(summary: &Summary) -> Suite<'_> {
-    let case = |test: &Test| Case {
-        package: test.id.package.clone(),
-        name: test.id.to_string(),
-        time: test.spent,
-        outcome: match test.result {
-            TestResult::Flaky | TestResult::Passed => Outcome::Passed,
-            TestResult::Fails => Outcome::AlwaysFails,
-            TestResult::Undecided if test.is_known() => Outcome::AlwaysFails,
-            TestResult::Undecided | TestResult::Unfinished => {
-                Outcome::Unfinished(test.shortfall.clone().unwrap_or_default())
-            }
-            TestResult::Skipped => Outcome::Skipped,
-        },
-        failures: test.failures.iter().map(|found| failure(test, found)).collect(),
-    };
-    let error = |(why, number): (&String, u32)| Case {
-        package: "peerscope".into(),
-        name: format!("error {number}"),
-        time: Default::default(),
-        outcome: Outcome::Unfinished(why.clone()),
-        failures: Vec::new(),
-    };
-    let mut cases = Vec::from_iter(summary.tests.iter().map(case));
     let mut errors = summary.errors.clone();
     let mut gaps = Vec::new();
     for (weight, text) in summary.gaps.gaps() {
@@ -53,27 +34,78 @@ pub(super) fn suite_of(summary: &Summary) -> Suite<'_> {
             Weight::Lesser | Weight::NotAsked => gaps.push(text.to_owned()),
         }
     }
-    cases.extend(errors.iter().zip(1..).map(error));
+
+    let mut cases = Vec::from_iter(summary.tests.iter().map(case_of));
+    for (index, why) in errors.into_iter().enumerate() {
+        cases.push(Case {
+            package: "peerscope".into(),
+            name: format!("error {}", index + 1),
+            time: Default::default(),
+            outcome: Outcome::Unfinished(why),
+            failures: Vec::new(),
+        });
+    }
     Suite { cases, gaps, source_root: summary.source_root.as_deref() }
 }
 
-pub(super) fn failure(test: &Test, found: &Found) -> suite::Failure {
-    let (verdict, headline) = (&found.run.verdict, super::search::headline::headline(test, &found.run));
-    let deciding = verdict.deciding.as_ref();
-    let lines = [
-        Some(headline.clone()),
-        Some(format!("{} ({}): {}", test.id, super::search::headline::counts(test, found), verdict.cause())),
-        Some(super::search::headline::title(&found.run)),
-        deciding.map(|it| &it.remedy).filter(|it| !it.is_empty()).map(|remedy| format!("fix: {remedy}")),
-        found.standing.label().map(|label| format!("not counted: {label}")),
-    ];
-    let kind = deciding.map(|it| format!("/{}", it.kind.label().replace(' ', "-"))).unwrap_or_default();
+/// Returns the case of one test. A flaky test has passed, and has failures too.
+fn case_of(test: &Test) -> Case {
+    let outcome = match test.result {
+        TestResult::Flaky | TestResult::Passed => Outcome::Passed,
+        TestResult::Fails => Outcome::AlwaysFails,
+        TestResult::Undecided if test.is_known() => Outcome::AlwaysFails,
+        TestResult::Undecided | TestResult::Unfinished => {
+            Outcome::Unfinished(test.shortfall.clone().unwrap_or_default())
+        }
+        TestResult::Skipped => Outcome::Skipped,
+    };
+    Case {
+        package: test.id.package.clone(),
+        name: test.id.to_string(),
+        time: test.spent,
+        outcome,
+        failures: test.failures.iter().map(|found| failure(test, found)).collect(),
+    }
+}
+
+/// Describes a failure of `test` for a CI system.
+fn failure(test: &Test, found: &Found) -> suite::Failure {
+    // Such as "flaky/pause".
+    let mut rule = test.result.name().to_owned();
+    if let Some(choice) = &found.run.verdict.deciding {
+        rule += &format!("/{}", choice.kind.label().replace(' ', "-"));
+    }
+
+    let mut places = Vec::from_iter(found.changed_line.clone());
+    places.extend(found.lines().map(String::from));
+
+    let identity = found.saved.failure().map(|failure| failure.identity());
     suite::Failure {
-        rule: format!("{}{kind}", test.result.name()),
-        headline,
-        details: Vec::from_iter(lines.iter().flatten().map(|it| Escaped(clip(it, 600)).to_string())).join("\n"),
-        places: found.changed_line.iter().cloned().chain(found.lines().map(Into::into)).collect(),
-        fingerprint: cache::key((&test.id.package, found.saved.failure().map(|it| it.identity()))),
+        rule,
+        headline: headline(test, &found.run),
+        details: details(test, found),
+        places,
+        fingerprint: cache::key((&test.id.package, identity)),
         counts: found.standing == Standing::New && test.result.is_failure(),
     }
+}
+
+/// Describes a failure of `test` in a few escaped lines.
+pub(super) fn details(test: &Test, found: &Found) -> String {
+    let verdict = &found.run.verdict;
+    let mut lines = vec![
+        headline(test, &found.run),
+        format!("{} ({}): {}", test.id, counts(test, found), verdict.cause()),
+        title(&found.run),
+    ];
+    if let Some(choice) = &verdict.deciding
+        && !choice.remedy.is_empty()
+    {
+        lines.push(format!("fix: {}", choice.remedy));
+    }
+    if let Some(label) = found.standing.label() {
+        lines.push(format!("not counted: {label}"));
+    }
+    let escaped = Vec::from_iter(lines.iter().map(|line| Escaped(clip(line, MAX_MESSAGE)).to_string()));
+    escaped.join("\n")
 }

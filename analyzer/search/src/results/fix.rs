@@ -8,29 +8,22 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use peerscope_explore::schedule::Schedule;
-use peerscope_run::Error;
-use peerscope_run::launcher::detailed::When;
 use peerscope_run::supervisor::ns;
 
-use super::run::next::Next;
-use super::text;
+use super::Exit;
+use super::run::RunResults;
+use crate::Verdict;
 use crate::bugs::Bug;
-use crate::campaign::Done;
 use crate::compare::{Evidence, Known};
-use crate::confirm::build::Version;
-use crate::judge::doubt::{self};
-use crate::judge::fix::{self, FixVerdict as Verdict, Remaining};
-use crate::report::Style;
-use crate::report::escape::Escaped;
-use crate::results::Exit;
-use crate::results::run::RunResults;
+use crate::judge::doubt;
+use crate::judge::fix::{self, FixVerdict, Remaining};
 use crate::text::duration;
 
 /// A failure of the new version.
 pub struct NewFailure {
     pub cause: String,
     pub(super) results: RunResults,
-    pub verdict: crate::Verdict,
+    pub verdict: Verdict,
     pub(super) folder: PathBuf,
     pub saved: Option<Schedule>,
     /// What the list of bugs needs of it, and then its number there.
@@ -43,35 +36,28 @@ pub struct NewFailure {
 }
 
 impl NewFailure {
-    pub fn new(done: Done, version: &Version<'_>, values: When, is_known: bool) -> Result<NewFailure, Error> {
-        let (session, folder) = (version.launcher.session(), done.folder.clone());
-        let (saved, mut entry) = (done.to_any_saved(session)?, done.to_bug(session, &version.source_root)?);
-        let (results, verdict) = RunResults::of_search(done, &version.launcher, values)?;
-        if let Some(entry) = &mut entry {
-            entry.details = text::written(|out| {
-                writeln!(out, "{}", Escaped(verdict.cause()))?;
-                text::fix::write_choice(out, verdict.deciding.as_ref(), &verdict.provocation)?;
-                text::run::write(&results, Style::Plain, out, Some(&folder), false, &Next::default())
-            });
-        }
-        Ok(NewFailure {
-            cause: verdict.cause(),
-            results,
-            verdict,
-            folder,
-            saved,
-            entry,
-            bug: None,
-            is_known,
-            is_in_old: None,
-        })
-    }
-
+    /// Whether the change may have brought it in, because nothing shows it in the old version.
     fn is_new(&self) -> bool {
         !self.is_known && self.is_in_old != Some(true)
     }
 }
 
+/// A first line of the report, such as "fixed: data-race at a.go:7".
+pub(super) struct Headline {
+    /// Such as "fixed" or "not shown".
+    pub(super) result: &'static str,
+    /// The bug that it is about, or the reason for the result.
+    pub(super) subject: String,
+}
+
+/// The bug that a failed run shows.
+struct Subject<'a> {
+    cause: &'a str,
+    /// Its number in the project's list.
+    bug: Option<u32>,
+}
+
+/// The results of `confirm`.
 #[derive(Default)]
 pub struct Answer {
     /// What the old and the new version are called.
@@ -93,19 +79,21 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// The failure of the new version that leads: one that is still there, and of those the one with the lowest number.
+    /// Returns the failure of the new version that leads: one that is still there, and of those the one with the lowest number.
     pub(super) fn failure(&self) -> Option<&NewFailure> {
         self.failures.iter().min_by_key(|failure| {
-            let (cause, bug) = self.subject(failure);
+            let Subject { cause, bug } = self.subject(failure);
             (failure.is_new(), bug.unwrap_or(u32::MAX), cause)
         })
     }
 
+    /// Returns the failures of the old version that the runs show to be gone. An interrupted comparison shows none.
     pub fn gone(&self) -> Vec<&Known> {
-        fix::gone(&self.evidence).filter(|_| !self.is_interrupted).collect()
+        if self.is_interrupted { Vec::new() } else { fix::gone(&self.evidence).collect() }
     }
 
-    pub(super) fn verdict(&self) -> Verdict<'_> {
+    /// Decides whether the change is a fix.
+    pub(super) fn verdict(&self) -> FixVerdict<'_> {
         let remaining = match self.failure() {
             None => Remaining::Nothing,
             Some(failure) if failure.is_new() => Remaining::OnlyNew,
@@ -114,82 +102,107 @@ impl Answer {
         fix::verdict(&self.evidence, remaining, self.is_interrupted)
     }
 
+    /// Returns the exit status of `confirm`.
     pub fn exit(&self) -> Exit {
         match self.verdict() {
-            Verdict::Fixed(_) => Exit::Clean,
-            Verdict::StillFails | Verdict::FailsDifferently => Exit::Found,
-            Verdict::NotShown(_) if self.is_interrupted => Exit::INTERRUPTED,
-            Verdict::NotShown(_) => Exit::Unusable,
+            FixVerdict::Fixed(_) => Exit::Clean,
+            FixVerdict::StillFails | FixVerdict::FailsDifferently => Exit::Found,
+            FixVerdict::NotShown(_) if self.is_interrupted => Exit::INTERRUPTED,
+            FixVerdict::NotShown(_) => Exit::Unusable,
         }
     }
 
-    /// Returns the bug that a failed run shows, with its number. A known one need not be the root cause of that run.
-    fn subject<'a>(&'a self, failure: &'a NewFailure) -> (&'a str, Option<u32>) {
-        let recurred = &self.evidence.recurred;
-        match recurred.iter().find(|it| it.cause == failure.cause).or(recurred.first().filter(|_| failure.is_known)) {
-            Some(known) => (&known.cause, known.saved.bug.or(failure.bug)),
-            None => (&failure.cause, failure.bug),
+    /// Returns the bug that the run of `failure` shows. A known one need not be the root cause of that run.
+    fn subject<'a>(&'a self, failure: &'a NewFailure) -> Subject<'a> {
+        let all_recurred = &self.evidence.recurred;
+        let mut recurred = all_recurred.iter().find(|recurred| recurred.cause == failure.cause);
+        if recurred.is_none() && failure.is_known {
+            recurred = all_recurred.first();
+        }
+        match recurred {
+            Some(recurred) => Subject { cause: &recurred.cause, bug: recurred.saved.bug.or(failure.bug) },
+            None => Subject { cause: &failure.cause, bug: failure.bug },
         }
     }
 
-    fn fixed(&self) -> &'static str {
-        if self.gone().iter().any(|known| self.evidence.is_about_tests(known)) { "fixed in the test" } else { "fixed" }
+    /// Returns the words for a fix, which say whether it is one of a test.
+    fn words_for_fix(&self) -> &'static str {
+        let is_in_test = self.gone().iter().any(|known| self.evidence.is_about_tests(known));
+        if is_in_test { "fixed in the test" } else { "fixed" }
     }
 
-    /// The answer and its subject. If a bug is still there and another is gone, a second line says that.
-    pub(super) fn first_lines(&self) -> Vec<(String, String)> {
-        let name = |cause: &str, bug: Option<u32>| bug.map_or(cause.into(), |bug| format!("{cause} (bug {bug})"));
-        let mut gone = self.gone();
-        gone.sort_by_key(|known| (known.bug, &known.cause));
-        let names = Vec::from_iter(gone.iter().map(|known| name(&known.cause, known.bug)));
-        let fixed = (self.fixed().to_owned(), names.join(", and "));
+    /// Returns the first line of the text report. If a bug is still there and another is gone, a second line says that.
+    pub(super) fn first_lines(&self) -> Vec<Headline> {
         let Some(failure) = self.failure() else {
-            return vec![if matches!(self.verdict(), Verdict::Fixed(_)) { fixed } else { self.headline() }];
+            let is_fixed = matches!(self.verdict(), FixVerdict::Fixed(_));
+            return vec![if is_fixed { self.line_of_gone() } else { self.headline() }];
         };
-        let (cause, bug) = self.subject(failure);
-        let mut lines = vec![(self.headline().0, name(cause, bug))];
+        let Subject { cause, bug } = self.subject(failure);
+        let mut lines = vec![Headline { result: self.headline().result, subject: with_number(cause, bug) }];
+
         // A change that has broken something is not called a fix.
         let has_broken_nothing = !self.failures.iter().any(NewFailure::is_new);
-        if !gone.is_empty() && has_broken_nothing && doubt::of(&self.evidence).is_none() {
-            lines.push(fixed);
+        if !self.gone().is_empty() && has_broken_nothing && doubt::of(&self.evidence).is_none() {
+            lines.push(self.line_of_gone());
         }
         lines
     }
 
-    /// The answer, and its subject or reason, as JSON has them.
-    pub(super) fn headline(&self) -> (String, String) {
-        let cause = self.failure().map(|failure| self.subject(failure).0.to_owned()).unwrap_or_default();
+    /// Returns the line that calls the change a fix, and names all bugs that are gone.
+    fn line_of_gone(&self) -> Headline {
+        let mut gone = self.gone();
+        gone.sort_by_key(|known| (known.bug, &known.cause));
+        let names = Vec::from_iter(gone.iter().map(|known| with_number(&known.cause, known.bug)));
+        Headline { result: self.words_for_fix(), subject: names.join(", and ") }
+    }
+
+    /// Returns the answer as JSON has it: with one bug, and without its number.
+    pub(super) fn headline(&self) -> Headline {
+        let cause = self.failure().map_or("", |failure| self.subject(failure).cause);
         match self.verdict() {
-            Verdict::Fixed(known) => (self.fixed().into(), known.cause.clone()),
-            Verdict::StillFails => ("still fails".into(), cause),
-            Verdict::FailsDifferently => ("fails differently".into(), cause),
-            Verdict::NotShown(why) => ("not shown".into(), reasons::text(why, &self.advice)),
+            FixVerdict::Fixed(known) => Headline { result: self.words_for_fix(), subject: known.cause.clone() },
+            FixVerdict::StillFails => Headline { result: "still fails", subject: cause.into() },
+            FixVerdict::FailsDifferently => Headline { result: "fails differently", subject: cause.into() },
+            FixVerdict::NotShown(why) => Headline { result: "not shown", subject: reasons::text(why, &self.advice) },
         }
     }
 
-    /// How the pause that breaks the test has changed, if either version needs one.
+    /// Says how the margin has changed, which is the shortest pause that breaks the test, if either version needs a pause.
     pub(super) fn margins(&self) -> Option<String> {
-        let time = |ms: f64| duration::format((ms * 1e6).round() as u64);
         let known = self.evidence.known.first()?;
-        let old = known.deciding.as_ref()?.margin_ms;
-        let new =
-            self.failure().filter(|_| known.has_same_symptom).and_then(|it| it.verdict.deciding.as_ref()?.margin_ms);
-        match (old, new) {
+        let old_ms = known.deciding.as_ref()?.margin_ms;
+        // The margin of another symptom cannot be compared.
+        let same_failure = if known.has_same_symptom { self.failure() } else { None };
+        let new_choice = same_failure.and_then(|failure| failure.verdict.deciding.as_ref());
+        let new_ms = new_choice.and_then(|choice| choice.margin_ms);
+        let longest_tried_ms = self.pause.as_secs_f64() * 1e3;
+
+        let time = |ms: f64| duration::format((ms * 1e6).round() as u64);
+        match (old_ms, new_ms) {
             (None, Some(new)) => Some(format!("narrowed: it needed no pause, and now needs a pause of {}", time(new))),
             (Some(old), Some(new)) => Some(format!("margin: {} before, and {} now", time(old), time(new))),
-            (Some(old), None) if known.is_gone() && old < self.pause.as_secs_f64() * 1e3 => {
+            (Some(old), None) if known.is_gone() && old < longest_tried_ms => {
                 Some(format!("margin: {} before, and at least {} now", time(old), duration::format(ns(self.pause))))
             }
             _ => None,
         }
     }
 
-    /// The `but:` lines.
+    /// Returns what the change may cost or hide. The text report prints each after `but:`.
     pub(super) fn facts(&self) -> Vec<String> {
         [facts::of(&self.evidence), self.costs.clone()].concat()
     }
 }
 
+/// Returns the `cause` of a bug, with its number in the project's list if it has one.
+fn with_number(cause: &str, bug: Option<u32>) -> String {
+    match bug {
+        Some(number) => format!("{cause} (bug {number})"),
+        None => cause.into(),
+    }
+}
+
+/// Returns the message of a failure of the old version.
 pub(super) fn title(known: &Known) -> &str {
     known.saved.failure().map_or("", |failure| &failure.title)
 }

@@ -12,6 +12,7 @@ use crate::report::write_json;
 
 const VERSION: u32 = 1;
 
+/// Writes the keys of the command, and then the version of the format and the text report.
 pub(super) fn write(results: Results<'_>, out: &mut dyn Write) -> io::Result<()> {
     let mut all = match results {
         Results::Test(tested) => run::of_tested(tested),

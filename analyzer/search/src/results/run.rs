@@ -1,57 +1,49 @@
 //! The results of a test command: one line per test, the findings, the coverage gaps and the exit status.
 
-pub mod next;
-pub mod repeat;
+mod lines;
+pub(super) mod next;
+pub(crate) mod repeat;
+mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::slice;
 
-use peerscope_detect::detect::gaps::inferred;
-use peerscope_report::report::digest::Digest;
 use peerscope_run::Error;
 use peerscope_run::captured::Tail;
 use peerscope_run::launcher::Launcher;
 use peerscope_run::launcher::detailed::{Detailed, When};
-use peerscope_run::outcome::{Outcome, Test};
+use peerscope_run::outcome::Outcome;
 use peerscope_run::session::Session;
 use peerscope_run::simulation::replay::Replay;
 use peerscope_run::supervisor::End;
 
+pub(super) use self::lines::Line;
 use self::repeat::Repeat;
+use super::Exit;
 use crate::campaign::Done;
 use crate::detect::finding::Severity;
-use crate::facts::{Facts, WAITING_KINDS};
-use crate::parallel::lock;
+use crate::facts::Facts;
+use crate::report::digest::Digest;
 use crate::report::instrumentation::INSTRUMENTATION;
 use crate::report::twin::Flaky;
 use crate::report::values::Story;
-use crate::report::verdicts::Verdict;
-use crate::report::{GapNote, Options, Report};
-use crate::results::Exit;
+use crate::report::{GapNote, Report, verdicts};
 use crate::suite::rules::RuleGaps;
-use crate::text::duration;
 use crate::words::story::Stories;
+use crate::{Verdict, causes, schedules};
 
-/// The repetitions of a test that have the same result.
-pub(super) struct Line {
-    pub(super) name: String,
-    pub(super) verdict: Verdict,
-    /// Whether it has passed only in real time.
-    is_undecided: bool,
-    pub(super) notes: Vec<String>,
-    pub(super) count: usize,
-    pub(super) durations_ns: Vec<u64>,
+/// Whether the user has asked for `--verbose`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verbosity {
+    Normal,
+    Verbose,
 }
 
-impl Line {
-    /// Returns its label, and the word for its result.
-    pub(super) fn words(&self) -> (&'static str, &'static str) {
-        if self.is_undecided { ("?", "undecided") } else { self.verdict.words() }
-    }
-}
-
+/// The results of one run of a test command.
 pub struct RunResults {
     pub(super) outcome: Outcome,
+    /// The end of its output.
     pub(super) tail: Tail,
     pub(super) lines: Vec<Line>,
     pub(super) has_failure: bool,
@@ -60,6 +52,7 @@ pub struct RunResults {
     has_unchecked_part: bool,
     rules: RuleGaps,
     pub(super) replays: Vec<Replay>,
+    /// What a replay with recorded values has shown.
     pub(super) detailed: Option<Detailed>,
     pub(super) source_root: Option<PathBuf>,
 }
@@ -77,6 +70,7 @@ pub struct Tested {
 }
 
 impl RunResults {
+    /// Returns the results of a run with this `outcome`, or an error if one of its traces is unreadable.
     pub fn new(
         mut outcome: Outcome,
         tail: Tail,
@@ -87,38 +81,28 @@ impl RunResults {
         if let Some(error) = &outcome.unreadable {
             return Err(Error::Other(error.to_string()));
         }
-        let (mut lines, mut places) = (Vec::new(), BTreeMap::new());
-        for test in &outcome.tests {
-            let (verdict, notes) = result_of(test, &outcome, options);
-            let place = *places.entry((test.findings.0, &test.name, verdict, notes.clone())).or_insert(lines.len());
-            if place == lines.len() {
-                let is_undecided = verdict == Verdict::Passed && lock(&session.undecided).contains(&test.name);
-                lines.push(Line {
-                    name: test.name.clone(),
-                    verdict,
-                    is_undecided,
-                    notes,
-                    count: 0,
-                    durations_ns: Vec::new(),
-                });
-            }
-            lines[place].count += 1;
-            lines[place].durations_ns.extend(test.duration_ns);
-        }
-        let has_failure = outcome.reports.iter().any(|report| report.fails(options))
-            || lines.iter().any(|line| line.verdict == Verdict::Failed);
+
+        let lines = lines::of(&outcome, session);
+        let has_failing_finding = outcome.reports.iter().any(|report| report.fails(options));
+        let has_failed_test = lines.iter().any(|line| line.verdict == verdicts::Verdict::Failed);
+        let has_failure = has_failing_finding || has_failed_test;
+
         // Findings of severity info are left to `check`, unless they may explain a failure.
         if !has_failure && outcome.end == End::Status(0) {
-            let harmless = outcome.reports.iter_mut().filter(|report| report.worst() == Some(Severity::Info));
-            harmless.for_each(|report| report.findings.clear());
+            for report in &mut outcome.reports {
+                if report.worst() == Some(Severity::Info) {
+                    report.findings.clear();
+                }
+            }
         }
-        let has_unchecked_part = session.options.simulate && outcome.unchecked_in_tests().next().is_some();
+
         let mut rules = RuleGaps::default();
         for (index, report) in outcome.reports.iter().enumerate() {
             rules.add(index, report, options);
         }
-        let source_root = options.source_root.clone();
-        let is_simulated = session.options.simulate && outcome.real_time.is_empty();
+        let wants_simulation = session.options.simulate;
+        let has_unchecked_part = wants_simulation && outcome.unchecked_in_tests().next().is_some();
+        let is_simulated = wants_simulation && outcome.real_time.is_empty();
         Ok(RunResults {
             outcome,
             tail,
@@ -129,70 +113,99 @@ impl RunResults {
             rules,
             replays,
             detailed,
-            source_root,
+            source_root: options.source_root.clone(),
         })
     }
 
-    /// The results of a run of a search, which is first repeated with its `values` recorded.
-    pub fn of_search(done: Done, launcher: &Launcher, values: When) -> Result<(RunResults, crate::Verdict), Error> {
+    /// Returns the results and the verdict of a run of a search. `values` says when to repeat it with its values recorded.
+    pub fn of_search(done: Done, launcher: &Launcher, values: When) -> Result<(RunResults, Verdict), Error> {
+        let session = launcher.session();
         let detailed = Repeat::of(&done).in_detail(&done.outcome, launcher, values);
         let Done { mut outcome, verdict, folder, .. } = done;
         launcher.add_doc_tests(&folder, &mut outcome);
-        if let Ok(Some(flaky)) = Flaky::find(std::slice::from_ref(&folder)) {
-            outcome.reports.iter_mut().for_each(|report| flaky.explain(report));
-        }
-        for report in &mut outcome.reports {
-            if let Some(trace) = crate::schedules::trace_of(report) {
-                Stories::new(&Facts::new(&trace, &[])).annotate(report);
+
+        // Add to the reports what the passing twin and the traces show.
+        if let Ok(Some(flaky)) = Flaky::find(slice::from_ref(&folder)) {
+            for report in &mut outcome.reports {
+                flaky.explain(report);
             }
         }
-        if let Some(replay) = &verdict.replay {
-            replay.save(&folder, &outcome, launcher.session())?;
+        for report in &mut outcome.reports {
+            if let Some(trace) = schedules::trace_of(report) {
+                let facts = Facts::new(&trace, &[]);
+                Stories::new(&facts).annotate(report);
+            }
         }
-        crate::causes::add_proved(&mut outcome, &folder, launcher.session().checks());
-        let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
-        Ok((RunResults::new(outcome, Tail::read(&folder), (replays, detailed), launcher.session())?, verdict))
+
+        if let Some(replay) = &verdict.replay {
+            replay.save(&folder, &outcome, session)?;
+        }
+        causes::add_proved(&mut outcome, &folder, session.checks());
+        let replays = match &verdict.replay {
+            Some(replay) if outcome.build_failure.is_none() => vec![replay.clone()],
+            _ => Vec::new(),
+        };
+        let results = RunResults::new(outcome, Tail::read(&folder), (replays, detailed), session)?;
+        Ok((results, verdict))
     }
 
-    /// Repeats the run with its values recorded.
+    /// Repeats the run with its values recorded, and keeps the story that they tell.
     pub fn add_story(&mut self, repeat: &Repeat, launcher: &Launcher, values: When) {
         self.detailed = repeat.in_detail(&self.outcome, launcher, values);
     }
 
+    /// Returns the values that explain its failure, if a replay has recorded them.
     pub fn story(&self) -> Option<&Story> {
         self.detailed.as_ref()?.story()
     }
 
-    /// Why the run has no verdict, if so.
+    /// Says why the run has neither passed nor failed, if so.
     fn obstacle(&self) -> Option<&'static str> {
-        match self.outcome.end {
-            _ if self.outcome.build_failure.is_some() => Some("the build failed; fix the errors above"),
-            End::Interrupted => None,
-            _ if self.has_failure => None,
-            _ if self.outcome.is_untraced() => Some("no test was recorded, so nothing was checked"),
-            End::Status(0) if !self.outcome.unrecorded.is_empty() => Some("the check is incomplete"),
-            End::Status(0) if self.lines.iter().any(|line| line.is_undecided) => Some(
+        if self.outcome.build_failure.is_some() {
+            return Some("the build failed; fix the errors above");
+        }
+        if self.outcome.end == End::Interrupted || self.has_failure {
+            return None;
+        }
+        if self.outcome.is_untraced() {
+            return Some("no test was recorded, so nothing was checked");
+        }
+        if self.outcome.end != End::Status(0) {
+            return None;
+        }
+
+        // The command has passed, but that counts only if everything was checked.
+        if !self.outcome.unrecorded.is_empty() {
+            Some("the check is incomplete")
+        } else if self.lines.iter().any(|line| line.is_undecided) {
+            Some(
                 "a test that fails only in simulation may have a rare bug; if it needs a real machine, run `peerscope search --accept` once",
-            ),
-            End::Status(0) if !self.outcome.left_out.is_empty() => Some("no errors found, but not all tests ran"),
-            End::Status(0) if self.has_unchecked_part => {
-                Some("no errors found, but a part of a test could not be checked")
-            }
-            End::Status(0) if self.rules.unchecked().next().is_some() => {
-                Some("no errors found, but a rule could not be checked")
-            }
-            _ => None,
+            )
+        } else if !self.outcome.left_out.is_empty() {
+            Some("no errors found, but not all tests ran")
+        } else if self.has_unchecked_part {
+            Some("no errors found, but a part of a test could not be checked")
+        } else if self.rules.unchecked().next().is_some() {
+            Some("no errors found, but a rule could not be checked")
+        } else {
+            None
         }
     }
 
+    /// Whether a replay has had other events than the run itself.
     fn is_irreproducible(&self) -> bool {
         self.replays.iter().any(|replay| replay.difference.is_some())
     }
 
+    /// Returns the exit status for this run.
     pub fn exit(&self) -> Exit {
+        if self.obstacle().is_some() {
+            return Exit::Unusable;
+        }
+        if self.has_failure {
+            return Exit::Found;
+        }
         match self.outcome.end {
-            _ if self.obstacle().is_some() => Exit::Unusable,
-            _ if self.has_failure => Exit::Found,
             End::Status(0) if !self.is_irreproducible() => Exit::Clean,
             End::Interrupted => Exit::INTERRUPTED,
             _ => Exit::Found,
@@ -207,14 +220,16 @@ impl RunResults {
 
     /// Whether each test has passed by its own assertions.
     pub(crate) fn assertions_passed(&self) -> bool {
-        self.outcome.end == End::Status(0) && self.outcome.tests.iter().all(|test| test.verdict == Verdict::Passed)
+        self.outcome.end == End::Status(0)
+            && self.outcome.tests.iter().all(|test| test.verdict == verdicts::Verdict::Passed)
     }
 
     /// Whether the command has failed, whatever the detectors say. One that was cut off has not.
     pub(crate) fn has_failed_by_itself(&self) -> bool {
-        crate::causes::is_failure(self.outcome.end)
+        causes::is_failure(self.outcome.end)
     }
 
+    /// Whether the user may want to look at the run: it is not clean, or has values, notes or findings.
     pub fn need_attention(&self) -> bool {
         self.exit() != Exit::Clean
             || self.detailed.is_some()
@@ -222,120 +237,84 @@ impl RunResults {
             || self.outcome.reports.iter().any(|report| !report.findings.is_empty())
     }
 
-    /// Returns the steps of the finding that `verdict` names, for a caller that has `said` its headline.
-    pub fn digest<'r>(&'r self, verdict: &crate::Verdict, said: &'r str) -> Option<Digest<'r>> {
-        let (report, finding) = self.finding(verdict.root_cause()?)?;
+    /// Returns the steps of the finding that `verdict` names. They do not repeat the `headline` that the caller has written.
+    pub(super) fn digest<'r>(&'r self, verdict: &Verdict, headline: &'r str) -> Option<Digest<'r>> {
+        let (report, finding) = self.finding_of(verdict)?;
         let story = self.detailed.as_ref().and_then(|detailed| detailed.story_of(report, finding));
         // The other bugs of its run have their own entries.
         let names_others = verdict.beside.is_empty();
-        Some(Digest { report, finding, story, said, names_others, room: usize::MAX })
+        Some(Digest { report, finding, story, said: headline, names_others, room: usize::MAX })
     }
 
-    /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows. A cause that
-    /// an experiment has proved takes its place.
-    pub fn finding(&self, cause: &crate::causes::Cause) -> Option<(&Report, usize)> {
-        self.outcome.reports.iter().find_map(|report| {
+    /// Returns the report with the finding that `verdict` names, and the index of that finding in the report.
+    ///
+    /// If an experiment has proved a cause of the finding, the index is that of the cause.
+    pub(super) fn finding_of(&self, verdict: &Verdict) -> Option<(&Report, usize)> {
+        let detector_and_line = verdict.root_cause()?.finding();
+        for report in &self.outcome.reports {
+            // Of several occurrences, the one that the report shows is preferred.
             let shown = report.groups().into_iter().map(|group| group.shown);
-            let is_cause = |index: &usize| {
-                let finding = &report.findings[*index];
-                (Some(finding.detector), finding.src()) == cause.finding()
-            };
-            Some((report, report.proved_cause_of(shown.chain(0..report.findings.len()).find(is_cause)?)))
-        })
+            let all = 0..report.findings.len();
+            for index in shown.chain(all) {
+                let finding = &report.findings[index];
+                if (Some(finding.detector), finding.src()) == detector_and_line {
+                    return Some((report, report.proved_cause_of(index)));
+                }
+            }
+        }
+        None
     }
 
+    /// Whether a detector has found an error.
     pub(super) fn is_explained(&self) -> bool {
         self.outcome.reports.iter().any(|report| report.worst() == Some(Severity::Error))
     }
 
-    /// The reports with findings. Those of a split suite are joined, so that a bug in many tests is described once.
-    pub(super) fn stories(&self) -> Vec<Report> {
-        let mut reports = Vec::from_iter(self.outcome.reports.iter().filter(|it| !it.findings.is_empty()).cloned());
-        if self.outcome.is_split && reports.len() > 1 {
-            let others = reports.split_off(1);
-            others.into_iter().for_each(|report| reports[0].append(report));
-            let witnesses = reports[0].findings.iter_mut().flat_map(|finding| &mut finding.witnesses);
-            witnesses.for_each(|witness| witness.run = 0);
+    /// Returns the reports with findings. Those of a split suite are joined, so that a bug in many tests is described once.
+    pub(super) fn joined_reports(&self) -> Vec<Report> {
+        let with_findings = self.outcome.reports.iter().filter(|report| !report.findings.is_empty());
+        let mut reports = Vec::from_iter(with_findings.cloned());
+        if !self.outcome.is_split || reports.len() <= 1 {
+            return reports;
         }
-        reports
+
+        let mut joined = reports.remove(0);
+        for report in reports {
+            joined.append(report);
+        }
+        // The processes of a split suite are parts of one run.
+        for finding in &mut joined.findings {
+            for witness in &mut finding.witnesses {
+                witness.run = 0;
+            }
+        }
+        vec![joined]
     }
 
     /// Returns the different gaps of its reports. Those that decide the exit status come first.
-    pub(super) fn gaps(&self, verbose: bool) -> Vec<&GapNote> {
-        let mut seen = BTreeSet::new();
-        let gaps = self.outcome.reports.iter().enumerate();
-        let gaps = gaps.flat_map(|(index, report)| report.gaps.iter().map(move |gap| (index, gap)));
+    pub(super) fn gaps(&self, verbosity: Verbosity) -> Vec<&GapNote> {
         // The tests of a split suite word the same gap differently, each for its own peers.
-        let mut first = BTreeMap::new();
-        let is_per_detector = self.outcome.is_split && !verbose;
-        let gaps = gaps.filter_map(|(index, gap)| {
-            let is_first = gap.detector == INSTRUMENTATION || *first.entry(gap.detector).or_insert(index) == index;
-            (is_first || !is_per_detector).then_some(gap)
-        });
-        let mut gaps = Vec::from_iter(gaps.filter(|gap| !self.rules.is_outdated(gap) && seen.insert(&gap.why)));
-        gaps.sort_by_key(|gap| !self.outcome.unchecked_in_tests().any(|part| part.text == gap.why));
+        let needs_one_report_per_detector = self.outcome.is_split && verbosity == Verbosity::Normal;
+        let mut first_report_of_detector = BTreeMap::new();
+        let mut texts = BTreeSet::new();
+        let mut gaps = Vec::new();
+        for (index, report) in self.outcome.reports.iter().enumerate() {
+            for gap in &report.gaps {
+                let first_report = *first_report_of_detector.entry(gap.detector).or_insert(index);
+                let is_reworded =
+                    needs_one_report_per_detector && gap.detector != INSTRUMENTATION && index != first_report;
+                if is_reworded || self.rules.is_outdated(gap) {
+                    continue;
+                }
+                let is_new = texts.insert(&gap.why);
+                if is_new {
+                    gaps.push(gap);
+                }
+            }
+        }
+
+        let decides_status = |gap: &GapNote| self.outcome.unchecked_in_tests().any(|part| part.text == gap.why);
+        gaps.sort_by_key(|gap| !decides_status(gap));
         gaps
     }
-
-    /// Counts the lesser gaps, as the last line of a search does.
-    fn count_gaps(&self) -> usize {
-        let of_reports = self.gaps(false).iter().filter(|gap| gap.why != inferred::WHY).count();
-        of_reports + self.outcome.real_time.len() + usize::from(self.outcome.silent.is_some())
-    }
-
-    pub(super) fn summary(&self) -> String {
-        let mut counts: BTreeMap<_, usize> = BTreeMap::new();
-        self.lines.iter().for_each(|line| *counts.entry((line.verdict, line.words().1)).or_default() += line.count);
-        let mut counts: Vec<_> = counts.iter().map(|((_, word), count)| format!("{count} {word}")).collect();
-        let unrecorded: usize = self.outcome.unrecorded.iter().map(|it| it.tests.len()).sum();
-        counts.extend((unrecorded > 0).then(|| format!("{unrecorded} not recorded")));
-        let left_out: usize = self.outcome.left_out.iter().map(|it| it.tests.len()).sum();
-        let simulated = self.outcome.simulated_ns;
-        if let Some(last) = counts.last_mut().filter(|_| simulated > 0) {
-            *last += &format!(" in {} of simulated time", duration::format(simulated));
-        }
-        counts.extend((left_out > 0).then(|| format!("{left_out} not run")));
-        let end = self.obstacle().map(str::to_owned).unwrap_or_else(|| match self.outcome.end {
-            End::Status(0) if self.has_failure => "the command passed, but the check failed".into(),
-            End::Status(0) if self.is_irreproducible() => "the command passed, but its replay differed".into(),
-            End::Status(0) => match self.count_gaps() {
-                0 => "no errors found".into(),
-                1 => "no errors found; 1 coverage gap".into(),
-                count => format!("no errors found; {count} coverage gaps"),
-            },
-            End::Status(_) if self.outcome.reports.is_empty() => {
-                format!("the command failed ({}) and recorded nothing", self.outcome.end)
-            }
-            End::Status(_) => format!("the command failed ({})", self.outcome.end),
-            end if self.outcome.has_run_all => format!("a test was stopped ({end})"),
-            end => format!("the command was stopped ({end}), so any later tests did not run"),
-        });
-        if counts.is_empty() { end } else { format!("{}; {end}", counts.join(", ")) }
-    }
-}
-
-/// Whether an error involves a wait, as every hang does.
-fn shows_blocked_task(report: &Report) -> bool {
-    let errors = report.findings.iter().filter(|finding| finding.severity == Severity::Error);
-    errors
-        .flat_map(|error| &error.witnesses)
-        .any(|witness| WAITING_KINDS.iter().any(|kind| kind.name() == witness.kind))
-}
-
-/// The verdict of a test, given its findings, and the reasons for it.
-fn result_of(test: &Test, outcome: &Outcome, options: &Options) -> (Verdict, Vec<String>) {
-    let own = outcome.report_of(test);
-    let mut notes = Vec::new();
-    let Some(finding) = own.first_failure(options) else {
-        notes.extend((own.worst() == Some(Severity::Warning)).then(|| "with warnings".into()));
-        return (test.verdict, notes);
-    };
-    if matches!(outcome.end, End::Hung(_)) && test.verdict == Verdict::Unknown && shows_blocked_task(&own) {
-        notes.push("deadlock".into());
-    }
-    let prefix = if test.verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
-    let cause = finding.caused_by.first().and_then(|id| own.findings.iter().find(|cause| cause.id == *id));
-    let cause = cause.filter(|_| finding.detector == "test-failed");
-    notes.push(format!("{prefix}{}", cause.unwrap_or(finding).detector));
-    (Verdict::Failed, notes)
 }

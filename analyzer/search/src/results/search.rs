@@ -1,49 +1,41 @@
 //! The results of a search, in the form that its reports need.
 
-pub(crate) mod account;
-pub mod grouping;
+pub(super) mod account;
+mod collect;
+pub(crate) mod grouping;
 pub mod headline;
-pub(crate) mod impact;
+pub(super) mod impact;
+pub(crate) mod keys;
+pub(super) mod shortfall;
 #[cfg(test)]
 mod tests;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use std::{fs, mem};
 
+use peerscope_explore::evidence::Count;
 use peerscope_explore::schedule::Schedule;
-use peerscope_explore::shares::Share;
-use peerscope_explore::tuning::suite::{CATCH_UP, FEW_RUNS};
-use peerscope_run::launcher::Launcher;
-use peerscope_run::launcher::detailed::{Detailed, When};
-use peerscope_run::session::Session;
-use peerscope_run::supervisor::ns;
+use peerscope_run::Error;
+use peerscope_run::launcher::detailed::Detailed;
 use peerscope_run::target::TestId;
-use peerscope_run::{Error, shell};
 
+use super::run::RunResults;
+use super::run::repeat::Repeat;
 use crate::campaign::Done;
-use crate::detect::registry;
-use crate::judge::account::{Account, Weight};
+use crate::judge::account::Account;
 use crate::judge::test::TestResult;
-use crate::report::FindingNote;
-use crate::report::instrumentation::distrusts;
-use crate::results::run::RunResults;
-use crate::results::run::repeat::Repeat;
-use crate::saved::ORIGIN;
-use crate::suite::Suite;
+use crate::report::{FindingNote, Report};
 use crate::suite::lost::LostRuns;
 use crate::suite::sightings::Sightings;
-use crate::suite::test::Searched;
-use crate::text::duration;
 use crate::{Verdict, bugs};
 
-pub(crate) const NO_TURN: &str = "the time was over before its turn";
-
+/// The results of a whole search.
 #[derive(Default)]
 pub struct Summary {
     pub tests: Vec<Test>,
-    /// The numbers of the open bugs that it has tried first, and those of the bugs that it has not seen again.
+    /// The numbers of the open bugs that it has tried first.
     pub(crate) tried: Vec<u32>,
+    /// Those of them that it has not seen again.
     pub missed: Vec<bugs::Bug>,
     /// What it has not checked. The module `account` adds what the tests and the errors say.
     pub gaps: Account,
@@ -52,7 +44,7 @@ pub struct Summary {
     pub stopped: Vec<Stopped>,
     /// Why some tests could not be searched, such as a package that does not compile.
     pub errors: Vec<String>,
-    /// How long the next search must be to give each test [`FEW_RUNS`] runs in all.
+    /// How long the next search must be to give each test more than a few runs in all.
     pub(crate) time_for_more: Duration,
     /// The files of the accepted failures that the search has not seen, each with how it tried.
     pub gone: Vec<(String, String)>,
@@ -66,6 +58,7 @@ pub struct Summary {
     pub(crate) whole_report: Option<PathBuf>,
 }
 
+/// The results of one test.
 pub struct Test {
     pub id: TestId,
     pub result: TestResult,
@@ -73,7 +66,7 @@ pub struct Test {
     /// Those of them that shared a process with other tests.
     pub(crate) batched: u64,
     /// Its further runs in real time, and how many of those have failed.
-    pub(crate) plain_runs: (u64, u64),
+    pub(crate) plain_runs: Count,
     /// Its runs in earlier searches of the same build.
     pub(crate) earlier_runs: u64,
     pub(crate) spent: Duration,
@@ -105,7 +98,7 @@ pub struct Stopped {
     pub id: TestId,
     pub runs: u64,
     pub(crate) longest: Done,
-    /// The request that it was still waiting for.
+    /// The story of the request that it was still waiting for.
     pub story: Option<Detailed>,
 }
 
@@ -120,7 +113,7 @@ pub struct Kept {
     pub request: Option<String>,
 }
 
-/// The first run of a failure.
+/// A failure, with the run that shows it most clearly.
 pub struct Found {
     pub run: Kept,
     pub results: RunResults,
@@ -153,14 +146,21 @@ pub(crate) enum Standing {
 impl Found {
     /// Returns the lines of its deciding choice, of its finding, and of the limit that it exceeded.
     pub fn lines(&self) -> impl Iterator<Item = &str> {
-        let Verdict { deciding, failure, .. } = &self.run.verdict;
-        let (choice, limit) = deciding.as_ref().map(|it| (it.src.as_deref(), it.limit.as_deref())).unwrap_or_default();
-        [choice, failure.as_ref().and_then(|(cause, _)| cause.finding().1), limit].into_iter().flatten()
+        let deciding = self.run.verdict.deciding.as_ref();
+        let of_choice = deciding.and_then(|choice| choice.src.as_deref());
+        let (_, of_finding) = self.run.verdict.finding();
+        let of_limit = deciding.and_then(|choice| choice.limit.as_deref());
+        [of_choice, of_finding, of_limit].into_iter().flatten()
+    }
+
+    /// Returns the report with the finding of its root cause, and the index of that finding in the report.
+    pub(crate) fn finding(&self) -> Option<(&Report, usize)> {
+        self.results.finding_of(&self.run.verdict)
     }
 }
 
 impl Standing {
-    /// Why it does not count.
+    /// Says why the failure does not count. Returns `None` if it does.
     pub fn label(&self) -> Option<String> {
         match self {
             Standing::New => None,
@@ -171,14 +171,16 @@ impl Standing {
 }
 
 impl Test {
+    /// Returns the failures that fail the search, because they are neither old nor accepted.
     pub(crate) fn new_failures(&self) -> impl Iterator<Item = &Found> {
         self.failures.iter().filter(|found| found.standing == Standing::New && self.result.is_failure())
     }
 
-    /// Failures that the gate could not compare decide nothing.
-    pub(crate) fn result_for_exit(&self) -> TestResult {
-        let is_open = self.new_failures().next().is_some() && self.new_failures().all(|found| found.may_be_old);
-        if is_open { TestResult::Undecided } else { self.result }
+    /// Returns its result as it counts for the exit status. Failures that may be old decide nothing.
+    pub(super) fn result_for_exit(&self) -> TestResult {
+        let has_new_failure = self.new_failures().next().is_some();
+        let may_all_be_old = self.new_failures().all(|found| found.may_be_old);
+        if has_new_failure && may_all_be_old { TestResult::Undecided } else { self.result }
     }
 
     /// Whether it has failed, but only in ways that are accepted or old.
@@ -188,109 +190,7 @@ impl Test {
 }
 
 impl Summary {
-    /// Takes the failures out of `suite`.
-    pub fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64) -> Result<Summary, Error> {
-        let mut summary =
-            Summary::of(suite, launcher.session(), |done| RunResults::of_search(done, launcher, When::Never))?;
-        summary.gaps.add_lesser(launcher.unsearched());
-        if let Some(text) = launcher.not_asked() {
-            summary.gaps.add(Weight::NotAsked, text);
-        }
-        Ok(Summary { seed, ..summary })
-    }
-
-    /// The same for any target.
-    pub fn of(
-        suite: &Suite<'_>,
-        session: &Session,
-        results_of: impl Fn(Done) -> Result<(RunResults, Verdict), Error>,
-    ) -> Result<Summary, Error> {
-        let state = &mut *suite.conclude();
-        let mut summary = Summary {
-            gaps: state.gaps.clone(),
-            elapsed: suite.elapsed(),
-            is_interrupted: session.is_interrupted(),
-            source_root: session.source_root().map(PathBuf::from),
-            ..Summary::default()
-        };
-        let listed = Vec::from_iter(state.tests.iter().map(|test| test.is_listed(&state.tests)));
-        for ((test, share), _) in state.tests.iter_mut().zip(&state.shares.tests).zip(listed).filter(|it| it.1) {
-            let (mut verdict, stub) = (test.verdict().at_end(), test.stub());
-            if stub.is_some() {
-                verdict.result = TestResult::Unfinished;
-            }
-            // One that has passed fails only without the other tests of its package.
-            if verdict.result == TestResult::Passed || stub.is_some() {
-                test.ledger.failures.drain(..).for_each(|done| _ = fs::remove_dir_all(done.folder));
-            }
-            let mut failures = Vec::new();
-            for mut done in mem::take(&mut test.ledger.failures) {
-                if test.sightings.of(&done.verdict).is_within_course {
-                    done.verdict.provocation.within_course.add(true);
-                }
-                let origin = done.origin(session);
-                // Without this file, `confirm --schedule` only has weaker runs.
-                let _ = fs::write(done.folder.join(ORIGIN), origin.to_text());
-                let Some((saved, folder)) = done.to_any_saved(session)?.zip(Some(done.folder.clone())) else {
-                    continue;
-                };
-                let (is_simulated, repeat) = (done.run.seed.is_some(), Repeat::of(&done));
-                let (results, verdict) = results_of(done)?;
-                let options = [&["--schedule".into(), "failure.toml".into()], &session.options.repeated[..]].concat();
-                let replay_of_file = shell::command("test", &options, &session.command);
-                let detector = verdict.failure.as_ref().and_then(|(cause, _)| registry::find(cause.finding().0?));
-                let may_be_misread = detector.is_some_and(|it| summary.gaps.texts().any(|gap| distrusts(gap, it)));
-                failures.push(Found {
-                    replay_of_file,
-                    run: Kept { verdict, folder, is_simulated, may_be_misread, request: None },
-                    repeat,
-                    results,
-                    saved,
-                    origin,
-                    root: summary.root().into(),
-                    number: None,
-                    standing: Standing::New,
-                    changed_line: None,
-                    may_be_old: false,
-                });
-            }
-            summary.time_for_more += time_for_more(test, share);
-            let kept = |done: Done| Kept {
-                verdict: done.verdict,
-                folder: done.folder,
-                is_simulated: done.run.seed.is_some(),
-                may_be_misread: false,
-                request: None,
-            };
-            summary.tests.push(Test {
-                id: test.id.clone(),
-                result: verdict.result,
-                runs: verdict.runs,
-                batched: test.batched(),
-                plain_runs: test.plain_runs(),
-                earlier_runs: share.earlier_runs,
-                spent: share.spent,
-                failed: verdict.failed,
-                sightings: test.sightings.clone(),
-                set_aside: test.cut_off + test.lost.count_unusable(),
-                lost: test.lost.clone(),
-                has_choices: test.has_choices,
-                has_obstacle: test.obstacle.is_some(),
-                is_lab: test.is_lab(),
-                is_scenario: test.is_scenario(),
-                real_time: test.real_time.clone(),
-                is_confirmed: verdict.is_confirmed,
-                stub,
-                shortfall: shortfall(test, share, summary.is_interrupted),
-                failures,
-                excused: test.ledger.excused.drain(..).map(kept).collect(),
-                warnings: mem::take(&mut test.warnings),
-            });
-        }
-        summary.stopped = state.tests.iter_mut().filter_map(stopped).collect();
-        Ok(summary)
-    }
-
+    /// Returns the tests that have this `result`.
     pub fn with(&self, result: TestResult) -> impl Iterator<Item = &Test> {
         self.tests.iter().filter(move |test| test.result == result)
     }
@@ -298,6 +198,11 @@ impl Summary {
     /// Returns the unfinished tests, apart from those that reach a stub.
     pub fn unfinished(&self) -> impl Iterator<Item = &Test> {
         self.with(TestResult::Unfinished).filter(|test| test.stub.is_none())
+    }
+
+    /// Returns the tests that run scenarios, apart from those that reach a stub.
+    pub(super) fn scenario_tests(&self) -> impl Iterator<Item = &Test> {
+        self.tests.iter().filter(|test| test.is_scenario && test.stub.is_none())
     }
 
     /// The directory to which source lines are relative.
@@ -310,7 +215,7 @@ impl Summary {
         Summary { errors: vec![error.to_string()], ..Summary::default() }
     }
 
-    /// Adds the results of the next test command.
+    /// Adds the results of the `next` test command that a wrapper has run.
     pub(crate) fn followed_by(mut self, next: Summary) -> Summary {
         self.source_root = self.source_root.or(next.source_root.clone());
         self.tried.extend(next.tried);
@@ -325,44 +230,5 @@ impl Summary {
         self.seed = self.seed.max(next.seed);
         self.is_interrupted |= next.is_interrupted;
         self
-    }
-}
-
-fn stopped(test: &mut Searched) -> Option<Stopped> {
-    Some(Stopped { id: test.id.clone(), runs: test.cut_off, longest: test.stopped.take()?, story: None })
-}
-
-/// Returns the time of one worker that `test` needs in the next search, to have more than a few runs.
-fn time_for_more(test: &Searched, share: &Share) -> Duration {
-    let is_open = test.has_choices && test.ledger.failures.is_empty() && test.result() != TestResult::Skipped;
-    let missing = if is_open && test.stub().is_none() && test.obstacle.is_none() {
-        FEW_RUNS.saturating_sub(test.verdict().runs + share.earlier_runs)
-    } else {
-        0
-    };
-    let own = share.usual().or(share.too_short).unwrap_or_default() * missing.max(1) as u32;
-    own + own / CATCH_UP
-}
-
-fn shortfall(test: &Searched, share: &Share, is_interrupted: bool) -> Option<String> {
-    let time = |time: Duration| duration::format(ns(time) / 1_000_000 * 1_000_000);
-    match (share.usual().filter(|_| test.verdict().runs > 0), share.too_short) {
-        _ if let Some(line) = test.stub() => Some(format!("it reaches code that is not implemented, at {line}")),
-        _ if test.obstacle.is_some() => test.obstacle.clone(),
-        _ if let Some(question) = test.verdict().question => Some(question.reason().into()),
-        _ if let Some(blame) = test.verdict().blame => Some(blame.reason().into()),
-        _ if test.verdict().runs >= FEW_RUNS && test.result() == TestResult::Unfinished => {
-            Some("no simulated run has passed".into())
-        }
-        _ if test.verdict().runs + share.earlier_runs >= FEW_RUNS
-            || !test.has_choices
-            || test.result() == TestResult::Skipped =>
-        {
-            None
-        }
-        (Some(usual), _) => Some(format!("a run takes {}", time(usual))),
-        (None, _) if is_interrupted => Some("the search was interrupted".into()),
-        (None, Some(limit)) => Some(format!("a run takes longer than {}", time(limit))),
-        (None, None) => Some(NO_TURN.into()),
     }
 }

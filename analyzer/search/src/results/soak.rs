@@ -1,5 +1,6 @@
 //! The result of a soak: the failure rate, and the failed runs grouped by root cause.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -20,12 +21,20 @@ pub struct Summary {
     pub(crate) elapsed_ms: u64,
 }
 
+/// How many preemptions and delays all runs have had.
+#[derive(Default)]
+pub(super) struct Injected {
+    pub(super) preemptions: usize,
+    pub(super) delays: usize,
+}
+
 impl Summary {
     pub fn new(folder: PathBuf, records: Records) -> Summary {
         let elapsed_ms = records.values().map(|record| record.elapsed_ms).max().unwrap_or(0);
         Summary { folder, records, is_interrupted: false, elapsed_ms }
     }
 
+    /// Returns the exit status of the soak.
     pub(super) fn exit(&self) -> Exit {
         if self.is_untraced() {
             Exit::Unusable
@@ -40,21 +49,25 @@ impl Summary {
         }
     }
 
+    /// Returns the number of failed runs.
     pub fn failed(&self) -> usize {
         self.records.values().filter(|record| record.cause.is_some()).count()
     }
 
     /// Whether tests ran, and no run recorded any.
     pub(crate) fn is_untraced(&self) -> bool {
-        self.records.values().any(|record| record.untraced)
-            && self.records.values().all(|record| record.untraced || !record.recorded)
+        let has_untraced_run = self.records.values().any(|record| record.untraced);
+        let has_traced_run = self.records.values().any(|record| record.recorded && !record.untraced);
+        has_untraced_run && !has_traced_run
     }
 
     /// The tests that were not recorded, each with the runs in which that happened.
     pub fn unrecorded(&self) -> BTreeMap<&Unrecorded, Vec<usize>> {
         let mut runs = BTreeMap::<_, Vec<_>>::new();
         for record in self.records.values() {
-            record.unrecorded.iter().for_each(|tests| runs.entry(tests).or_default().push(record.run));
+            for tests in &record.unrecorded {
+                runs.entry(tests).or_default().push(record.run);
+            }
         }
         runs
     }
@@ -63,7 +76,8 @@ impl Summary {
     pub fn verdict(&self) -> String {
         let are_left_out = self.unrecorded().keys().all(|tests| tests.is_left_out());
         let tests = if are_left_out { "tests not run" } else { "unrecorded tests" };
-        match (self.failed(), self.numbers(|record| !record.unrecorded.is_empty()).len()) {
+        let incomplete = self.numbers(|record| !record.unrecorded.is_empty()).len();
+        match (self.failed(), incomplete) {
             (0, 0) => "none failed".into(),
             (failed, 0) => format!("{failed} failed"),
             (0, incomplete) => format!("{incomplete} with {tests}"),
@@ -71,24 +85,31 @@ impl Summary {
         }
     }
 
-    /// Runs without a verdict are left out.
+    /// Returns the share of failed runs among those that have a verdict, or `None` if no run has one.
     pub(super) fn rate(&self) -> Option<Rate> {
-        let is_recorded = |it: &Record| it.unrecorded.iter().all(Unrecorded::is_left_out);
-        let has_verdict = |it: &Record| it.cause.is_some() || is_recorded(it) && it.excused().is_none();
-        Rate::new(self.failed(), self.numbers(has_verdict).len())
+        let with_verdict = self.numbers(|record| {
+            let has_failed = record.cause.is_some();
+            let has_recorded_all_that_ran = record.unrecorded.iter().all(Unrecorded::is_left_out);
+            let has_passed = has_recorded_all_that_ran && record.excused().is_none();
+            has_failed || has_passed
+        });
+        Rate::new(self.failed(), with_verdict.len())
     }
 
-    /// The passing runs whose traces are kept.
+    /// Returns the numbers of the passing runs whose traces are kept.
     pub(crate) fn kept_passing(&self) -> Vec<usize> {
-        let has_passed = |it: &Record| it.cause.is_none() && it.recorded && it.excused().is_none();
-        self.numbers(|it| has_passed(it) && layout::find(&self.folder, it.run).is_some())
+        self.numbers(|record| {
+            let has_passed = record.cause.is_none() && record.recorded && record.excused().is_none();
+            has_passed && layout::find(&self.folder, record.run).is_some()
+        })
     }
 
+    /// Returns the numbers of the runs that `select` accepts.
     pub fn numbers(&self, select: impl Fn(&Record) -> bool) -> Vec<usize> {
         self.records.values().filter(|record| select(record)).map(|record| record.run).collect()
     }
 
-    /// `None` if the runs were in real time.
+    /// Returns the virtual time of all runs, or `None` if they were in real time.
     pub(super) fn simulated_ms(&self) -> Option<u64> {
         self.records.values().filter_map(|record| record.simulated_ms).reduce(u64::saturating_add)
     }
@@ -98,49 +119,64 @@ impl Summary {
         self.numbers(|record| record.replay.as_ref().is_some_and(|replay| replay.verified))
     }
 
-    /// The failed runs by cause, the largest group first.
+    /// Returns the failed runs by cause, the largest group first.
     pub(super) fn groups(&self) -> Vec<(&Cause, Vec<&Record>)> {
-        let mut groups = BTreeMap::<_, Vec<_>>::new();
-        for (cause, record) in self.records.values().filter_map(|record| Some((record.cause.as_ref()?, record))) {
-            groups.entry(cause).or_default().push(record);
+        let mut by_cause = BTreeMap::<_, Vec<_>>::new();
+        for record in self.records.values() {
+            if let Some(cause) = &record.cause {
+                by_cause.entry(cause).or_default().push(record);
+            }
         }
-        let mut groups: Vec<_> = groups.into_iter().collect();
-        groups.sort_by_key(|(_, group)| std::cmp::Reverse(group.len()));
+        let mut groups = Vec::from_iter(by_cause);
+        groups.sort_by_key(|(_, group)| Reverse(group.len()));
         groups
     }
 
-    /// The numbers of preemptions and delays, if the runs were provoked.
-    pub(super) fn injected(&self) -> Option<(usize, usize)> {
-        let counts = self.records.values().filter_map(|record| record.provoked.as_ref());
-        counts.map(|it| (it.preempted, it.injected)).reduce(|a, b| (a.0.saturating_add(b.0), a.1.saturating_add(b.1)))
+    /// Returns the numbers of preemptions and delays, or `None` if no run was provoked.
+    pub(super) fn injected(&self) -> Option<Injected> {
+        let mut total = None::<Injected>;
+        for record in self.records.values() {
+            let Some(provoked) = &record.provoked else { continue };
+            let total = total.get_or_insert_default();
+            total.preemptions = total.preemptions.saturating_add(provoked.preempted);
+            total.delays = total.delays.saturating_add(provoked.injected);
+        }
+        total
     }
 
-    /// The runs that fail only with delays, by cause. Each group begins with a run whose traces are kept.
+    /// Returns the runs that fail only with delays, by cause.
+    ///
+    /// Each group begins with a run whose traces are kept. Then come those that need the fewest injections.
     pub(super) fn excused(&self) -> Vec<Vec<(&Record, &Provocation)>> {
-        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        let mut by_cause = BTreeMap::<_, Vec<_>>::new();
         for record in self.records.values() {
-            if let Some(provoked) = record.provoked.as_ref().filter(|it| it.excused.is_some()) {
-                groups.entry(&provoked.excused_cause).or_default().push((record, provoked));
+            let Some(provoked) = &record.provoked else { continue };
+            if provoked.excused.is_some() {
+                by_cause.entry(&provoked.excused_cause).or_default().push((record, provoked));
             }
         }
-        let mut groups = Vec::from_iter(groups.into_values());
-        groups.iter_mut().for_each(|group| group.sort_by_key(|(_, it)| (!it.is_first_excused(), it.needed)));
+        let mut groups = Vec::from_iter(by_cause.into_values());
+        for group in &mut groups {
+            group.sort_by_key(|(_, provoked)| (!provoked.is_first_excused(), provoked.needed));
+        }
         groups
     }
 }
 
-/// The replay to show for a group: one whose verification was attempted, or else the first.
+/// Returns the replay to show for a `group` of failed runs.
 pub(super) fn replay_of<'r>(group: &[&'r Record]) -> Option<&'r Replay> {
-    if group[0].provoked.is_some() {
+    let is_provoked = group[0].provoked.is_some();
+    if is_provoked {
         return simplest(group).replay.as_ref();
     }
+    // A verified replay comes first, then one whose verification has failed, and then the others.
     let replays = group.iter().filter_map(|record| record.replay.as_ref());
     replays.min_by_key(|replay| (!replay.verified, replay.difference.is_none()))
 }
 
 /// The run that represents a group: the first of those that need the fewest delays, and one that was shrunk if equal.
 pub(super) fn simplest<'r>(group: &[&'r Record]) -> &'r Record {
-    let effort = |record: &&Record| record.provoked.as_ref().map(|it| (it.needed, !it.shrunk));
+    let effort = |record: &&Record| record.provoked.as_ref().map(|provoked| (provoked.needed, !provoked.shrunk));
     group.iter().copied().min_by_key(effort).unwrap_or(group[0])
 }
 
@@ -153,10 +189,26 @@ pub(super) struct Rate {
 }
 
 impl Rate {
+    /// Returns the rate of `failed` runs among `all`, or `None` without any run.
     fn new(failed: usize, all: usize) -> Option<Rate> {
-        const Z: f64 = 1.959_964;
-        let (k, n) = (failed as f64, all as f64);
-        let low = |k: f64| ((k + Z * Z / 2.0 - Z * (k * (n - k) / n + Z * Z / 4.0).sqrt()) / (n + Z * Z)).max(0.0);
-        (all > 0).then(|| Rate { estimate: k / n, low: low(k), high: 1.0 - low(n - k) })
+        if all == 0 {
+            return None;
+        }
+        let failed = failed as f64;
+        let all = all as f64;
+        let low = wilson_lower_bound(failed, all);
+        // The interval for the passing runs is its mirror image.
+        let high = 1.0 - wilson_lower_bound(all - failed, all);
+        Some(Rate { estimate: failed / all, low, high })
     }
+}
+
+/// Returns the lower end of the 95% Wilson score interval for `k` of `n` trials.
+fn wilson_lower_bound(k: f64, n: f64) -> f64 {
+    /// 95% of a normal distribution are within this many standard deviations of its mean.
+    const Z: f64 = 1.959_964;
+    let center = k + Z * Z / 2.0;
+    let margin = Z * (k * (n - k) / n + Z * Z / 4.0).sqrt();
+    let bound = (center - margin) / (n + Z * Z);
+    bound.max(0.0)
 }

@@ -8,10 +8,11 @@ use peerscope_run::target::{Presence, Target};
 use peerscope_run::{Error, Observer};
 
 use crate::identity::{self, Owner};
-use crate::results::search::{Found, Standing, Summary, grouping};
+use crate::results::search::{Found, Standing, Summary, keys};
 use crate::saved::{self, Saved};
 use crate::schedules;
 
+/// A failure that a file accepts.
 struct Accepted {
     file: String,
     aim: Aim,
@@ -22,67 +23,107 @@ impl Accepted {
     fn new(file: String, schedule: &schedule::Schedule, sources: Sources<'_>) -> Accepted {
         Accepted { file, aim: Aim::new(schedule, sources, &Change::default()), has_recurred: false }
     }
+
+    /// Says why the file seems to be no longer needed, given that the search has not seen its failure.
+    ///
+    /// Returns `None` if the search says nothing about it, because its test has not run.
+    fn why_gone(&self, summary: &Summary, target: &dyn Target) -> Option<String> {
+        if let Some(test) = self.aim.test()
+            && target.presence(test) == Presence::Absent
+        {
+            return Some(format!("there is no test {test}"));
+        }
+        let its_tests = summary.tests.iter().filter(|test| identity::is_of_test(&self.aim, &test.id, target));
+        let runs: u64 = its_tests.map(|test| test.runs).sum();
+        if runs > 0 { Some(format!("it did not happen in {runs} runs")) } else { None }
+    }
+
+    /// Whether the failure `found`, with the description `new`, has the accepted cause. It may be in other rows.
+    fn has_cause_of(&self, found: &Found, new: &schedule::Failure) -> bool {
+        let Some(old) = &self.aim.failure else { return false };
+        if Owner::of(old).is_in_other_package(&Owner::of(new)) {
+            return false;
+        }
+        let verdict = &found.run.verdict;
+        if verdict.is(&self.aim) {
+            return true;
+        }
+        // One choice can make several assertions fail.
+        match (&old.decided_by, &new.decided_by) {
+            (Some(old), Some(new)) => is_same_choice(old, new, verdict.provocation.lacked_time),
+            _ => false,
+        }
+    }
+
+    /// Whether the file applies to the test or subtest that is named `row`.
+    fn covers(&self, row: &str) -> bool {
+        let Some(failure) = &self.aim.failure else { return false };
+        scope(failure).iter().any(|outer| subtests::contains(outer, row))
+    }
 }
 
 /// Marks the failures that are among the `accepted` ones, and notes those of them that the search has not seen.
-pub(crate) fn mark(summary: &mut Summary, accepted: &[Saved], target: &dyn Target) {
+pub(super) fn mark(summary: &mut Summary, accepted: &[Saved], target: &dyn Target) {
     let sources = schedules::sources(target.session().source_root());
-    let mut all = Vec::from_iter(accepted.iter().map(|it| Accepted::new(it.name.clone(), &it.schedule, &sources)));
+    let mut all =
+        Vec::from_iter(accepted.iter().map(|saved| Accepted::new(saved.name.clone(), &saved.schedule, &sources)));
     for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
         if let Some(file) = covering(&mut all, found, &sources) {
             found.standing = Standing::Accepted(file);
         }
     }
-    for Accepted { file, aim, .. } in all.into_iter().filter(|it| !it.has_recurred) {
-        let runs: u64 =
-            summary.tests.iter().filter(|it| identity::is_of_test(&aim, &it.id, target)).map(|it| it.runs).sum();
-        match aim.test().filter(|test| target.presence(test) == Presence::Absent) {
-            Some(test) => summary.gone.push((file, format!("there is no test {test}"))),
-            None if runs > 0 => summary.gone.push((file, format!("it did not happen in {runs} runs"))),
-            None => {}
+    for accepted in all {
+        if !accepted.has_recurred
+            && let Some(why) = accepted.why_gone(summary, target)
+        {
+            summary.gone.push((accepted.file, why));
         }
     }
 }
 
-/// Saves all failures as accepted.
-pub(crate) fn accept_all(summary: &mut Summary, observer: &dyn Observer) -> Result<(), Error> {
+/// Saves all failures as accepted. A failure gets no file of its own if one that was just written covers it.
+pub(super) fn accept_all(summary: &mut Summary, observer: &dyn Observer) -> Result<(), Error> {
     let root = summary.root().to_owned();
-    let (sources, mut written) = (schedules::sources(Some(&root)), Vec::new());
-    let failures = summary.tests.iter_mut().flat_map(|test| &mut test.failures);
-    for found in failures.filter(|found| !matches!(found.standing, Standing::Accepted(_))) {
+    let sources = schedules::sources(Some(&root));
+    let mut written = Vec::new();
+    for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
+        if matches!(found.standing, Standing::Accepted(_)) {
+            continue;
+        }
         if let Some(file) = covering(&mut written, found, &sources) {
             found.standing = Standing::Accepted(file);
-        } else if let Some(failure) = described(found, &sources) {
-            let schedule = found.saved.clone().with_failure(failure);
-            let file = saved::accept(&root, &schedule)?;
-            observer.note(&format!("accepted a failure as {file}; commit that file"));
-            written.push(Accepted::new(file.clone(), &schedule, &sources));
-            found.standing = Standing::Accepted(file);
+            continue;
         }
+        let Some(failure) = described(found, &sources) else { continue };
+        let schedule = found.saved.clone().with_failure(failure);
+        let file = saved::accept(&root, &schedule)?;
+        observer.note(&format!("accepted a failure as {file}; commit that file"));
+        written.push(Accepted::new(file.clone(), &schedule, &sources));
+        found.standing = Standing::Accepted(file);
     }
     Ok(())
 }
 
-/// Returns the file that covers `found`, or one of those that together cover its rows.
+/// Returns the file that covers `found`, or the first of those that together cover its rows.
+///
+/// It marks each accepted failure that covers any of the rows as one that has recurred.
 fn covering(all: &mut [Accepted], found: &Found, sources: Sources<'_>) -> Option<String> {
-    let new = described(found, sources)?;
-    let (mut uncovered, mut file) = (scope(&new), None);
+    let failure = described(found, sources)?;
+    let rows = scope(&failure);
+    let mut uncovered = rows.clone();
+    let mut first_file = None;
     for accepted in all {
-        let Some(old) = &accepted.aim.failure else { continue };
-        if Owner::of(old).is_in_other_package(&Owner::of(&new)) {
+        let applies = accepted.has_cause_of(found, &failure) && rows.iter().any(|row| accepted.covers(row));
+        if !applies {
             continue;
         }
-        let is_covered = |row: &&str| scope(old).iter().any(|outer| subtests::contains(outer, row));
-        let choices = old.decided_by.as_deref().zip(new.decided_by.as_deref());
-        let has_cause = found.run.verdict.is(&accepted.aim)
-            || choices.is_some_and(|(old, new)| is_same_choice(old, new, found.run.verdict.provocation.lacked_time));
-        if has_cause && scope(&new).iter().any(is_covered) {
-            uncovered.retain(|row| !is_covered(row));
-            accepted.has_recurred = true;
-            file.get_or_insert_with(|| accepted.file.clone());
+        accepted.has_recurred = true;
+        uncovered.retain(|row| !accepted.covers(row));
+        if first_file.is_none() {
+            first_file = Some(accepted.file.clone());
         }
     }
-    file.filter(|_| uncovered.is_empty())
+    if uncovered.is_empty() { first_file } else { None }
 }
 
 /// Compares two names of choices, such as "pause in Done: time.Sleep(d)".
@@ -92,12 +133,13 @@ fn is_same_choice(old: &str, new: &str, lacked_time: bool) -> bool {
     if lacked_time { old.split(": ").next() == new.split(": ").next() } else { old == new }
 }
 
+/// Describes `found` as a file of an accepted failure does: with the subtests that have failed, and its deciding choice.
 fn described(found: &Found, sources: Sources<'_>) -> Option<schedule::Failure> {
     let mut failure = found.saved.failure()?.clone();
     let test = failure.test.as_deref().unwrap_or_default();
     failure.rows = subtests::failed(&found.run.folder);
     failure.rows.retain(|row| row != test && subtests::contains(test, row));
-    failure.decided_by = grouping::choice(&found.run.verdict, sources).map(|(_, name)| name);
+    failure.decided_by = keys::choice(&found.run.verdict, sources).map(|choice| choice.name);
     Some(failure)
 }
 

@@ -1,66 +1,56 @@
 //! Connects a search with the project's list of open bugs.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::iter;
-use std::path::PathBuf;
-use std::sync::Mutex;
+mod announce;
 
-use peerscope_run::session::Session;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Duration;
+
 use peerscope_run::target::{Target, TestId};
 use peerscope_run::{Error, Observer};
 
+pub(super) use self::announce::announcer;
 use crate::bugs::{self, List, Occurrence, Revision};
-use crate::parallel::lock;
-use crate::report::escape::clip;
-use crate::results::search::{Found, Standing, Summary, Test, grouping};
+use crate::results::search::{Found, Standing, Summary, Test, grouping, keys};
 use crate::results::text;
-use crate::saved::{self, Saved};
-use crate::suite::OnFailure;
+use crate::saved::Saved;
 use crate::{identity, schedules};
 
+/// The steps of a scenario bring about their failure with most seeds.
+const RUNS_PER_FAILURE_OF_SCENARIO: f64 = 2.0;
+
 /// Returns the failures of the open bugs in these `tests`. `options` is a key of what decides whether a failure counts.
-pub fn failures(target: &dyn Target, tests: &[TestId], options: &str) -> Result<Vec<Saved>, Error> {
-    let Some(root) = target.session().source_root() else { return Ok(Vec::new()) };
-    let list = List::load(root, target.session().options.observer)?;
-    let mut all = bugs::failures_in(&list.open(), target, root)?;
-    all.retain(|(saved, failure)| {
-        let name = failure.test().unwrap_or_default();
-        let has_it = |test: &TestId| {
-            let has_name = test.name.is_none() || test.name.as_deref() == name.split('/').next();
-            has_name && identity::is_in_package_of(saved.schedule.failure(), test, target)
-        };
-        failure.options.as_ref().is_none_or(|it| it == options) && tests.iter().any(has_it)
-    });
-    Ok(all.into_iter().map(|(saved, _)| saved).collect())
+pub(super) fn failures(target: &dyn Target, tests: &[TestId], options: &str) -> Result<Vec<Saved>, Error> {
+    let session = target.session();
+    let Some(root) = session.source_root() else { return Ok(Vec::new()) };
+    let list = List::load(root, session.options.observer)?;
+
+    let mut failures = Vec::new();
+    for (saved, occurrence) in bugs::failures_in(&list.open(), target, root)? {
+        // A failure that needs faults counts only with the options that have allowed them.
+        if occurrence.options.as_ref().is_some_and(|its_options| its_options != options) {
+            continue;
+        }
+        let name = occurrence.test().unwrap_or_default();
+        if tests.iter().any(|test| runs_test_of(test, &saved, &name, target)) {
+            failures.push(saved);
+        }
+    }
+    Ok(failures)
 }
 
-/// Returns a function that prints a line for the first failure of each bug.
-pub(crate) fn announcer(session: &Session, open: &[Saved], accepted: &[Saved]) -> Box<OnFailure> {
-    let numbers = Vec::from_iter(saved::aims(open, session).into_iter().zip(open.iter().map(|it| it.bug)));
-    let (accepted, root) = (saved::aims(accepted, session), session.source_root().map(PathBuf::from));
-    let observer = session.options.observer;
-    let seen = Mutex::new(BTreeSet::new());
-    Box::new(move |test, verdict| {
-        let mut seen = lock(&seen);
-        if !seen.insert(format!("{test:?} {}", verdict.cause())) || accepted.iter().any(|aim| verdict.is(aim)) {
-            return;
-        }
-        let number = numbers.iter().find_map(|(aim, number)| number.filter(|_| verdict.is(aim)));
-        let again = number.map(|number| format!(" bug {number} again"));
-        let mut names = grouping::names(test, verdict, &schedules::sources(root.as_deref()));
-        names.extend(again.clone());
-        if !names.iter().any(|name| seen.contains(name)) {
-            let choice = verdict.deciding.as_ref().filter(|_| !verdict.is_proved());
-            let proved = verdict.lost_write().map(|write| &write.text).or(choice.map(|choice| &choice.text));
-            let cause = proved.cloned().unwrap_or_else(|| verdict.cause());
-            observer.note(&format!("found{}: {} [{test}]", again.unwrap_or_default(), clip(&cause, 300)));
-        }
-        seen.extend(names);
-    })
+/// Whether a run of `test` includes the test or subtest of this `name`, in which the `saved` failure has happened.
+fn runs_test_of(test: &TestId, saved: &Saved, name: &str, target: &dyn Target) -> bool {
+    let without_subtests = name.split('/').next();
+    // An ID without a name stands for all tests of its package.
+    let has_name = test.name.is_none() || test.name.as_deref() == without_subtests;
+    has_name && identity::is_in_package_of(saved.schedule.failure(), test, target)
 }
 
 /// Adds the bugs of a search of this `revision` to the list. If it `uses_numbers`, they get those of the list.
-pub fn update(
+///
+/// `options` and `circumstances` are keys of how the search has run, which the list keeps with each failure.
+pub(super) fn update(
     summary: &mut Summary,
     revision: Option<&Revision>,
     options: &str,
@@ -71,66 +61,126 @@ pub fn update(
     let Some(root) = summary.source_root.clone() else { return Ok(()) };
     let runs = List::runs(&root)?;
     List::update(&root, observer, |list| {
+        // 1. Add the bugs, which gives them their numbers.
         let bugs = grouping::of(summary);
-        let numbers = list.add(&root, bugs.iter().map(|bug| entry(bug, options, circumstances)).collect(), revision);
-        let by_folder = BTreeMap::from_iter(bugs.iter().map(|bug| bug.first().1.run.folder.clone()).zip(&numbers));
-        for (bug, number) in bugs.into_iter().zip(numbers.iter().copied()) {
-            if let Err(error) = runs.keep(number, &bug.first().1.run.folder) {
+        let entries = bugs.iter().map(|bug| entry(bug, options, circumstances)).collect();
+        let numbers = list.add(&root, entries, revision);
+
+        // 2. Keep the clearest run of each, and its whole description.
+        let mut number_by_folder = BTreeMap::new();
+        for (mut bug, &number) in bugs.into_iter().zip(&numbers) {
+            bug.number = number;
+            let (_, found) = bug.first();
+            if let Err(error) = runs.keep(number, &found.run.folder) {
                 observer.note(&format!("the run of bug {number} was not kept: {error}"));
             }
-            let details =
-                text::written(|out| text::search::write_details(summary, &grouping::Bug { number, ..bug }, out));
-            list.get(number).into_iter().for_each(|it| it.details.clone_from(&details));
-        }
-        let mut seen = numbers.clone();
-        let failures = summary.tests.iter_mut().flat_map(|test| iter::repeat(&test.id).zip(&mut test.failures));
-        for (test, found) in failures {
-            let occurrence = Occurrence {
-                package: test.package.clone(),
-                ..Occurrence::new(&found.root, &found.saved, &found.origin)
-            };
-            found.number = by_folder.get(&found.run.folder).filter(|_| uses_numbers).map(|it| **it);
-            if found.standing != Standing::New
-                && let Some(number) = list.number_of(&occurrence)
-                && let Some(bug) = list.get(number).filter(|_| !numbers.contains(&number))
-            {
-                bug.is_closed |= matches!(found.standing, Standing::Accepted(_));
-                seen.push(number);
+            if let Some(listed) = list.get(number) {
+                listed.details = text::written(|out| text::search::write_details(summary, &bug, out));
             }
+            number_by_folder.insert(found.run.folder.clone(), number);
         }
-        for number in BTreeSet::from_iter(&summary.tried).into_iter().filter(|it| !seen.contains(it)) {
-            let Some(bug) = list.get(*number) else { continue };
-            let own = summary.tests.iter().filter(|test| bug.failures.iter().any(|it| it.is_of(&test.id)));
-            bug.runs_since = own.map(|test| test.runs).fold(bug.runs_since, u64::saturating_add);
-            summary.missed.push(bug.clone());
+
+        // 3. Give the report those numbers.
+        if uses_numbers {
+            set_numbers(summary, &number_by_folder);
         }
+
+        // 4. Update the other bugs of the list.
+        let known = recognize_known(summary, list, &numbers);
+        let seen = [numbers, known].concat();
+        note_missed(summary, list, &seen);
     })
 }
 
+/// Gives each failure the number that `number_by_folder` has for its run.
+fn set_numbers(summary: &mut Summary, number_by_folder: &BTreeMap<PathBuf, u32>) {
+    for test in &mut summary.tests {
+        for found in &mut test.failures {
+            found.number = number_by_folder.get(&found.run.folder).copied();
+        }
+    }
+}
+
+/// Returns the numbers of the bugs that the search has seen as old or accepted failures, and closes the accepted ones.
+///
+/// It skips the bugs that the search has also seen as `new` failures.
+fn recognize_known(summary: &Summary, list: &mut List, new: &[u32]) -> Vec<u32> {
+    let mut numbers = Vec::new();
+    for test in &summary.tests {
+        for found in test.failures.iter().filter(|found| found.standing != Standing::New) {
+            let mut occurrence = Occurrence::new(&found.root, &found.saved, &found.origin);
+            occurrence.package = test.id.package.clone();
+            let Some(number) = list.number_of(&occurrence) else { continue };
+            if new.contains(&number) {
+                continue;
+            }
+            let Some(bug) = list.get(number) else { continue };
+            if matches!(found.standing, Standing::Accepted(_)) {
+                bug.is_closed = true;
+            }
+            numbers.push(number);
+        }
+    }
+    numbers
+}
+
+/// Notes in `summary` the open bugs that the search has tried but not `seen`, and counts the runs of their tests for them.
+fn note_missed(summary: &mut Summary, list: &mut List, seen: &[u32]) {
+    let tried = BTreeSet::from_iter(summary.tried.iter().copied());
+    for number in tried {
+        if seen.contains(&number) {
+            continue;
+        }
+        let Some(bug) = list.get(number) else { continue };
+        for test in &summary.tests {
+            if bug.failures.iter().any(|failure| failure.is_of(&test.id)) {
+                bug.runs_since = bug.runs_since.saturating_add(test.runs);
+            }
+        }
+        summary.missed.push(bug.clone());
+    }
+}
+
+/// Returns the entry of `bug` for the list. The failure that is the quickest to repeat comes first.
 fn entry(bug: &grouping::Bug<'_>, options: &str, circumstances: &str) -> bugs::Bug {
-    let occurrence = |(test, found): &(&Test, &Found)| {
-        let (verdict, mut saved) = (&found.run.verdict, found.saved.clone());
-        if let Some(mut failure) = saved.failure().cloned() {
-            failure.decided_by = grouping::choice(verdict, &schedules::sources(Some(&found.root))).map(|it| it.1);
-            saved = saved.with_failure(failure);
-        }
-        Occurrence {
-            package: test.id.package.clone(),
-            options: verdict.provocation.has_faults.then(|| options.into()),
-            examination: Some(test.sightings.examination(verdict)),
-            circumstances: Some(circumstances.into()),
-            ..Occurrence::new(&found.root, &saved, &found.origin)
-        }
-    };
-    // The steps of a scenario bring about their failure with most seeds.
-    let time_per_failure = |(test, found): &(&Test, &Found)| {
-        let runs = if test.is_scenario { 2.0 } else { test.sightings.runs_per_failure(&found.run.verdict) };
-        test.spent.mul_f64(runs / test.runs.max(1) as f64)
-    };
     let mut failures = bug.failures.clone();
-    failures.sort_by_key(time_per_failure);
-    let failures = failures.iter().map(occurrence).collect();
-    let verdict = &bug.first().1.run.verdict;
-    let cause = verdict.lost_write().map_or_else(|| verdict.cause(), |write| write.text.clone());
+    failures.sort_by_key(|(test, found)| time_per_failure(test, found));
+    let failures = failures.iter().map(|(test, found)| occurrence(test, found, options, circumstances)).collect();
+
+    let (_, clearest) = bug.first();
+    let verdict = &clearest.run.verdict;
+    let cause = match verdict.lost_write() {
+        Some(write) => write.text.clone(),
+        None => verdict.cause(),
+    };
     bugs::Bug { cause, group: bug.group(), failures, ..bugs::Bug::default() }
+}
+
+/// Returns how long `test` must run on average to show the failure `found`.
+fn time_per_failure(test: &Test, found: &Found) -> Duration {
+    let runs_per_failure = if test.is_scenario {
+        RUNS_PER_FAILURE_OF_SCENARIO
+    } else {
+        test.sightings.runs_per_failure(&found.run.verdict)
+    };
+    test.spent.mul_f64(runs_per_failure / test.runs.max(1) as f64)
+}
+
+/// Returns what the list keeps of one failure of `test`.
+fn occurrence(test: &Test, found: &Found, options: &str, circumstances: &str) -> Occurrence {
+    let verdict = &found.run.verdict;
+    let mut saved = found.saved.clone();
+    if let Some(mut failure) = saved.failure().cloned() {
+        let sources = schedules::sources(Some(&found.root));
+        failure.decided_by = keys::choice(verdict, &sources).map(|choice| choice.name);
+        saved = saved.with_failure(failure);
+    }
+    Occurrence {
+        package: test.id.package.clone(),
+        // A failure without faults counts with any options.
+        options: if verdict.provocation.has_faults { Some(options.into()) } else { None },
+        examination: Some(test.sightings.examination(verdict)),
+        circumstances: Some(circumstances.into()),
+        ..Occurrence::new(&found.root, &saved, &found.origin)
+    }
 }

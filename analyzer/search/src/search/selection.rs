@@ -23,6 +23,7 @@ pub(super) struct Selection {
 }
 
 impl Selection {
+    /// Chooses the tests for `request`. If it `has_base`, failures are compared with an older revision.
     pub(super) fn of(request: &Request<'_>, target: &dyn Target, has_base: bool) -> Result<Selection, Error> {
         let session = target.session();
         let wants_only_scenarios = request.scenarios == Scenarios::Only;
@@ -30,32 +31,39 @@ impl Selection {
         // A shard does not see which of the course's tests pass, so it cannot tell which scenarios apply.
         let wants_both = is_auto && request.shard.is_none();
 
+        // 1. List the tests of the command, and the scenarios that go with them.
         let mut tests = target.tests()?;
-        let selects_all_go_tests = session.checker.packages.as_ref().is_some_and(|it| it.selects_all());
+        let selects_all_go_tests = session.checker.packages.as_ref().is_some_and(|packages| packages.selects_all());
         let is_unfiltered =
             if session.is_go() { selects_all_go_tests } else { !leaves_out_scenarios(&request.command, &tests) };
         if selects_all_go_tests || wants_only_scenarios {
             tests.extend(target.scenarios());
         }
+
+        // 2. Keep the ordinary tests, the scenarios, or both.
         let mut gaps = Account::default();
         if is_auto && !wants_both && tests.iter().any(TestId::is_scenario) {
             gaps.add(Weight::Lesser, "the scenarios, which `--shard` leaves out; add a job with `--scenarios only`");
         }
-        if !wants_both {
-            tests.retain(|test| test.is_scenario() == wants_only_scenarios);
+        if wants_only_scenarios {
+            tests.retain(TestId::is_scenario);
+        } else if !wants_both {
+            tests.retain(|test| !test.is_scenario());
         }
 
+        // 3. Add the doc tests, which run only in real time.
         // A failure in real time is not repeatable, so it cannot be looked for in another revision either.
         let has_plain_runs = request.runs.is_none() && !has_base && !wants_only_scenarios;
-        if let Some(doc_tests) = target.doc_tests().filter(|_| !wants_only_scenarios) {
-            // They run only in real time.
+        if let Some(doc_tests) = target.doc_tests()
+            && !wants_only_scenarios
+        {
             if has_plain_runs || tests.is_empty() {
                 tests.push(doc_tests);
             } else {
                 gaps.add(Weight::Lesser, "doc tests; `cargo test --doc` runs them");
             }
         }
-        let asks_for_scenarios = wants_only_scenarios || wants_both && is_unfiltered;
+        let asks_for_scenarios = wants_only_scenarios || (wants_both && is_unfiltered);
         Ok(Selection { tests, has_plain_runs, asks_for_scenarios, gaps })
     }
 
@@ -76,20 +84,26 @@ impl Selection {
 /// Whether a Cargo command has a filter that would not select the scenarios of a lab. `tests` are those that it selects.
 fn leaves_out_scenarios(command: &[OsString], tests: &[TestId]) -> bool {
     // The name of Raft's scenario is the end of this one.
-    let scenario = "kvraft::tests::peerscope_scenario";
-    let is_filter = |word: &&str| tests.iter().any(|test| test.name.as_ref().is_some_and(|name| name.contains(word)));
+    const SCENARIO: &str = "kvraft::tests::peerscope_scenario";
+    let names = Vec::from_iter(tests.iter().filter_map(|test| test.name.as_deref()));
+    // A word after `cargo test` is taken for a filter if it is part of a test's name.
     let words = command.iter().skip(2).filter_map(|word| word.to_str());
-    let filters = Vec::from_iter(words.filter(is_filter));
-    !filters.is_empty() && !filters.iter().any(|filter| scenario.contains(filter))
+    let filters = Vec::from_iter(words.filter(|word| names.iter().any(|name| name.contains(word))));
+    let selects_scenario = filters.is_empty() || filters.iter().any(|filter| SCENARIO.contains(filter));
+    !selects_scenario
 }
 
 /// Removes the tests that depend on none of the `changed` files, and returns their number.
 fn remove_unconcerned(tests: &mut Vec<TestId>, target: &dyn Target, changed: &[PathBuf]) -> usize {
-    let mut binaries = BTreeSet::from_iter(tests.iter().filter_map(|test| test.binary));
-    binaries.retain(|binary| !target.may_use(*binary, changed));
-    tests.extract_if(.., |test| test.binary.is_some_and(|it| binaries.contains(&it))).count()
+    let mut unconcerned_binaries = BTreeSet::from_iter(tests.iter().filter_map(|test| test.binary));
+    unconcerned_binaries.retain(|binary| !target.may_use(*binary, changed));
+    let count_before = tests.len();
+    tests.retain(|test| test.binary.is_none_or(|binary| !unconcerned_binaries.contains(&binary)));
+    count_before - tests.len()
 }
 
+/// Returns the tests of a `shard`, which is its number from 1 and the count of all shards.
+///
 /// Neighbors in a suite tend to take equally long, so the shards take turns.
 pub(super) fn part_of(tests: Vec<TestId>, shard: Option<(usize, usize)>) -> Vec<TestId> {
     let (index, count) = shard.unwrap_or((1, 1));

@@ -1,68 +1,102 @@
 //! Chooses the runs of a search that are repeated with their values recorded.
 
-use peerscope_report::report::values::obvious;
 use peerscope_run::launcher::Launcher;
 use peerscope_run::launcher::detailed::When;
 
 use crate::judge::test::TestResult;
 use crate::nodes;
+use crate::report::values::obvious;
+use crate::results::limits::MAX_DESCRIBED_BUGS;
 use crate::results::run::repeat::Repeat;
 use crate::results::search::{Found, Summary, Test, grouping};
-use crate::results::text::search::MAX_STORIES;
 
-/// Adds a story to each bug that the report describes in full and that needs one, and to a test that never ends. With
-/// `asked`, the value of `--values`, that applies to every failure.
-pub fn add(summary: &mut Summary, launcher: &Launcher, asked: Option<When>) {
-    let values = asked.unwrap_or(When::Auto);
-    let shown = grouping::of(summary).into_iter().take(MAX_STORIES).map(|bug| bug.first());
-    let wanted = shown.filter(|(test, found)| needs_story(test, found));
-    let folders = Vec::from_iter(wanted.map(|(_, found)| found.run.folder.clone()));
+/// How many tests that never end are replayed, until one of them has a story.
+const MAX_ENDLESS_REPLAYS: usize = 5;
+
+/// Adds a story of values to each failure that needs one, and to a test that never ends. `asked` is the value of `--values`.
+pub(super) fn add(summary: &mut Summary, launcher: &Launcher, asked: Option<When>) {
+    add_to_failures(summary, launcher, asked);
+    add_to_endless_test(summary, launcher, asked.unwrap_or(When::Auto));
+}
+
+/// Adds a story to each bug that the report describes in full and that needs one. What the user has `asked` for applies to
+/// every failure instead.
+fn add_to_failures(summary: &mut Summary, launcher: &Launcher, asked: Option<When>) {
+    let mut wanted_folders = Vec::new();
+    for bug in grouping::of(summary).iter().take(MAX_DESCRIBED_BUGS) {
+        let (test, found) = bug.first();
+        if needs_story(test, found) {
+            wanted_folders.push(found.run.folder.clone());
+        }
+    }
+
     for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
-        if asked.is_some() || folders.contains(&found.run.folder) {
-            found.results.add_story(&found.repeat, launcher, values);
+        if asked.is_some() || wanted_folders.contains(&found.run.folder) {
+            found.results.add_story(&found.repeat, launcher, asked.unwrap_or(When::Auto));
             found.run.request = found.results.story().and_then(|story| story.request.clone());
         }
     }
-    let tests = &summary.tests;
-    let is_unfinished = |id: &_| tests.iter().any(|test| test.id == *id && test.result == TestResult::Unfinished);
-    for stopped in summary.stopped.iter().filter(|stopped| is_unfinished(&stopped.id)) {
-        if let Err(error) = Repeat::of(&stopped.longest).save(&stopped.longest.outcome, launcher) {
-            launcher
-                .session()
-                .options
-                .observer
-                .note(&format!("`print` and `lines` cannot ask about {}: {error}", stopped.id));
+}
+
+/// Saves the longest run of each unfinished test for later questions, and adds a story to one of them.
+fn add_to_endless_test(summary: &mut Summary, launcher: &Launcher, values: When) {
+    let mut endless = Vec::new();
+    for stopped in &mut summary.stopped {
+        let is_unfinished =
+            summary.tests.iter().any(|test| test.id == stopped.id && test.result == TestResult::Unfinished);
+        if is_unfinished {
+            endless.push(stopped);
         }
     }
+
+    for stopped in &endless {
+        let run = &stopped.longest;
+        if let Err(error) = Repeat::of(run).save(&run.outcome, launcher) {
+            let observer = launcher.session().options.observer;
+            observer.note(&format!("`print` and `lines` cannot ask about {}: {error}", stopped.id));
+        }
+    }
+
     // Tests that never end usually share one reason, and each replay takes several seconds.
-    for stopped in summary.stopped.iter_mut().filter(|stopped| is_unfinished(&stopped.id)).take(MAX_STORIES) {
-        stopped.story = Repeat::of(&stopped.longest).in_detail(&stopped.longest.outcome, launcher, values);
+    for stopped in endless.into_iter().take(MAX_ENDLESS_REPLAYS) {
+        let run = &stopped.longest;
+        stopped.story = Repeat::of(run).in_detail(&run.outcome, launcher, values);
         if stopped.story.is_some() {
             break;
         }
     }
 }
 
-/// A flaky test outside a lab is explained by its deciding choice.
+/// Whether only the values of a replay can explain the failure `found` of `test`.
 fn needs_story(test: &Test, found: &Found) -> bool {
-    let verdict = &found.run.verdict;
-    let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
-    if let Some((report, index)) = finding {
-        let finding = &report.findings[index];
+    if let Some((report, index)) = found.finding() {
         // These findings raise a question that only a replay answers: which guard, or which lines.
+        let finding = &report.findings[index];
         let lacks_guard = test.is_lab && obvious::is_absence(finding);
-        if lacks_guard || test.is_scenario && nodes::is_stall(&finding.title) {
+        let is_stalled_scenario = test.is_scenario && nodes::is_stall(&finding.title);
+        if lacks_guard || is_stalled_scenario {
             return true;
         }
     }
-    let lacks_line = !verdict.is_proved()
-        || finding.is_some_and(|(report, index)| {
-            // An error that has no proven link to the failure comes after it.
-            let is_unexplained = report.groups().first().is_some_and(|it| report.findings[it.shown].blames_no_line());
-            // A scenario has a story of its own.
-            is_unexplained || report.findings[index].is_of_service() && !test.id.is_scenario()
-        });
+    if has_blamed_line(test, found) {
+        return false;
+    }
+
+    // A flaky test outside a lab is explained by its deciding choice.
     let is_script = test.id.name.is_none();
-    let always_fails = test.result == TestResult::Fails && verdict.deciding.is_none() && !test.is_scenario;
-    lacks_line && (test.is_lab || is_script || always_fails)
+    let always_fails = test.result == TestResult::Fails && found.run.verdict.deciding.is_none() && !test.is_scenario;
+    test.is_lab || is_script || always_fails
+}
+
+/// Whether a detector has proved the failure `found` of `test`, and its report already leads to the wrong line.
+fn has_blamed_line(test: &Test, found: &Found) -> bool {
+    if !found.run.verdict.is_proved() {
+        return false;
+    }
+    let Some((report, index)) = found.finding() else { return true };
+    // An error that has no proven link to the failure comes after it.
+    let is_unexplained = report.groups().first().is_some_and(|first| report.findings[first.shown].blames_no_line());
+    // A scenario has a story of its own.
+    let is_symptom_in_service = report.findings[index].is_of_service() && !test.id.is_scenario();
+    !is_unexplained && !is_symptom_in_service
 }

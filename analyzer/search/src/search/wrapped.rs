@@ -1,5 +1,7 @@
 //! Searches each test command that a wrapper such as `make` runs, while the wrapper waits for it.
 
+use std::ops::ControlFlow;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
@@ -17,6 +19,7 @@ const UNEXPECTED: u32 = 5;
 const MAX_REPETITIONS: usize = 10;
 const MAX_REPEATING: Duration = Duration::from_secs(20);
 
+/// A call whose tests have been searched.
 struct Searched {
     call: Call,
     /// [`Call::sources`] when the search ended.
@@ -24,83 +27,179 @@ struct Searched {
     reply: Reply,
 }
 
-/// Returns `None` if no command has any tests.
-pub fn search(whole: &Request<'_>) -> Result<Option<Summary>, Error> {
+/// The search of all test commands of a wrapper.
+struct Search<'r> {
+    whole: &'r Request<'r>,
+    /// Each call has its own directory in this one.
+    directory: PathBuf,
+    /// How many test commands the wrapper had in the last complete search.
+    expected_calls: u32,
+    /// The results so far. It is `None` while no command has had any tests.
+    summary: Option<Summary>,
+    searched: Vec<Searched>,
+    /// When the wrapper has repeated an earlier call, since its last new one.
+    repetitions: Vec<Instant>,
+    gaps: Vec<String>,
+    wrapper: Wrapper,
+}
+
+/// Runs the wrapper, and searches each of its test commands. Returns `None` if no command has any tests.
+pub(super) fn search(whole: &Request<'_>) -> Result<Option<Summary>, Error> {
     let directory = std::path::absolute(&whole.directory).map_err(Error::at(&whole.directory))?;
     let count_file = cache::directory("searches")?.join(cache::key((env::current_dir().ok(), &whole.command)));
-    let expected = fs::read_to_string(&count_file).ok().and_then(|text| text.parse::<u8>().ok()).unwrap_or(1);
-    let mut wrapper = Wrapper::start(&whole.command, whole.observer)?;
-    let mut all = None::<Summary>;
-    let mut searched = Vec::<Searched>::new();
-    let mut gaps = Vec::new();
-    let mut repetitions = Vec::new();
-    let is_complete = loop {
-        let Some(call) = wrapper.next_call() else { break !wrapper.is_interrupted() };
-        if let Some(earlier) = searched.iter().rfind(|it| it.call == call && it.sources == call.sources()) {
-            repetitions.push(Instant::now());
-            if repetitions.len() > MAX_REPETITIONS && repetitions[0].elapsed() > MAX_REPEATING {
-                gaps.push(format!("the rest of `{}`, which keeps repeating its tests", wrapper.line));
-                wrapper.stop();
-                break false;
+    let earlier_count = fs::read_to_string(&count_file).ok().and_then(|text| text.parse::<u8>().ok());
+    let mut search = Search {
+        whole,
+        directory,
+        expected_calls: earlier_count.unwrap_or(1).into(),
+        summary: None,
+        searched: Vec::new(),
+        repetitions: Vec::new(),
+        gaps: Vec::new(),
+        wrapper: Wrapper::start(&whole.command, whole.observer)?,
+    };
+
+    let has_run_to_end = search.answer_calls();
+    if has_run_to_end {
+        // The next search divides its time by this number.
+        let _ = fs::write(count_file, search.searched.len().to_string());
+        search.finish()?;
+    } else if search.wrapper.is_interrupted() {
+        search.note_interruption();
+    }
+
+    if let Some(summary) = &mut search.summary {
+        summary.gaps.add_lesser(search.gaps);
+    }
+    Ok(search.summary)
+}
+
+impl Search<'_> {
+    /// Answers the calls of the wrapper, one after the other. Returns whether the wrapper has come to its end by itself.
+    fn answer_calls(&mut self) -> bool {
+        while let Some(call) = self.wrapper.next_call() {
+            let same_call =
+                self.searched.iter().rposition(|earlier| earlier.call == call && earlier.sources == call.sources());
+            let next = match same_call {
+                Some(index) => self.answer_repeated(&call, index),
+                None => self.answer_new(call),
+            };
+            if next.is_break() {
+                return false;
             }
-            let gap = format!("repeated calls of `{}`, which got the result of the first", shell::line(&call.command));
-            if !gaps.contains(&gap) {
-                gaps.push(gap);
-            }
-            call.write_profile();
-            wrapper.answer(&earlier.reply);
-            continue;
         }
-        repetitions.clear();
-        let line = shell::line(&call.command);
-        let left = whole.time.saturating_sub(all.as_ref().map(|it| it.elapsed).unwrap_or_default());
-        let time = match u32::from(expected).saturating_sub(searched.len() as u32) {
-            0 => left.max(whole.time / UNEXPECTED),
-            remaining => (left / remaining).max(whole.time / u32::from(expected)),
+        !self.wrapper.is_interrupted()
+    }
+
+    /// Gives `call` the reply of the searched call with this `index`, which had the same command and sources.
+    ///
+    /// It stops a wrapper that seems to repeat its calls forever.
+    fn answer_repeated(&mut self, call: &Call, index: usize) -> ControlFlow<()> {
+        self.repetitions.push(Instant::now());
+        let is_endless = self.repetitions.len() > MAX_REPETITIONS && self.repetitions[0].elapsed() > MAX_REPEATING;
+        if is_endless {
+            self.gaps.push(format!("the rest of `{}`, which keeps repeating its tests", self.wrapper.line));
+            self.wrapper.stop();
+            return ControlFlow::Break(());
+        }
+
+        let gap = format!("repeated calls of `{}`, which got the result of the first", shell::line(&call.command));
+        if !self.gaps.contains(&gap) {
+            self.gaps.push(gap);
+        }
+        call.write_profile();
+        self.wrapper.answer(&self.searched[index].reply);
+        ControlFlow::Continue(())
+    }
+
+    /// Searches the tests of a new `call`, and gives the wrapper the result. It breaks if no further call is to be searched.
+    fn answer_new(&mut self, call: Call) -> ControlFlow<()> {
+        self.repetitions.clear();
+        let reply = self.search_call(&call);
+        let is_interrupted = self.summary.as_ref().is_some_and(|summary| summary.is_interrupted);
+        if self.wrapper.is_interrupted() || is_interrupted {
+            self.wrapper.stop();
+            return ControlFlow::Break(());
+        }
+
+        // The wrapper may change the sources as soon as it has its reply.
+        let sources = call.sources();
+        match reply {
+            Reply::Run => self.wrapper.pass_on(),
+            Reply::Exit { .. } => self.wrapper.answer(&reply),
+        }
+        self.searched.push(Searched { call, sources, reply });
+
+        let has_found_enough =
+            self.whole.until_failure && self.summary.as_ref().is_some_and(|summary| summary.exit() == Exit::Found);
+        if has_found_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
+
+    /// Searches the tests of `call`, and adds the results to those so far. Returns the reply for the wrapper.
+    fn search_call(&mut self, call: &Call) -> Reply {
+        self.whole.observer.note(&format!("searching `{}`", shell::line(&call.command)));
+        let part = Request {
+            command: call.command.clone(),
+            inside: self.wrapper.replay_options(call),
+            time: self.time_for_next_call(),
+            directory: self.directory.join(format!("call-{}", self.wrapper.calls)),
+            ..self.whole.clone()
         };
-        whole.observer.note(&format!("searching `{line}`"));
-        let directory = directory.join(format!("call-{}", wrapper.calls));
-        let inside = wrapper.replay_options(&call);
-        let part = Request { command: call.command.clone(), inside, time, directory, ..whole.clone() };
         let summary = match call.enter(|| super::search_command(&part, None)).flatten() {
             Ok(summary) => summary,
             // Ctrl-C has ended the compiler too.
-            Err(_) if wrapper.is_interrupted() => None,
-            Err(failure) => Some(Summary::of_error(&failure)),
+            Err(_) if self.wrapper.is_interrupted() => None,
+            Err(error) => Some(Summary::of_error(&error)),
         };
+        // This removes the directory only if no run was kept in it.
         let _ = fs::remove_dir(&part.directory);
-        let reply = reply(&part, summary.as_ref().unwrap_or(&Summary::default()));
-        all = all.into_iter().chain(summary).reduce(Summary::followed_by);
-        if wrapper.is_interrupted() || all.as_ref().is_some_and(|it| it.is_interrupted) {
-            wrapper.stop();
-            break false;
-        }
-        let sources = call.sources();
-        match reply {
-            Reply::Run => wrapper.pass_on(),
-            Reply::Exit { .. } => wrapper.answer(&reply),
-        }
-        searched.push(Searched { call, sources, reply });
-        if whole.until_failure && all.as_ref().is_some_and(|it| it.exit() == Exit::Found) {
-            break false;
-        }
-    };
-    if is_complete {
-        let _ = fs::write(count_file, searched.len().to_string());
-        match (wrapper.finish(searched.iter().any(|it| it.reply.is_failure())), &mut all) {
-            (Ok(true), _) => {}
-            (Ok(false), _) => gaps.push(format!("any tests that `{}` runs only after these have passed", wrapper.line)),
-            (Err(error), Some(summary)) => summary.errors.push(error.to_string()),
-            (Err(error), None) => return Err(error),
-        }
-    } else if wrapper.is_interrupted() {
-        gaps.push(format!("the rest of `{}`, which was interrupted", wrapper.line));
-        all.get_or_insert_with(|| Summary { seed: whole.seed, ..Summary::default() }).is_interrupted = true;
+
+        let Some(summary) = summary else { return reply(&part, &Summary::default()) };
+        let reply = reply(&part, &summary);
+        self.summary = match self.summary.take() {
+            Some(earlier) => Some(earlier.followed_by(summary)),
+            None => Some(summary),
+        };
+        reply
     }
-    if let Some(summary) = &mut all {
-        summary.gaps.add_lesser(gaps);
+
+    /// Returns the next call's share of the time that is left. It gets a minimum even if the earlier ones have used that up.
+    fn time_for_next_call(&self) -> Duration {
+        let whole_time = self.whole.time;
+        let used = self.summary.as_ref().map(|summary| summary.elapsed).unwrap_or_default();
+        let left = whole_time.saturating_sub(used);
+        let remaining_calls = self.expected_calls.saturating_sub(self.searched.len() as u32);
+        if remaining_calls == 0 {
+            return left.max(whole_time / UNEXPECTED);
+        }
+        let equal_share = whole_time / self.expected_calls;
+        (left / remaining_calls).max(equal_share)
     }
-    Ok(all)
+
+    /// Ends a wrapper that has made its last call, and notes what follows from its exit status.
+    fn finish(&mut self) -> Result<(), Error> {
+        let may_fail = self.searched.iter().any(|searched| searched.reply.is_failure());
+        match self.wrapper.finish(may_fail) {
+            Ok(has_succeeded) => {
+                if !has_succeeded {
+                    self.gaps.push(format!("any tests that `{}` runs only after these have passed", self.wrapper.line));
+                }
+            }
+            // The results of the earlier commands are still reported.
+            Err(error) => match &mut self.summary {
+                Some(summary) => summary.errors.push(error.to_string()),
+                None => return Err(error),
+            },
+        }
+        Ok(())
+    }
+
+    /// Marks the results as interrupted, even if no command has been searched yet.
+    fn note_interruption(&mut self) {
+        self.gaps.push(format!("the rest of `{}`, which was interrupted", self.wrapper.line));
+        let summary = self.summary.get_or_insert_with(|| Summary { seed: self.whole.seed, ..Summary::default() });
+        summary.is_interrupted = true;
+    }
 }
 
 /// Returns what the wrapper gets for a command with these results.
@@ -116,6 +215,7 @@ fn reply(part: &Request<'_>, summary: &Summary) -> Reply {
     if is_partial && !reply.is_failure() { Reply::Run } else { reply }
 }
 
+/// Returns the result of `test` as the wrapper sees it. A flaky test passes if its failures are all old or accepted.
 fn mark(test: &Test) -> Mark {
     match test.result {
         TestResult::Passed => Mark::Pass,

@@ -16,8 +16,9 @@ use crate::Provocation;
 use crate::causes::Cause;
 
 /// Not `.jsonl`, which would be read as a trace.
-pub(crate) const JOURNAL: &str = "journal.ndjson";
+pub(super) const JOURNAL: &str = "journal.ndjson";
 
+/// The first line of a journal.
 #[derive(Default, Deserialize, Serialize)]
 struct Header {
     command: Vec<String>,
@@ -26,6 +27,7 @@ struct Header {
 }
 
 impl Header {
+    /// Returns the date at which the simulated runs begin.
     fn date(&self) -> Date {
         self.date.as_ref().and_then(|text| text.parse().ok()).unwrap_or(Date::UNNAMED)
     }
@@ -70,8 +72,15 @@ impl Record {
         self.provoked.as_ref()?.excused.as_deref()
     }
 
+    /// Whether it has failed, and has left a trace that can be read.
     pub(crate) fn has_failing_trace(&self) -> bool {
         self.recorded && !matches!(self.cause, None | Some(Cause::Unreadable))
+    }
+
+    /// Whether it has passed, and all of it was recorded and checked.
+    pub(super) fn is_clean(&self) -> bool {
+        let has_passed = self.cause.is_none() && self.excused().is_none();
+        has_passed && !self.unchecked && self.unrecorded.is_empty()
     }
 }
 
@@ -79,84 +88,118 @@ impl Record {
 pub(crate) type Records = BTreeMap<usize, Record>;
 
 /// A journal that is locked for appending.
-pub(crate) struct Journal {
+pub(super) struct Journal {
     file: File,
     path: PathBuf,
 }
 
 impl Journal {
-    /// Starts a journal in `folder`, or with `resume` continues the one that is there.
-    pub fn open(
+    /// Starts a journal in `folder`, or with `resume` continues the one that is there. Also returns its records so far.
+    pub(super) fn open(
         folder: &Path,
         command: &[String],
         resume: bool,
-        &Options { simulate, date, .. }: &Options,
+        options: &Options,
     ) -> Result<(Journal, Records), Error> {
         let path = folder.join(JOURNAL);
-        let refuse = |why: &str| Err(Error::Other(format!("{} {why}, or choose another -o", folder.display())));
+        let refusal = |why: &str| Error::Other(format!("{} {why}, or choose another -o", folder.display()));
         // Windows cannot truncate a file that is opened for appending.
         let mut file = private::file_options().truncate(false).open(&path).map_err(Error::at(&path))?;
         if let Err(TryLockError::WouldBlock) = os::try_lock(&file) {
-            return refuse("is in use by another soak; wait for it");
+            return Err(refusal("is in use by another soak; wait for it"));
         }
-        let (earlier, records, length) = parse(&path)?;
-        if !records.is_empty() && !resume {
-            return refuse("already exists and holds a soak; continue it with --resume");
+
+        // A journal without records is started again, whatever its header says.
+        let earlier = parse(&path)?;
+        let is_continued = !earlier.records.is_empty();
+        if is_continued && !resume {
+            return Err(refusal("already exists and holds a soak; continue it with --resume"));
         }
-        if !records.is_empty() && earlier.command != command {
-            return refuse(&format!("holds a soak of `{}`; repeat that command", earlier.command.join(" ")));
+        if is_continued && let Some(difference) = earlier.difference_from(command, options) {
+            return Err(refusal(&difference));
         }
-        if records.values().any(|record| record.recorded && record.simulated_ms.is_some() != simulate) {
-            let (kind, remedy) = if simulate { ("real-time", "drop") } else { ("simulated", "add") };
-            return refuse(&format!("holds a {kind} soak; {remedy} --simulate"));
-        }
-        if simulate && !records.is_empty() && earlier.date() != date {
-            return refuse(&format!("holds a soak with the date {}; drop --date", earlier.date()));
-        }
-        file.set_len(if records.is_empty() { 0 } else { length }).map_err(Error::at(&path))?;
+
+        let length = if is_continued { earlier.length } else { 0 };
+        file.set_len(length).map_err(Error::at(&path))?;
         file.seek(SeekFrom::End(0)).map_err(Error::at(&path))?;
         let journal = Journal { file, path };
-        if records.is_empty() {
-            journal.append(&Header { command: command.to_vec(), date: simulate.then(|| date.to_string()) })?;
+        if !is_continued {
+            let date = options.simulate.then(|| options.date.to_string());
+            journal.append(&Header { command: command.to_vec(), date })?;
         }
-        Ok((journal, records))
+        Ok((journal, earlier.records))
     }
 
-    pub fn append(&self, value: &impl Serialize) -> Result<(), Error> {
-        let line = serde_json::to_string(value).map_err(io::Error::from);
-        line.and_then(|line| (&self.file).write_all((line + "\n").as_bytes())).map_err(Error::at(&self.path))
+    /// Adds `value` as one line of JSON.
+    pub(super) fn append(&self, value: &impl Serialize) -> Result<(), Error> {
+        let json = serde_json::to_string(value).map_err(io::Error::from);
+        let line = json.map_err(Error::at(&self.path))? + "\n";
+        (&self.file).write_all(line.as_bytes()).map_err(Error::at(&self.path))
     }
 }
 
-/// The runs that have finished so far.
-pub fn read(folder: &Path) -> Result<Records, Error> {
-    parse(&folder.join(JOURNAL)).map(|(_, records, _)| records)
+/// Returns the runs of the soak in `folder` that have finished so far.
+pub(super) fn read(folder: &Path) -> Result<Records, Error> {
+    Ok(parse(&folder.join(JOURNAL))?.records)
 }
 
-/// The date of the soak in `folder`, if a run of it has finished.
+/// Returns the date of the soak in `folder`, if a run of it has finished.
 pub fn date(folder: &Path) -> Option<Date> {
-    let (header, records, _) = parse(&folder.join(JOURNAL)).ok()?;
-    (!records.is_empty()).then(|| header.date())
+    let contents = parse(&folder.join(JOURNAL)).ok()?;
+    if contents.records.is_empty() { None } else { Some(contents.header.date()) }
 }
 
-/// The header, the records, and the length without a last line that a crash left incomplete.
-fn parse(path: &Path) -> Result<(Header, Records, u64), Error> {
+/// What a journal holds.
+#[derive(Default)]
+struct Contents {
+    header: Header,
+    records: Records,
+    /// The bytes of its complete lines.
+    length: u64,
+}
+
+impl Contents {
+    /// Says why a soak of `command` with these `options` cannot continue this one, if it cannot.
+    fn difference_from(&self, command: &[String], options: &Options) -> Option<String> {
+        if self.header.command != command {
+            return Some(format!("holds a soak of `{}`; repeat that command", self.header.command.join(" ")));
+        }
+        let mut recorded = self.records.values().filter(|record| record.recorded);
+        let has_other_mode = recorded.any(|record| record.simulated_ms.is_some() != options.simulate);
+        if has_other_mode {
+            let (kind, remedy) = if options.simulate { ("real-time", "drop") } else { ("simulated", "add") };
+            return Some(format!("holds a {kind} soak; {remedy} --simulate"));
+        }
+        if options.simulate && self.header.date() != options.date {
+            return Some(format!("holds a soak with the date {}; drop --date", self.header.date()));
+        }
+        None
+    }
+}
+
+/// Reads the journal at `path`. It ignores a last line that a crash has left incomplete.
+fn parse(path: &Path) -> Result<Contents, Error> {
     if !path.is_file() {
         return Err(Error::Other(format!("{}: no such file; expected the output directory of a soak", path.display())));
     }
     let bytes = fs::read(path).map_err(Error::at(path))?;
-    let (mut header, mut records, mut length) = (Header::default(), Records::new(), 0);
-    for (index, line) in bytes.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n")).enumerate() {
-        let remedy = if index == 0 { "start a new soak" } else { "delete the line to repeat its run" };
-        let invalid = |_| Error::Other(format!("{}:{}: invalid journal entry; {remedy}", path.display(), index + 1));
+    let complete_lines = bytes.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"));
+
+    let mut contents = Contents::default();
+    for (index, line) in complete_lines.enumerate() {
+        let invalid =
+            |remedy| Error::Other(format!("{}:{}: invalid journal entry; {remedy}", path.display(), index + 1));
         if index == 0 {
-            header = serde_json::from_slice(line).map_err(invalid)?;
+            contents.header = serde_json::from_slice(line).map_err(|_| invalid("start a new soak"))?;
         } else {
-            let mut record: Record = serde_json::from_slice(line).map_err(invalid)?;
-            record.unrecorded.iter_mut().for_each(Unrecorded::restore_kind);
-            records.insert(record.run, record);
+            let mut record: Record =
+                serde_json::from_slice(line).map_err(|_| invalid("delete the line to repeat its run"))?;
+            for tests in &mut record.unrecorded {
+                tests.restore_kind();
+            }
+            contents.records.insert(record.run, record);
         }
-        length += line.len() as u64;
+        contents.length += line.len() as u64;
     }
-    Ok((header, records, length))
+    Ok(contents)
 }

@@ -9,36 +9,40 @@ use peerscope_run::private;
 
 use super::journal::{JOURNAL, Records};
 
-pub use peerscope_run::place::traces;
+pub(super) use peerscope_run::place::traces;
 
 const PASSED: &str = "passed";
 const INTERRUPTED: &str = "interrupted";
 
 /// Where a run executes, and where it stays if it fails or `--keep` is given.
-pub fn of_run(root: &Path, run: usize) -> PathBuf {
+pub(crate) fn of_run(root: &Path, run: usize) -> PathBuf {
     root.join(run.to_string())
 }
 
 /// Where a passing run is kept for comparison.
-pub(crate) fn of_passed(root: &Path, run: usize) -> PathBuf {
+fn of_passed(root: &Path, run: usize) -> PathBuf {
     of_run(&root.join(PASSED), run)
 }
 
-pub fn find(root: &Path, run: usize) -> Option<PathBuf> {
+/// Returns the folder of a run, if it is still there.
+pub(crate) fn find(root: &Path, run: usize) -> Option<PathBuf> {
     [of_run(root, run), of_passed(root, run)].into_iter().find(|folder| folder.is_dir())
 }
 
-pub(crate) fn keep_passed(root: &Path, run: usize) -> io::Result<()> {
+/// Moves a passing run to where it is kept for comparison.
+pub(super) fn keep_passed(root: &Path, run: usize) -> io::Result<()> {
     private::create_dir_all(&root.join(PASSED))?;
     fs::rename(of_run(root, run), of_passed(root, run))
 }
 
 /// Moves an unfinished run out of the way. Its traces were not checked, so they are not deleted.
-pub(crate) fn set_aside(root: &Path, run: usize) -> io::Result<()> {
+pub(super) fn set_aside(root: &Path, run: usize) -> io::Result<()> {
     while let Some(folder) = find(root, run) {
         let parent = root.join(INTERRUPTED);
         private::create_dir_all(&parent)?;
-        let (mut target, mut attempt) = (of_run(&parent, run), 1);
+        // A run can be interrupted more than once.
+        let mut target = of_run(&parent, run);
+        let mut attempt = 1;
         while target.exists() {
             attempt += 1;
             target = parent.join(format!("{run}.{attempt}"));
@@ -49,7 +53,7 @@ pub(crate) fn set_aside(root: &Path, run: usize) -> io::Result<()> {
 }
 
 /// Removes what a soak without failures kept in case of one. Directories with other contents stay.
-pub(crate) fn clean(root: &Path, records: &Records) {
+pub(super) fn clean(root: &Path, records: &Records) {
     for run in records.keys() {
         let _ = fs::remove_dir_all(of_passed(root, *run));
     }
@@ -59,12 +63,20 @@ pub(crate) fn clean(root: &Path, records: &Records) {
 }
 
 /// Whether any file in or below `folder` has the name of a trace but is not among `checked`.
-pub(crate) fn has_unchecked(folder: &Path, checked: &[PathBuf]) -> bool {
+pub(super) fn has_unchecked(folder: &Path, checked: &[PathBuf]) -> bool {
     let is_checked = |file: &PathBuf| checked.iter().any(|other| other.file_name() == file.file_name());
-    let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    !candidates(folder).iter().all(is_checked)
-        || entries.any(|entry| {
-            let checked = if entry.file_name() == CHILDREN { checked } else { &[] };
-            entry.file_type().is_ok_and(|it| it.is_dir()) && has_unchecked(&entry.path(), checked)
-        })
+    if !candidates(folder).iter().all(is_checked) {
+        return true;
+    }
+
+    let Ok(entries) = fs::read_dir(folder) else { return false };
+    for entry in entries.flatten() {
+        let is_directory = entry.file_type().is_ok_and(|kind| kind.is_dir());
+        // Of all subdirectories, only that of the child processes is checked.
+        let checked_there = if entry.file_name() == CHILDREN { checked } else { &[] };
+        if is_directory && has_unchecked(&entry.path(), checked_there) {
+            return true;
+        }
+    }
+    false
 }

@@ -2,8 +2,8 @@
 
 use crate::judge::doubt::FixDoubt::{self, *};
 
-/// `advice` says how to get more runs.
-pub fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
+/// Says in words why a fix is not shown. `advice` says how to get more runs.
+pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
     match doubt {
         Interrupted => "the search was interrupted".into(),
         EqualVersions => {

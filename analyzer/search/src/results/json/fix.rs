@@ -3,49 +3,93 @@
 use peerscope_explore::evidence::{self, Count};
 use serde_json::{Value, json};
 
-use crate::compare::Recurred;
-use crate::judge::fix::FixVerdict as Verdict;
-use crate::results::fix::{Answer, lines, title};
+use crate::compare::{Known, Recurred};
+use crate::judge::fix::FixVerdict;
+use crate::results::fix::{Answer, NewFailure, lines, title};
 
+/// Returns the report, without the keys that all commands share.
 pub(super) fn of(answer: &Answer) -> Value {
-    // Scripts know four answers, and take `fixed` to mean that nothing fails.
-    let (word, subject) = match (answer.verdict(), answer.headline()) {
-        (Verdict::Fixed(_), (_, subject)) => ("fixed".into(), subject),
-        (_, headline) => headline,
-    };
-    let known = answer.evidence.known.iter().map(|known| {
-        json!({
-            "cause": known.cause, "title": title(known), "delays": known.provocation.delays,
-            "old": known.old.same, "new": known.new.same, "recurred": known.has_recurred,
-            "saved": known.saved.to_text(), "choice": known.deciding, "gone": known.is_gone(),
-        })
-    });
-    // A failure that a replay has shown again is not measured.
-    let is_measured =
-        |it: &Recurred| it.saved.name.is_empty() || answer.evidence.known.iter().any(|known| known.is(&it.saved));
-    let replayed = answer.evidence.recurred.iter().filter(|it| !is_measured(it)).map(|Recurred { saved, cause }| {
-        json!({
-            "cause": cause, "title": saved.schedule.failure().map(|it| &it.title), "delays": [],
-            "old": Count::default(), "new": Count::default(), "recurred": true,
-            "saved": saved.schedule.to_text(), "choice": null, "gone": false,
-        })
-    });
-    let evidence = match answer.verdict() {
-        Verdict::Fixed(known) => {
-            let (old, new) = known.counts();
-            Some(json!({ "old": old, "new": new, "bound": evidence::highest_rate(new.runs) }))
-        }
+    let headline = answer.headline();
+    let fixed = match answer.verdict() {
+        FixVerdict::Fixed(known) => Some(known),
         _ => None,
     };
-    let failure = answer.failure().map(|it| {
-        let results = super::run::of(&it.results, Some(&it.folder));
-        json!({ "cause": it.cause, "delays": it.verdict.provocation.delays, "choice": it.verdict.deciding, "in_old": it.is_in_old, "results": results })
-    });
+    // Scripts know four answers, and take `fixed` to mean that nothing fails.
+    let word = if fixed.is_some() { "fixed" } else { headline.result };
     json!({
-        "answer": word, "subject": subject, "versions": answer.names, "evidence": evidence,
-        "old_failures": Vec::from_iter(known.chain(replayed)), "new_failure": failure, "suite_runs": answer.evidence.suite_runs,
-        "headline": answer.headline().0, "same_program": answer.evidence.has_same_program, "costs": answer.facts(),
+        "answer": word,
+        "subject": headline.subject,
+        "versions": answer.names,
+        "evidence": fixed.map(evidence_of_fix),
+        "old_failures": old_failures(answer),
+        "new_failure": answer.failure().map(new_failure),
+        "suite_runs": answer.evidence.suite_runs,
+        "headline": headline.result,
+        "same_program": answer.evidence.has_same_program,
+        "costs": answer.facts(),
         "bugs": lines::of(answer),
-        "notes": answer.evidence.notes, "interrupted": answer.is_interrupted,
+        "notes": answer.evidence.notes,
+        "interrupted": answer.is_interrupted,
+    })
+}
+
+/// Returns the runs of both versions for a failure that is gone, and the highest rate that it can still have.
+fn evidence_of_fix(known: &Known) -> Value {
+    let (old, new) = known.counts();
+    json!({ "old": old, "new": new, "bound": evidence::highest_rate(new.runs) })
+}
+
+/// Returns the failures of the old version: those that were measured, and then those that a replay has shown again.
+fn old_failures(answer: &Answer) -> Vec<Value> {
+    let evidence = &answer.evidence;
+    let mut failures = Vec::from_iter(evidence.known.iter().map(measured_failure));
+    for recurred in &evidence.recurred {
+        let is_measured =
+            recurred.saved.name.is_empty() || evidence.known.iter().any(|known| known.is(&recurred.saved));
+        if !is_measured {
+            failures.push(replayed_failure(recurred));
+        }
+    }
+    failures
+}
+
+/// Returns a failure of the old version, with its runs in both versions.
+fn measured_failure(known: &Known) -> Value {
+    json!({
+        "cause": known.cause,
+        "title": title(known),
+        "delays": known.provocation.delays,
+        "old": known.old.same,
+        "new": known.new.same,
+        "recurred": known.has_recurred,
+        "saved": known.saved.to_text(),
+        "choice": known.deciding,
+        "gone": known.is_gone(),
+    })
+}
+
+/// Returns a saved failure that a replay has shown again. It is not measured, so it has no runs.
+fn replayed_failure(Recurred { saved, cause }: &Recurred) -> Value {
+    json!({
+        "cause": cause,
+        "title": saved.schedule.failure().map(|failure| &failure.title),
+        "delays": [],
+        "old": Count::default(),
+        "new": Count::default(),
+        "recurred": true,
+        "saved": saved.schedule.to_text(),
+        "choice": null,
+        "gone": false,
+    })
+}
+
+/// Returns a failure of the new version, with the results of its run.
+fn new_failure(failure: &NewFailure) -> Value {
+    json!({
+        "cause": failure.cause,
+        "delays": failure.verdict.provocation.delays,
+        "choice": failure.verdict.deciding,
+        "in_old": failure.is_in_old,
+        "results": super::run::of(&failure.results, Some(&failure.folder)),
     })
 }

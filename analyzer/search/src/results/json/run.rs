@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::report::Report;
 use crate::results::run::{RunResults, Tested};
 
+/// Returns the report of `peerscope test`, without the keys that all commands share.
 pub(super) fn of_tested(tested: &Tested) -> Value {
     let mut all = of(&tested.run, tested.kept.as_deref());
     // A schedule that has not fired changes the status.
@@ -14,17 +15,26 @@ pub(super) fn of_tested(tested: &Tested) -> Value {
     all
 }
 
+/// Returns the results of a run. `kept` is its directory, unless that was removed.
 pub(super) fn of(results: &RunResults, kept: Option<&Path>) -> Value {
-    let report = |report: &Report| {
-        let mut text = Vec::new();
-        report.write_json(&mut text).ok().and_then(|()| serde_json::from_slice::<Value>(&text).ok())
-    };
-    let tests = results.lines.iter().map(|it| json!({ "name": it.name, "result": it.words().1, "notes": it.notes }));
-    let path = |path: &Path| path.to_string_lossy().into_owned();
+    let tests =
+        results.lines.iter().map(|line| json!({ "name": line.name, "result": line.result(), "notes": line.notes }));
+    let reports_with_findings = results.outcome.reports.iter().filter(|report| !report.findings.is_empty());
     json!({
-        "status": results.exit().status(), "summary": results.summary(), "tests": Vec::from_iter(tests),
-        "reports": Vec::from_iter(results.outcome.reports.iter().filter(|it| !it.findings.is_empty()).map(report)),
-        "story": results.detailed.as_ref().and_then(|detailed| detailed.story()), "replays": results.replays,
-        "folder": kept.map(path), "source_root": results.source_root.as_deref().map(path),
+        "status": results.exit().status(),
+        "summary": results.summary(),
+        "tests": Vec::from_iter(tests),
+        "reports": Vec::from_iter(reports_with_findings.map(of_report)),
+        "story": results.story(),
+        "replays": results.replays,
+        "folder": kept.map(Path::to_string_lossy),
+        "source_root": results.source_root.as_deref().map(Path::to_string_lossy),
     })
+}
+
+/// Returns `report` as `peerscope check --format json` writes it.
+fn of_report(report: &Report) -> Option<Value> {
+    let mut text = Vec::new();
+    report.write_json(&mut text).ok()?;
+    serde_json::from_slice(&text).ok()
 }

@@ -6,8 +6,9 @@ use peerscope_run::recording::Unrecorded;
 use peerscope_run::simulation::replay::Replay;
 use serde::Serialize;
 
+use crate::causes::Cause;
 use crate::report;
-use crate::results::soak::{Rate, Summary, replay_of, simplest};
+use crate::results::soak::{Injected, Rate, Summary, replay_of, simplest};
 use crate::schedules::SCHEDULE;
 use crate::soak::journal::Record;
 use crate::soak::layout;
@@ -85,54 +86,72 @@ struct RunDto<'c> {
     replay: Option<&'c str>,
 }
 
+/// Writes the whole report.
 pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let causes = summary.groups().into_iter().map(|(cause, group)| {
-        let (detector, src) = cause.finding();
-        let runs = group
-            .iter()
-            .map(|record| RunDto {
-                run: record.run,
-                end: &record.end,
-                replay: record.replay.as_ref().map(|it| &*it.command),
-            })
-            .collect();
-        let Record { run, title, provoked, .. } = simplest(&group);
-        let schedule = layout::of_run(&summary.folder, *run).join(SCHEDULE).display().to_string();
-        let simplest = provoked.as_ref().map(|it| SimplestDto {
-            run: *run,
-            delay_count: it.needed,
-            delays: &it.delays,
-            schedule: (it.needed > 0).then_some(schedule),
-            reproduced: it.reproduced,
-        });
-        CauseDto { detector, src, title, runs, simplest, replay: replay_of(&group) }
-    });
-    let only_with_delays = summary.excused().into_iter().map(|group| ExcusedDto {
-        title: group[0].1.excused.as_deref(),
-        why: group[0].1.doubt.as_deref(),
-        delays: &group[0].1.delays,
-        runs: group.iter().map(|(record, _)| record.run).collect(),
-        replay: group[0].0.replay.as_ref(),
-    });
     let dto = Dto {
         runs: summary.records.len(),
         failed: summary.failed(),
         recorded: summary.numbers(|record| record.recorded).len(),
         interrupted: summary.is_interrupted,
         folder: summary.folder.display().to_string(),
-        causes: causes.collect(),
+        causes: summary.groups().into_iter().map(|(cause, group)| of_cause(summary, cause, &group)).collect(),
         failure_rate: summary.rate(),
         kept_passing: summary.kept_passing(),
         unchecked: summary.numbers(|record| record.unchecked),
         unrecorded: summary.unrecorded().into_iter().map(|(tests, runs)| UnrecordedDto { tests, runs }).collect(),
-        provoked: summary.injected().map(|(preemptions, delays)| ProvokedDto {
-            preemptions,
-            delays,
-            excused: summary.numbers(|it| it.excused().is_some()),
-            only_with_delays: only_with_delays.collect(),
-        }),
+        provoked: of_provoked_runs(summary),
         simulated_ms: summary.simulated_ms(),
         verified: summary.verified(),
     };
     report::write_json(out, &dto)
+}
+
+/// Describes a `group` of runs that have failed with one `cause`.
+fn of_cause<'c>(summary: &Summary, cause: &'c Cause, group: &[&'c Record]) -> CauseDto<'c> {
+    let (detector, src) = cause.finding();
+    let mut runs = Vec::new();
+    for record in group {
+        let replay = record.replay.as_ref().map(|replay| replay.command.as_str());
+        runs.push(RunDto { run: record.run, end: &record.end, replay });
+    }
+    let example = simplest(group);
+    CauseDto {
+        detector,
+        src,
+        title: &example.title,
+        runs,
+        simplest: of_simplest(summary, example),
+        replay: replay_of(group),
+    }
+}
+
+/// Describes the injections of the simplest run of a cause. Returns `None` if the run was not provoked.
+fn of_simplest<'c>(summary: &Summary, record: &'c Record) -> Option<SimplestDto<'c>> {
+    let provoked = record.provoked.as_ref()?;
+    let schedule = layout::of_run(&summary.folder, record.run).join(SCHEDULE);
+    Some(SimplestDto {
+        run: record.run,
+        delay_count: provoked.needed,
+        delays: &provoked.delays,
+        schedule: if provoked.needed > 0 { Some(schedule.display().to_string()) } else { None },
+        reproduced: provoked.reproduced,
+    })
+}
+
+/// Describes the injections of a soak, and the failures that they may have caused. Returns `None` if it was not provoked.
+fn of_provoked_runs(summary: &Summary) -> Option<ProvokedDto<'_>> {
+    let Injected { preemptions, delays } = summary.injected()?;
+    let mut only_with_delays = Vec::new();
+    for group in summary.excused() {
+        let (first, provoked) = group[0];
+        only_with_delays.push(ExcusedDto {
+            title: provoked.excused.as_deref(),
+            why: provoked.doubt.as_deref(),
+            delays: &provoked.delays,
+            runs: group.iter().map(|(record, _)| record.run).collect(),
+            replay: first.replay.as_ref(),
+        });
+    }
+    let excused = summary.numbers(|record| record.excused().is_some());
+    Some(ProvokedDto { preemptions, delays, excused, only_with_delays })
 }

@@ -22,6 +22,7 @@ pub struct Repeat {
 }
 
 impl Repeat {
+    /// Returns what it takes to repeat `done`, without its output.
     pub fn of(done: &Done) -> Repeat {
         // The time of the search does not limit the replay.
         let run = Run { allowance: None, echo: false, ..done.run };
@@ -29,22 +30,28 @@ impl Repeat {
     }
 
     /// Leaves in the folder of the run what a later question needs to repeat it.
-    pub fn save(&self, outcome: &Outcome, launcher: &Launcher) -> Result<(), Error> {
+    pub(crate) fn save(&self, outcome: &Outcome, launcher: &Launcher) -> Result<(), Error> {
         let schedule = self.folder.join(schedules::SCHEDULE);
         let options = if schedule.is_file() { vec!["--schedule".into(), schedule.into()] } else { Vec::new() };
         let run = Run { test: self.test.as_deref(), others: &self.others, ..self.run };
-        Replay::new(launcher.target(), &run, outcome, &options).save(&self.folder, outcome, launcher.session())
+        let replay = Replay::new(launcher.target(), &run, outcome, &options);
+        replay.save(&self.folder, outcome, launcher.session())
     }
 
-    /// Returns the story of the run, which had this `outcome`, if that is wanted and possible.
+    /// Repeats the run, which had this `outcome`, and returns the story of its values.
+    ///
+    /// Returns `None` if `values` does not ask for that, or if it is not possible.
     pub(crate) fn in_detail(&self, outcome: &Outcome, launcher: &Launcher, values: When) -> Option<Detailed> {
-        let (path, mut plan) = (self.folder.join(schedules::SCHEDULE), None);
+        // A run with injections gets its plan through a variable.
+        let mut variable = None;
+        let path = self.folder.join(schedules::SCHEDULE);
         if path.is_file() {
             let schedule = schedules::load(&path).ok()?;
             let fitted = schedules::fit(&path, &schedule, launcher.session().source_root()).ok()?;
-            plan = Some(fitted.install(&self.folder).ok()?);
+            variable = Some(fitted.install(&self.folder).ok()?);
         }
-        let run = Run { variables: plan.as_slice(), test: self.test.as_deref(), others: &self.others, ..self.run };
-        launcher.replay_in_detail(&Place::new(Some(&self.folder), Path::new("")).ok()?, &run, outcome, values)
+        let run = Run { variables: variable.as_slice(), test: self.test.as_deref(), others: &self.others, ..self.run };
+        let place = Place::new(Some(&self.folder), Path::new("")).ok()?;
+        launcher.replay_in_detail(&place, &run, outcome, values)
     }
 }

@@ -13,9 +13,13 @@ use crate::results::Exit;
 
 /// The last line names this many of the things that could not be checked.
 const MAX_NAMED: usize = 3;
+/// The characters of each of those names.
+const MAX_NAME_LENGTH: usize = 100;
+/// The words by which the gap of a test with few runs is recognized.
 const FEW_RUNS: &str = " had few runs: ";
 
 impl Summary {
+    /// Returns the exit status of the search.
     pub fn exit(&self) -> Exit {
         let has_new_failure = self.tests.iter().any(|test| !test.is_known() && test.result_for_exit().is_failure());
         match search::verdict(has_new_failure, self.is_interrupted, &of(self)) {
@@ -28,8 +32,10 @@ impl Summary {
     }
 }
 
-/// Returns the whole account. The text report has lines of their own for the entries that this adds.
-pub fn of(summary: &Summary) -> Account {
+/// Returns all that a search has not checked: its gaps, its errors, and what is missing for each test.
+///
+/// The text report has lines of their own for the last two.
+pub(crate) fn of(summary: &Summary) -> Account {
     let mut account = summary.gaps.clone();
     for error in &summary.errors {
         account.add(Weight::Unchecked("some tests".into()), error);
@@ -40,24 +46,32 @@ pub fn of(summary: &Summary) -> Account {
     account
 }
 
+/// Adds to `account` what the search has not checked of `test`.
 fn enter_test(test: &Test, account: &mut Account) {
     let name = match &*test.id.package {
         "" => test.id.to_string(),
         package => format!("{} in {package}", test.id),
     };
-    let shortfall = test.shortfall.as_deref();
-    match test.result_for_exit() {
-        TestResult::Undecided | TestResult::Unfinished if !test.is_known() => {
-            let why = shortfall.unwrap_or("it has no verdict");
-            account.add(Weight::Unchecked(name.clone()), format!("{name}: {why}"));
-            return;
-        }
-        // The user's own code has skipped it.
-        TestResult::Skipped => return,
-        TestResult::Passed => account.add_lesser(shortfall.map(|why| format!("{name}{FEW_RUNS}{why}"))),
-        _ => {}
+    let result = test.result_for_exit();
+    // The user's own code has skipped it.
+    if result == TestResult::Skipped {
+        return;
     }
-    account.add_lesser(test.real_time.as_ref().map(|cause| format!("{name} ran only in real time: {cause}")));
+    let lacks_verdict = matches!(result, TestResult::Undecided | TestResult::Unfinished);
+    if lacks_verdict && !test.is_known() {
+        let why = test.shortfall.as_deref().unwrap_or("it has no verdict");
+        account.add(Weight::Unchecked(name.clone()), format!("{name}: {why}"));
+        return;
+    }
+
+    if result == TestResult::Passed
+        && let Some(why) = &test.shortfall
+    {
+        account.add_lesser([format!("{name}{FEW_RUNS}{why}")]);
+    }
+    if let Some(cause) = &test.real_time {
+        account.add_lesser([format!("{name} ran only in real time: {cause}")]);
+    }
     if let Some(lost) = &test.lost.unusable {
         account.add(Weight::Lesser, format!("{} of {name} {}", plural(lost.runs, "run"), lost.first.describe()));
     }
@@ -71,7 +85,10 @@ pub(crate) fn totals(summary: &Summary) -> Vec<String> {
     let mut parts = Vec::new();
     let unchecked = summary.gaps.unchecked();
     if !unchecked.is_empty() {
-        let mut names = Vec::from_iter(unchecked.iter().take(MAX_NAMED).map(|it| Escaped(clip(it, 100)).to_string()));
+        let mut names = Vec::new();
+        for name in unchecked.iter().take(MAX_NAMED) {
+            names.push(Escaped(clip(name, MAX_NAME_LENGTH)).to_string());
+        }
         if unchecked.len() > MAX_NAMED {
             names.push(format!("{} more", unchecked.len() - MAX_NAMED));
         }

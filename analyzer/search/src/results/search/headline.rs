@@ -1,71 +1,131 @@
 //! Describes one failure of a search in a line.
 
 use super::{Found, Kept, Test};
-use crate::Verdict;
 use crate::course::{self, Symptom};
+use crate::diagnose::finding::TASK_PANICKED;
 use crate::judge::test::TestResult;
 use crate::report::escape::{Escaped, clip};
 use crate::report::twin::CauseKind;
+use crate::results::limits::{MAX_MESSAGE, MAX_NAME};
 
-/// The first line of a failure of `test`. It is not escaped.
-pub fn headline(test: &Test, run: &Kept) -> String {
-    let label = if run.is_simulated { "" } else { " in real time" };
-    let simulated = if test.is_confirmed { "" } else { " simulated" };
-    let frequency = match test.result {
-        TestResult::Undecided => return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default()),
-        _ if test.is_scenario => "fails in a scenario".into(),
-        TestResult::Fails if test.runs == 1 => format!("failed in its only{simulated} run{label}"),
-        TestResult::Fails if test.failures.len() > 1 && run.verdict.is_proved() => "found in a failing test".into(),
-        TestResult::Fails if test.failed == test.runs => format!("fails in every{simulated} run{label}"),
-        TestResult::Fails => "has never passed by itself".into(),
-        _ => format!("flaky{label}"),
-    };
-    match &run.verdict.deciding {
-        _ if let Some(write) = run.verdict.lost_write() => format!("{frequency}: {}", clip(&write.text, 600)),
-        _ if run.may_be_misread => {
-            format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
-        }
-        _ if test.is_scenario && !test.is_lab && run.verdict.is_proved() => {
-            format!("{frequency}: {}: {}", run.verdict.cause(), title(run))
-        }
-        _ if is_named_by_finding(test, run) => {
-            let request = run.request.as_ref().map(|request| format!("; {}", clip(request, 600)));
-            format!("{frequency}: {}{}", run.verdict.cause(), request.unwrap_or_default())
-        }
-        Some(_) if is_named_by_request(test, run) => {
-            format!("{frequency}: {}", clip(run.request.as_deref().unwrap_or_default(), 600))
-        }
-        Some(deciding) => clip(&deciding.headline(), 600).into(),
-        None if let Some(wait) = &run.verdict.provocation.endless_wait => {
-            format!("{frequency}: the test times out while {}", clip(wait, 600))
-        }
-        None if is_own_check(test, run) => {
-            let line = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
-            // A failed check of nodes only has the line of one of the test's functions.
-            let line = line.filter(|_| test.is_lab || run.verdict.cause().starts_with("task-panicked"));
-            let at = line.map(|line| format!(" ({line})")).unwrap_or_default();
-            format!("{frequency}: {}{at}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
-        }
-        None if let Some(request) = &run.request => format!("{frequency}: {}", clip(request, 600)),
+/// Returns the first line of a failure of `test`: how often it fails, and the best known cause. It is not escaped.
+pub(crate) fn headline(test: &Test, run: &Kept) -> String {
+    if test.result == TestResult::Undecided {
+        return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default());
+    }
+    let verdict = &run.verdict;
+    let frequency = frequency(test, run);
+    let cause = verdict.cause();
+    let request = run.request.as_deref().map(|request| clip(request, MAX_MESSAGE));
+
+    // What an experiment or a detector has proved comes first.
+    if let Some(write) = verdict.lost_write() {
+        return format!("{frequency}: {}", clip(&write.text, MAX_MESSAGE));
+    }
+    if run.may_be_misread {
+        return format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {cause}");
+    }
+    let is_scenario_of_nodes = test.is_scenario && !test.is_lab;
+    if is_scenario_of_nodes && verdict.is_proved() {
+        return format!("{frequency}: {cause}: {}", title(run));
+    }
+    if is_named_by_finding(test, run) {
+        return match request {
+            Some(request) => format!("{frequency}: {cause}; {request}"),
+            None => format!("{frequency}: {cause}"),
+        };
+    }
+
+    // Then comes the choice that decides the failure.
+    if is_named_by_request(test, run) {
+        return format!("{frequency}: {}", request.unwrap_or_default());
+    }
+    if let Some(deciding) = &verdict.deciding {
+        return clip(&deciding.headline(), MAX_MESSAGE).into();
+    }
+
+    // Otherwise only the symptom is known.
+    match symptom(test, run) {
+        Some(symptom) => format!("{frequency}: {symptom}"),
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
         None => frequency,
     }
 }
 
-/// Whether the line of its finding says more than its deciding choice. In a lab, a pause anywhere can lead to a panic.
-pub(crate) fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
-    let (detector, line) = run.verdict.failure.as_ref().map(|(cause, _)| cause.finding()).unwrap_or_default();
-    let is_panic = detector == Some("task-panicked") && line.is_some_and(|line| !course::is_tester_file(line));
-    let is_vague = run.verdict.deciding.as_ref().is_none_or(|it| it.kind == CauseKind::Pause && it.order.is_none());
-    let has_own_fix = run.verdict.deciding.as_ref().is_some_and(|it| !it.remedy.is_empty());
-    run.verdict.is_proved() && !has_own_fix || test.is_lab && !test.is_scenario && is_panic && is_vague
+/// Says how often `test` fails, and in which kind of run.
+fn frequency(test: &Test, run: &Kept) -> String {
+    if test.is_scenario {
+        return "fails in a scenario".into();
+    }
+    let in_real_time = if run.is_simulated { "" } else { " in real time" };
+    if test.result != TestResult::Fails {
+        return format!("flaky{in_real_time}");
+    }
+
+    // An unconfirmed failure may come from the simulator.
+    let simulated = if test.is_confirmed { "" } else { " simulated" };
+    if test.runs == 1 {
+        format!("failed in its only{simulated} run{in_real_time}")
+    } else if test.failures.len() > 1 && run.verdict.is_proved() {
+        "found in a failing test".into()
+    } else if test.failed == test.runs {
+        format!("fails in every{simulated} run{in_real_time}")
+    } else {
+        "has never passed by itself".into()
+    }
 }
 
-/// Whether the failed request says more than the choices of its run. A lab's tester draws its faults at random, and a
-/// solution must cope with any order of its tasks. A pause is still shown, because we have injected it.
+/// Says what went wrong in a failed `run` whose cause is unknown, if that is more than the test's own message.
+fn symptom(test: &Test, run: &Kept) -> Option<String> {
+    if let Some(wait) = &run.verdict.provocation.endless_wait {
+        return Some(format!("the test times out while {}", clip(wait, MAX_MESSAGE)));
+    }
+    if is_own_check(test, run) {
+        return Some(message_of_own_check(test, run));
+    }
+    let request = run.request.as_ref()?;
+    Some(clip(request, MAX_MESSAGE).into())
+}
+
+/// Returns the message of one of our own checks that has failed in `run`, with its line if that helps.
+fn message_of_own_check(test: &Test, run: &Kept) -> String {
+    let title = title(run);
+    let message = title.trim_start_matches(&format!("test `{}` failed: ", test.id));
+    // A failed check of nodes only has the line of one of the test's functions.
+    let has_useful_line = test.is_lab || run.verdict.cause().starts_with(TASK_PANICKED);
+    let (_, line) = run.verdict.finding();
+    match line {
+        Some(line) if has_useful_line => format!("{message} ({line})"),
+        _ => message.to_owned(),
+    }
+}
+
+/// Whether the line of the finding of a failed `run` says more than its deciding choice.
+pub(crate) fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
+    let deciding = run.verdict.deciding.as_ref();
+    let choice_has_remedy = deciding.is_some_and(|choice| !choice.remedy.is_empty());
+    if run.verdict.is_proved() && !choice_has_remedy {
+        return true;
+    }
+
+    // In a lab, a pause anywhere can lead to a panic.
+    let (detector, line) = run.verdict.finding();
+    let is_course_test = test.is_lab && !test.is_scenario;
+    let is_panic_in_solution =
+        detector == Some(TASK_PANICKED) && line.is_some_and(|line| !course::is_tester_file(line));
+    let is_choice_vague = deciding.is_none_or(|choice| choice.kind == CauseKind::Pause && choice.order.is_none());
+    is_course_test && is_panic_in_solution && is_choice_vague
+}
+
+/// Whether the request that has failed in `run` says more than its deciding choice.
+///
+/// A lab's tester draws its faults at random, and a solution must cope with any order of its tasks.
 pub(crate) fn is_named_by_request(test: &Test, run: &Kept) -> bool {
-    let Verdict { deciding, paused_ns, .. } = &run.verdict;
-    test.is_lab && !test.is_scenario && run.request.is_some() && deciding.is_some() && *paused_ns == 0
+    let is_course_test = test.is_lab && !test.is_scenario;
+    let has_both = run.request.is_some() && run.verdict.deciding.is_some();
+    // A pause is still shown, because we have injected it.
+    let needs_pause = run.verdict.paused_ns > 0;
+    is_course_test && has_both && !needs_pause
 }
 
 /// Whether the message of a failure is ours, and so states its cause.
@@ -73,58 +133,75 @@ fn is_own_check(test: &Test, run: &Kept) -> bool {
     test.is_scenario || course::classify(&title(run)) == Symptom::RemovedGroup
 }
 
-/// Says how many of the independent runs of `test` have failed.
-pub fn counts(test: &Test, found: &Found) -> String {
-    let runs = plural(test.runs, "run");
-    let has_others = found.saved.failure().is_some_and(|failure| !failure.others.is_empty());
-    let mut text = match (test.failed, test.runs) {
-        _ if !found.saved.is_simulated && test.real_time.is_none() && test.plain_runs.1 > 0 => {
-            let (all, among) =
-                (plural(test.plain_runs.0, "plain run"), if has_others { " among other tests" } else { "" });
-            format!("{} of {all} failed{among}, which has no replay", test.plain_runs.1)
-        }
-        (0, _) if has_others => format!("failed among other tests, but not in its own {runs}"),
-        (0, _) => format!("failed in a replay or an experiment, but not in its own {runs}"),
-        (1, 1) => "failed in its only run".into(),
-        (failed, _) => format!("{failed} of {runs} failed"),
-    };
-    if (2..=test.failed).contains(&(test.failures.len() as u64)) {
-        text += &format!(", in {} ways", test.failures.len());
+/// Says how many of the independent runs of `test` have failed, and how the failure `found` relates to those.
+pub(crate) fn counts(test: &Test, found: &Found) -> String {
+    let mut text = failed_runs(test, found);
+
+    let ways = test.failures.len() as u64;
+    if ways > 1 && ways <= test.failed {
+        text += &format!(", in {ways} ways");
     }
-    let own_runs = test.sightings.of(&found.run.verdict).runs;
-    if !found.run.verdict.beside.is_empty() && (1..test.failed).contains(&own_runs) {
-        text += &format!(", {own_runs} of them with this bug");
+
+    let has_other_bugs = !found.run.verdict.beside.is_empty();
+    let runs_with_bug = test.sightings.of(&found.run.verdict).runs;
+    if has_other_bugs && runs_with_bug > 0 && runs_with_bug < test.failed {
+        text += &format!(", {runs_with_bug} of them with this bug");
     }
+
+    // If all those runs have failed, the reader needs to know why the test is called flaky.
     if test.result == TestResult::Flaky && test.failed == test.runs {
-        text += &match test.plain_runs {
-            (all, failed) if (1..all).contains(&failed) => format!(", and {failed} of {all} in real time"),
-            _ => "; it passed in an experiment".into(),
-        };
+        let plain = test.plain_runs;
+        if plain.failed > 0 && plain.failed < plain.runs {
+            text += &format!(", and {} of {} in real time", plain.failed, plain.runs);
+        } else {
+            text += "; it passed in an experiment";
+        }
     }
+
     if found.results.assertions_passed() {
         text += "; its assertions passed, but a detector found a bug";
     }
     text
 }
 
-/// The first line of a failure's message.
-pub fn title(run: &Kept) -> String {
-    let failure = run.verdict.failure.as_ref().map(|(_, title)| title);
-    let title = failure.or(run.verdict.provocation.excused.as_ref()).and_then(|title| title.lines().next());
-    Escaped(clip(title.unwrap_or_default(), 200)).to_string()
+/// Says in how many runs `test` has failed, or else where the failure `found` has happened.
+fn failed_runs(test: &Test, found: &Found) -> String {
+    let needs_other_tests = found.saved.failure().is_some_and(|failure| !failure.others.is_empty());
+    let plain = test.plain_runs;
+    let is_of_plain_run = !found.saved.is_simulated && test.real_time.is_none() && plain.failed > 0;
+    if is_of_plain_run {
+        let plain_runs = plural(plain.runs, "plain run");
+        let among = if needs_other_tests { " among other tests" } else { "" };
+        return format!("{} of {plain_runs} failed{among}, which has no replay", plain.failed);
+    }
+
+    let runs = plural(test.runs, "run");
+    match test.failed {
+        0 if needs_other_tests => format!("failed among other tests, but not in its own {runs}"),
+        0 => format!("failed in a replay or an experiment, but not in its own {runs}"),
+        1 if test.runs == 1 => "failed in its only run".into(),
+        failed => format!("{failed} of {runs} failed"),
+    }
 }
 
-/// The same as [`headline`], with the finding if that does not name a cause.
+/// Returns the first line of the message of a failure, whether that counts or not. It is escaped.
+pub(crate) fn title(run: &Kept) -> String {
+    let message = run.verdict.message().unwrap_or_default();
+    let first_line = message.lines().next().unwrap_or_default();
+    Escaped(clip(first_line, MAX_NAME)).to_string()
+}
+
+/// Returns the [`headline`] of a failure. If that names no cause, the detector and the line of the finding follow it.
 pub(crate) fn with_cause(test: &Test, run: &Kept) -> String {
-    let is_named = is_named_by_finding(test, run)
-        || run.verdict.lost_write().is_some()
+    let headline = headline(test, run);
+    let names_cause = run.verdict.lost_write().is_some()
+        || is_named_by_finding(test, run)
         || run.verdict.deciding.is_some()
-        || run.verdict.provocation.endless_wait.is_some()
-        || run.request.is_some()
-        || is_own_check(test, run);
-    if is_named { headline(test, run) } else { format!("{}: {}", headline(test, run), run.verdict.cause()) }
+        || symptom(test, run).is_some();
+    if names_cause { headline } else { format!("{headline}: {}", run.verdict.cause()) }
 }
 
+/// Returns `count` with its `noun`, such as "1 run" or "2 runs".
 pub fn plural(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

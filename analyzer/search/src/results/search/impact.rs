@@ -1,15 +1,15 @@
 //! Answers a student's question: whether the course's tests fail, and what each bug does to them.
 
-use peerscope_explore::evidence::Count;
+use std::cmp::Reverse;
 
 use super::headline::plural;
 use super::{Found, Summary, Test};
 use crate::bugs::Group;
-use crate::suite::sightings::Sighted;
 
 /// How many tests a line names.
 const MAX_NAMES: usize = 3;
 
+/// What one bug does to the course's tests.
 pub(crate) struct Impact {
     pub group: Group,
     /// The runs that show it, for a list. Neither text is escaped.
@@ -18,44 +18,63 @@ pub(crate) struct Impact {
     pub sentence: String,
 }
 
+/// A test, and how many of its runs without faults have shown something. That is 0 if only a replay has.
+struct Seen<'s> {
+    test: &'s Test,
+    runs: u64,
+}
+
+/// Returns the tests that the course provides, apart from those that reach a stub.
 fn course_tests(summary: &Summary) -> impl Iterator<Item = &Test> {
     summary.tests.iter().filter(|test| !test.id.is_scenario() && test.stub.is_none())
 }
 
 impl Impact {
-    /// Returns `None` unless these `failures` of one bug are in a lab.
-    pub fn of(summary: &Summary, failures: &[(&Test, &Found)]) -> Option<Impact> {
-        failures.iter().find(|(test, _)| test.is_lab)?;
-        let seen = |group, count: fn(Sighted) -> Option<u64>| {
-            let in_test = |test: &Test| {
-                // The failures of two tests can only be compared by a line.
-                let has_line = |found: &Found| found.saved.failure().is_some_and(|it| it.at.is_some());
-                let own = failures.iter().filter(|(other, found)| other.id == test.id || has_line(found));
-                own.filter_map(|(_, found)| count(test.sightings.of(&found.run.verdict))).max()
-            };
-            let tests = Vec::from_iter(course_tests(summary).filter_map(|test| Some((test, in_test(test)?))));
-            let (clearest, _) = tests.iter().min_by_key(|(_, count)| std::cmp::Reverse(*count))?;
-            let sentence = seen_in(clearest, group);
-            Some(Impact { group, evidence: counts(tests, 1), sentence })
-        };
-        let unseen = || {
-            let runs: u64 = course_tests(summary).map(|test| test.sightings.unfaulted.runs).sum();
-            let mut sentence = "So far, it has happened only with faults that Peerscope added".to_owned();
-            if runs > 0 {
-                sentence += &format!(", and not in {} of the course's tests", plural(runs, "plain run"));
+    /// Returns the worst that a bug with these `failures` does to the course's tests, or `None` outside a lab.
+    pub(super) fn of(summary: &Summary, failures: &[(&Test, &Found)]) -> Option<Impact> {
+        if !failures.iter().any(|(test, _)| test.is_lab) {
+            return None;
+        }
+        for group in [Group::FailsTest, Group::BreaksRule] {
+            if let Some(impact) = Impact::in_single_tests(summary, failures, group) {
+                return Some(impact);
             }
-            Impact { group: Group::NeedsFaults, evidence: String::new(), sentence: sentence + "." }
-        };
+        }
         // Sightings cover only the runs of a single test.
-        let among_others = || {
-            let (test, found) =
-                failures.iter().find(|it| !it.0.id.is_scenario() && !it.1.run.verdict.provocation.has_faults)?;
-            let group = if found.results.has_failed_by_itself() { Group::FailsTest } else { Group::BreaksRule };
-            Some(Impact { group, evidence: format!("{}, among other tests", test.id), sentence: seen_in(test, group) })
-        };
-        let impact =
-            seen(Group::FailsTest, |it| it.fails_test).or_else(|| seen(Group::BreaksRule, |it| it.is_reported));
-        Some(impact.or_else(among_others).unwrap_or_else(unseen))
+        if let Some(impact) = Impact::among_other_tests(failures) {
+            return Some(impact);
+        }
+        Some(Impact::only_with_faults(summary))
+    }
+
+    /// Returns an impact of this `group`, if the runs of any course test without faults have shown that.
+    fn in_single_tests(summary: &Summary, failures: &[(&Test, &Found)], group: Group) -> Option<Impact> {
+        let mut seen = Vec::new();
+        for test in course_tests(summary) {
+            if let Some(runs) = runs_with_bug(test, failures, group) {
+                seen.push(Seen { test, runs });
+            }
+        }
+        let clearest = seen.iter().min_by_key(|seen| Reverse(seen.runs))?;
+        let sentence = seen_in(clearest.test, group);
+        Some(Impact { group, evidence: name_most_frequent(seen, 1), sentence })
+    }
+
+    /// Returns the impact of the first of the `failures` that a course test has had without faults.
+    fn among_other_tests(failures: &[(&Test, &Found)]) -> Option<Impact> {
+        let (test, found) = failures.iter().find(|(test, found)| !test.id.is_scenario() && !needs_faults(found))?;
+        let group = if found.results.has_failed_by_itself() { Group::FailsTest } else { Group::BreaksRule };
+        Some(Impact { group, evidence: format!("{}, among other tests", test.id), sentence: seen_in(test, group) })
+    }
+
+    /// Returns the impact of a bug that no run without faults has shown.
+    fn only_with_faults(summary: &Summary) -> Impact {
+        let runs: u64 = course_tests(summary).map(|test| test.sightings.unfaulted.runs).sum();
+        let mut sentence = "So far, it has happened only with faults that Peerscope added".to_owned();
+        if runs > 0 {
+            sentence += &format!(", and not in {} of the course's tests", plural(runs, "plain run"));
+        }
+        Impact { group: Group::NeedsFaults, evidence: String::new(), sentence: sentence + "." }
     }
 }
 
@@ -67,39 +86,80 @@ fn seen_in(test: &Test, group: Group) -> String {
     }
 }
 
-/// Names the `most` tests with the highest counts of runs without faults.
-fn counts(mut tests: Vec<(&Test, u64)>, most: usize) -> String {
-    tests.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-    let describe = |(test, count): &(&Test, u64)| match (count, test.sightings.unfaulted) {
-        (0, _) => format!("{} in a replay", test.id),
-        (_, Count { runs: 1, .. }) => format!("{} in its one run", test.id),
-        (_, Count { runs, .. }) => format!("{} in {count} of {runs} runs", test.id),
-    };
-    let more = if tests.len() > most { format!(", and {} more", tests.len() - most) } else { String::new() };
-    Vec::from_iter(tests.iter().take(most).map(describe)).join(", ") + &more
+/// Returns in how many runs of `test` without faults a bug with these `failures` had the effect that `group` names.
+///
+/// That is 0 if only a replay has shown the effect, and `None` if nothing has.
+fn runs_with_bug(test: &Test, failures: &[(&Test, &Found)], group: Group) -> Option<u64> {
+    let mut counts = Vec::new();
+    for (failed_test, found) in failures {
+        // The failures of two tests can only be compared by a line.
+        let has_line = found.saved.failure().is_some_and(|failure| failure.at.is_some());
+        if failed_test.id == test.id || has_line {
+            let sighted = test.sightings.of(&found.run.verdict);
+            let runs = if group == Group::FailsTest { sighted.fails_test } else { sighted.is_reported };
+            counts.extend(runs);
+        }
+    }
+    counts.into_iter().max()
+}
+
+/// Whether the schedule of a failure has a delay or a network fault.
+fn needs_faults(found: &Found) -> bool {
+    found.run.verdict.provocation.has_faults
+}
+
+/// Names the tests in which something was `seen` most often, each with its runs. It names `most` of them, and counts the rest.
+fn name_most_frequent(mut seen: Vec<Seen<'_>>, most: usize) -> String {
+    seen.sort_by_key(|seen| Reverse(seen.runs));
+    let mut parts = Vec::new();
+    for Seen { test, runs } in seen.iter().take(most) {
+        let all_runs = test.sightings.unfaulted.runs;
+        if *runs == 0 {
+            parts.push(format!("{} in a replay", test.id));
+        } else if all_runs == 1 {
+            parts.push(format!("{} in its one run", test.id));
+        } else {
+            parts.push(format!("{} in {runs} of {all_runs} runs", test.id));
+        }
+    }
+    if seen.len() > most {
+        parts.push(format!("and {} more", seen.len() - most));
+    }
+    parts.join(", ")
 }
 
 /// Returns a few sentences on the course's tests, if the search is of a lab. It is not escaped.
 pub(crate) fn of_all(summary: &Summary) -> Option<String> {
-    course_tests(summary).find(|test| test.is_lab)?;
-    // The entry of a bug and the last line already say all about a single test.
-    if course_tests(summary).count() == 1 && summary.missed.is_empty() {
+    let tests = Vec::from_iter(course_tests(summary));
+    if !tests.iter().any(|test| test.is_lab) {
         return None;
     }
-    let has_failed = |test: &&Test| {
-        let is_own = |it: &Found| !it.run.verdict.provocation.has_faults && it.results.has_failed_by_itself();
-        test.result.is_failure() && (test.sightings.unfaulted.failed > 0 || test.failures.iter().any(is_own))
-    };
-    let failed = Vec::from_iter(course_tests(summary).filter(has_failed).map(|it| (it, it.sightings.unfaulted.failed)));
-    let finished =
-        course_tests(summary).filter(|it| it.runs > 0 && it.sightings.unfaulted.failed == 0 || has_failed(it)).count();
+    // The entry of a bug and the last line already say all about a single test.
+    if tests.len() == 1 && summary.missed.is_empty() {
+        return None;
+    }
+
+    let mut failed = Vec::new();
+    let mut passed = 0;
+    for test in &tests {
+        let failed_runs = test.sightings.unfaulted.failed;
+        if fails_without_faults(test) {
+            failed.push(Seen { test, runs: failed_runs });
+        } else if test.runs > 0 && failed_runs == 0 {
+            passed += 1;
+        }
+    }
+    let finished = failed.len() + passed;
+    let open = tests.len() - finished;
+
     let of_all = plural(finished as u64, "course test");
     let mut line = match failed.len() {
         0 if finished == 0 => "No course test has a result yet.".to_owned(),
         0 => format!("Without added faults, no test has failed ({of_all} ran)."),
-        count => format!("Without added faults, {count} of {of_all} failed: {}.", counts(failed, MAX_NAMES)),
+        count => {
+            format!("Without added faults, {count} of {of_all} failed: {}.", name_most_frequent(failed, MAX_NAMES))
+        }
     };
-    let open = course_tests(summary).count() - finished;
     if finished > 0 && open > 0 {
         line += &format!(" There is no result yet for {open} more.");
     }
@@ -107,4 +167,11 @@ pub(crate) fn of_all(summary: &Summary) -> Option<String> {
         line += &format!(" Bug {} made a test fail in an earlier search.", bug.number);
     }
     Some(line)
+}
+
+/// Whether `test` itself, and not only a detector, has failed in a run to which Peerscope has added no fault.
+fn fails_without_faults(test: &Test) -> bool {
+    let in_independent_run = test.sightings.unfaulted.failed > 0;
+    let in_kept_run = test.failures.iter().any(|found| !needs_faults(found) && found.results.has_failed_by_itself());
+    test.result.is_failure() && (in_independent_run || in_kept_run)
 }

@@ -2,16 +2,18 @@
 
 use std::io::{self, Write};
 
-use peerscope_report::report::digest::{Digest, LeftOut};
 use peerscope_run::captured::OUTPUT;
 
 use super::names::Names;
+use super::provocation::{self, Role};
 use crate::Verdict;
 use crate::detect::registry;
 use crate::diagnose::finding::{TASK_PANICKED, TEST_FAILED};
 use crate::report::Style;
+use crate::report::digest::{Digest, LeftOut};
 use crate::report::escape::{Escaped, clip, quoted};
 use crate::report::twin::Cause;
+use crate::results::limits::{MAX_MESSAGE, MAX_REASON};
 use crate::results::run::next::Next;
 use crate::results::search::grouping::Bug;
 use crate::results::search::headline::{counts, is_named_by_finding, is_named_by_request, plural, title, with_cause};
@@ -24,7 +26,7 @@ const MAX_TESTS: usize = 2;
 
 /// How much an entry says.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Detail {
+pub(super) enum Detail {
     /// Its first lines, and the replay, which prints the rest.
     Headline,
     /// What fits into [`MAX_LINES`].
@@ -33,7 +35,7 @@ pub enum Detail {
     Whole,
 }
 
-pub struct Entry<'e> {
+pub(super) struct Entry<'e> {
     bug: &'e Bug<'e>,
     names: Names<'e>,
     detail: Detail,
@@ -45,83 +47,94 @@ pub struct Entry<'e> {
 }
 
 impl<'e> Entry<'e> {
-    pub fn new(bug: &'e Bug<'e>, names: Names<'e>, detail: Detail, style: Style) -> Entry<'e> {
+    pub(super) fn new(bug: &'e Bug<'e>, names: Names<'e>, detail: Detail, style: Style) -> Entry<'e> {
         let (test, found) = bug.first();
         Entry { bug, names, detail, style, test, found, run: &found.run }
     }
 
-    pub fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+    /// Writes the entry: what has failed, the steps that led there, and what to do next.
+    pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
         let headline = with_cause(self.test, self.run);
         let mut digest = self.digest(&headline);
 
+        // The top and the bottom are prepared first, because the steps get only the lines that those leave.
         let mut top = Vec::new();
         writeln!(top, "{}", Escaped(&headline))?;
         match &digest {
             Some(digest) => digest.write_title(&mut top, self.style)?,
-            None => self.write_message(&mut top, &headline)?,
+            None => self.write_message(&headline, &mut top)?,
         }
-        self.write_tests(&mut top, &headline)?;
+        self.write_tests(&headline, &mut top)?;
         self.write_conditions(&mut top)?;
-        out.write_all(&top)?;
 
         let mut bottom = Vec::new();
         self.write_advice(&mut bottom)?;
         self.write_number(&mut bottom)?;
         self.write_commands(&mut bottom)?;
 
+        out.write_all(&top)?;
         if let Some(digest) = &mut digest {
             if self.detail == Detail::Short {
                 // One more line may have to say what was left out.
                 digest.room = MAX_LINES.saturating_sub(count_lines(&top) + count_lines(&bottom) + 1);
             }
             let left_out = digest.write(out, self.style)?;
-            self.write_left_out(out, left_out)?;
+            self.write_left_out(left_out, out)?;
         }
         if self.has_steps() {
-            super::run::write_unexplained(&self.found.results, self.style, out, &self.run.folder)?;
+            super::run::write_unexplained(&self.found.results, &self.run.folder, self.style, out)?;
         }
         out.write_all(&bottom)?;
         writeln!(out)
     }
 
-    /// The choice that decides the failure, unless the failed request says more.
+    /// Returns the choice that decides the failure, unless the failed request says more.
     fn deciding(&self) -> Option<&'e Cause> {
-        self.run.verdict.deciding.as_ref().filter(|_| !is_named_by_request(self.test, self.run))
+        if is_named_by_request(self.test, self.run) { None } else { self.run.verdict.deciding.as_ref() }
     }
 
-    fn is_proved(&self) -> bool {
+    /// Whether the headline names the finding, because that says more than the deciding choice.
+    fn is_named_by_finding(&self) -> bool {
         is_named_by_finding(self.test, self.run)
     }
 
-    /// A failed assertion whose deciding choice is known needs no steps.
+    /// Whether the entry shows the steps that led to the failure. A failed assertion whose deciding choice is known needs none.
     fn has_steps(&self) -> bool {
-        let needs_steps = self.is_proved() || self.deciding().is_none() || self.found.results.story().is_some();
-        needs_steps && self.detail != Detail::Headline
+        if self.detail == Detail::Headline {
+            return false;
+        }
+        let is_explained_by_choice = !self.is_named_by_finding() && self.deciding().is_some();
+        let has_story = self.found.results.story().is_some();
+        has_story || !is_explained_by_choice
     }
 
-    fn digest<'d>(&self, said: &'d str) -> Option<Digest<'d>>
-    where
-        'e: 'd,
-    {
-        self.found.results.digest(&self.run.verdict, said).filter(|_| self.has_steps())
+    /// Returns the steps of the finding, if the entry shows any. They do not repeat what the `headline` says.
+    fn digest<'d>(&'d self, headline: &'d str) -> Option<Digest<'d>> {
+        if self.has_steps() { self.found.results.digest(&self.run.verdict, headline) } else { None }
     }
 
-    fn write_message(&self, out: &mut dyn Write, headline: &str) -> io::Result<()> {
+    /// Writes the message of the failure, unless the `headline` already has it.
+    fn write_message(&self, headline: &str, out: &mut dyn Write) -> io::Result<()> {
         let title = title(self.run);
+        // A title such as "test `a` failed: ..." has the message after the colon.
         let message = title.split_once(": ").map_or(&*title, |(_, message)| message);
         if headline.contains(message) { Ok(()) } else { writeln!(out, "  {title}") }
     }
 
-    fn write_tests(&self, out: &mut dyn Write, headline: &str) -> io::Result<()> {
+    /// Writes a line for each failure of the bug: its test, how often that fails, and its finding. Nothing is said twice.
+    fn write_tests(&self, headline: &str, out: &mut dyn Write) -> io::Result<()> {
+        let failures = &self.bug.failures;
         let most = if self.detail == Detail::Whole { usize::MAX } else { MAX_TESTS };
-        let mut named = vec![headline.to_owned()];
-        let mut previous = None;
-        for (test, found) in self.bug.failures.iter().take(most) {
+        let mut already_said = vec![headline.to_owned()];
+        let mut previous_test = None;
+        for (test, found) in failures.iter().take(most) {
             let cause = found.run.verdict.cause();
-            if previous.replace(&test.id) == Some(&test.id) {
+            if previous_test == Some(&test.id) {
                 writeln!(out, "  it also shows there as {}", Escaped(cause))?;
                 continue;
             }
+            previous_test = Some(&test.id);
+
             write!(out, "  {}", self.names.of(&test.id))?;
             let counts = counts(test, found);
             if !headline.starts_with(&counts) {
@@ -129,16 +142,17 @@ impl<'e> Entry<'e> {
             }
             // What follows from a lost write is among its consequences.
             let is_consequence = found.run.verdict.lost_write().is_some();
-            if !is_consequence && !named.iter().any(|text| text.contains(&cause)) {
+            let is_said = already_said.iter().any(|text| text.contains(&cause));
+            if !is_consequence && !is_said {
                 write!(out, ": {}", Escaped(&cause))?;
-                named.push(cause);
+                already_said.push(cause);
             }
             writeln!(out)?;
         }
-        match self.bug.failures.len().saturating_sub(most) {
-            0 => Ok(()),
-            more => writeln!(out, "  and {} (see --format json)", plural(more as u64, "more failure")),
+        if failures.len() > most {
+            writeln!(out, "  and {} (see --format json)", plural((failures.len() - most) as u64, "more failure"))?;
         }
+        Ok(())
     }
 
     /// Writes what the failure needs: a choice, delays, or the steps of a scenario.
@@ -147,15 +161,20 @@ impl<'e> Entry<'e> {
             return Ok(());
         }
         let Verdict { deciding, provocation, .. } = &self.run.verdict;
-        // Otherwise the choice is the headline.
-        if let Some(cause) = deciding.as_ref().filter(|_| self.is_proved()) {
-            writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
+        // If the headline does not name the finding, it already names the choice.
+        if self.is_named_by_finding()
+            && let Some(choice) = deciding
+        {
+            writeln!(out, "  {}: {}", choice.kind.label(), Escaped(clip(&choice.text, MAX_MESSAGE)))?;
         }
+
         let is_scenario = provocation.story.is_some();
         let is_explained = self.run.verdict.is_proved() || deciding.is_some() || is_scenario;
-        let named_by_choice = usize::from(deciding.is_some());
-        if provocation.needed > named_by_choice || is_scenario {
-            provocation.write_conditions(out, "  ", is_explained)?;
+        // A deciding choice describes one injection.
+        let described_injections = if deciding.is_some() { 1 } else { 0 };
+        if is_scenario || provocation.needed > described_injections {
+            let role = if is_explained { Role::Cause } else { Role::Unknown };
+            provocation::write_conditions(provocation, role, "  ", out)?;
         }
         if provocation.lacked_time && !is_explained {
             writeln!(
@@ -166,44 +185,53 @@ impl<'e> Entry<'e> {
         Ok(())
     }
 
-    fn write_left_out(&self, out: &mut dyn Write, LeftOut { steps, statements }: LeftOut) -> io::Result<()> {
+    /// Writes how many steps and statements did not fit into the entry, and the command that shows them.
+    fn write_left_out(&self, left_out: LeftOut, out: &mut dyn Write) -> io::Result<()> {
+        let steps = left_out.steps as u64;
+        let statements = left_out.statements as u64;
+        if steps + statements == 0 {
+            return Ok(());
+        }
+        if let Some(number) = self.listed_number() {
+            return writeln!(out, "  {}: peerscope bugs {number}", plural(steps + statements, "more step"));
+        }
+
         let folder = quoted(&self.run.folder);
         let mut parts = Vec::new();
-        for (count, noun, command) in [(steps, "more step", "check"), (statements, "more statement", "why")] {
-            if count > 0 {
-                parts.push(format!("{}: peerscope {command} {folder}", plural(count as u64, noun)));
-            }
+        if steps > 0 {
+            parts.push(format!("{}: peerscope check {folder}", plural(steps, "more step")));
         }
-        match self.listed_number() {
-            _ if parts.is_empty() => Ok(()),
-            Some(number) => {
-                writeln!(out, "  {}: peerscope bugs {number}", plural((steps + statements) as u64, "more step"))
-            }
-            None => writeln!(out, "  {}", parts.join("; ")),
+        if statements > 0 {
+            parts.push(format!("{}: peerscope why {folder}", plural(statements, "more statement")));
         }
+        writeln!(out, "  {}", parts.join("; "))
     }
 
+    /// Writes the remedy for the deciding choice, if the headline names that choice.
     fn write_advice(&self, out: &mut dyn Write) -> io::Result<()> {
         match self.deciding() {
-            Some(cause) if !cause.remedy.is_empty() && !self.is_proved() => {
+            Some(cause) if !cause.remedy.is_empty() && !self.is_named_by_finding() => {
                 writeln!(out, "  fix: {}", Escaped(&cause.remedy))
             }
             _ => Ok(()),
         }
     }
 
+    /// Writes the number of the bug and, in a lab, what it does to the course's tests.
     fn write_number(&self, out: &mut dyn Write) -> io::Result<()> {
         write!(out, "  This is bug {}.", self.bug.number)?;
         if let Some(impact) = &self.bug.impact {
-            write!(out, " {}", Escaped(clip(&impact.sentence, 300)))?;
+            write!(out, " {}", Escaped(clip(&impact.sentence, MAX_REASON)))?;
         }
         writeln!(out)
     }
 
+    /// Writes where the output is, and the commands that replay the failure and show more of it.
     fn write_commands(&self, out: &mut dyn Write) -> io::Result<()> {
-        let line = self.run.verdict.root_cause().and_then(|cause| cause.finding().1);
+        let (_, line) = self.run.verdict.finding();
+        let has_choice_and_line = self.deciding().is_some() && line.is_some();
         // A framework such as Ginkgo, or a panic hook, prints its message itself, so the trace lacks that.
-        let needs_output = !self.is_proved() && (self.deciding().is_none() || line.is_none());
+        let needs_output = !self.is_named_by_finding() && !has_choice_and_line;
         let output = self.run.folder.join(OUTPUT);
         if needs_output && output.is_file() {
             writeln!(out, "  output: {}", quoted(output))?;
@@ -215,29 +243,36 @@ impl<'e> Entry<'e> {
         if self.detail == Detail::Headline {
             return Ok(());
         }
-        self.questions().write(out, "        ")?;
-        match self.detector_without_advice() {
-            Some(name) => writeln!(out, "        peerscope explain {name}"),
-            None => Ok(()),
+        self.questions().write("        ", out)?;
+        if let Some(name) = self.detector_without_advice() {
+            writeln!(out, "        peerscope explain {name}")?;
         }
+        Ok(())
     }
 
-    /// If the run does not show which advice applies, `explain` lists the common causes.
+    /// Returns the name of the detector, if the run does not show which advice applies. `explain` lists its common causes.
     fn detector_without_advice(&self) -> Option<&'static str> {
-        let (report, index) = self.found.results.finding(self.run.verdict.root_cause()?)?;
+        let (report, index) = self.found.finding()?;
         let finding = &report.findings[index];
         let detector = registry::find(finding.detector)?.name;
-        (finding.fix.is_empty() && detector != TEST_FAILED && detector != TASK_PANICKED).then_some(detector)
+        let is_generic = detector == TEST_FAILED || detector == TASK_PANICKED;
+        if finding.fix.is_empty() && !is_generic { Some(detector) } else { None }
     }
 
+    /// Returns the commands that ask about the failed run. They replay it, so a run in real time has none.
     fn questions(&self) -> Next {
         if !self.run.is_simulated {
             return Next::default();
         }
-        let run = self.listed_number().map_or_else(|| quoted(&self.run.folder), |number| number.to_string());
-        self.found.results.next_for(&self.run.verdict, &run)
+        let name_of_run = match self.listed_number() {
+            Some(number) => number.to_string(),
+            None => quoted(&self.run.folder),
+        };
+        self.found.results.next_for(&self.run.verdict, &name_of_run)
     }
 
+    /// Returns the number of the bug, if it is the one in the project's list.
+    ///
     /// A search with a seed numbers its bugs from 1, and the same number can mean another bug to other commands.
     fn listed_number(&self) -> Option<u32> {
         let is_listed = self.detail == Detail::Whole || self.found.number.is_some();

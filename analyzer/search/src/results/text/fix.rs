@@ -4,86 +4,131 @@ use std::io::{self, Write};
 
 use crate::Provocation;
 use crate::judge::doubt::FixDoubt;
-use crate::judge::fix::FixVerdict as Verdict;
+use crate::judge::fix::FixVerdict;
 use crate::report::escape::{Escaped, clip, quoted};
 use crate::report::{Style, twin};
-use crate::results::fix::{Answer, NewFailure, lines, reasons, title};
+use crate::results::fix::{Answer, Headline, NewFailure, lines, reasons, title};
+use crate::results::limits::{MAX_MESSAGE, MAX_REASON};
 
-/// The short form is for a terminal. It has one finding at most.
-pub fn write(answer: &Answer, is_short: bool, style: Style, out: &mut dyn Write) -> io::Result<()> {
-    for (headline, subject) in answer.first_lines() {
-        writeln!(out, "{headline}: {}", Escaped(subject))?;
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Length {
+    Whole,
+    /// For a terminal. It has one finding at most.
+    Short,
+}
+
+/// Writes the answer, its evidence, and the failures of both versions.
+pub(super) fn write(answer: &Answer, length: Length, style: Style, out: &mut dyn Write) -> io::Result<()> {
+    let headlines = answer.first_lines();
+    for Headline { result, subject } in &headlines {
+        writeln!(out, "{result}: {}", Escaped(subject))?;
     }
     write_evidence(answer, out)?;
-    if !is_short || answer.evidence.known.iter().any(|known| known.bug.is_none()) {
+
+    // `peerscope bugs` has the details of each failure with a number.
+    let are_all_listed = answer.evidence.known.iter().all(|known| known.bug.is_some());
+    if length == Length::Whole || !are_all_listed {
         write_old(answer, out)?;
     }
-    if let Some(NewFailure { cause, results, verdict, folder, bug, .. }) = answer.failure() {
+
+    if let Some(failure) = answer.failure() {
         // The reader is working on the bug that is gone, and has seen the report of this one.
-        if let Some(bug) = bug.filter(|_| is_short && answer.first_lines().len() > 1) {
+        let has_fixed_another = headlines.len() > 1;
+        if length == Length::Short
+            && has_fixed_another
+            && let Some(bug) = failure.bug
+        {
             return writeln!(out, "all details of a bug: peerscope bugs {bug}");
         }
-        writeln!(out, "\nin the new version: {}", Escaped(cause))?;
-        write_choice(out, verdict.deciding.as_ref(), &verdict.provocation)?;
-        super::run::write_cause(results, style, out, folder, verdict)?;
-        verdict.replay.iter().try_for_each(|replay| replay.write(out, ""))?;
-        writeln!(out, "next: peerscope view {}", quoted(folder))?;
+        write_new(failure, style, out)?;
     }
     write_excused(answer, out)
 }
 
-/// A line for each bug, and what the runs say about the change as a whole.
+/// Writes a line for each bug, and what the runs say about the change as a whole.
 pub(crate) fn write_evidence(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
-    lines::of(answer).iter().try_for_each(|line| writeln!(out, "  {}", Escaped(clip(&line.to_string(), 600))))?;
-    if matches!(answer.verdict(), Verdict::Fixed(_)) && answer.evidence.suite_runs > 0 {
-        writeln!(
-            out,
-            "  A search of the selected tests found no failure in {} further runs.",
-            answer.evidence.suite_runs
-        )?;
+    for line in lines::of(answer) {
+        writeln!(out, "  {}", Escaped(clip(&line.to_string(), MAX_MESSAGE)))?;
     }
-    answer.margins().iter().try_for_each(|margins| writeln!(out, "  {margins}"))?;
-    for cost in answer.facts() {
-        let mut lines = cost.lines().map(|line| Escaped(clip(line, 300)));
-        lines.next().iter().try_for_each(|first| writeln!(out, "  but: {first}"))?;
-        lines.try_for_each(|line| writeln!(out, "       {line}"))?;
+    let verdict = answer.verdict();
+    let further_runs = answer.evidence.suite_runs;
+    if matches!(verdict, FixVerdict::Fixed(_)) && further_runs > 0 {
+        writeln!(out, "  A search of the selected tests found no failure in {further_runs} further runs.")?;
     }
-    if matches!(answer.verdict(), Verdict::NotShown(FixDoubt::OldVersionPasses { runs: 1.. })) {
+    if let Some(margins) = answer.margins() {
+        writeln!(out, "  {margins}")?;
+    }
+    for fact in answer.facts() {
+        write_fact(&fact, out)?;
+    }
+
+    let has_old_version_passed = matches!(verdict, FixVerdict::NotShown(FixDoubt::OldVersionPasses { runs: 1.. }));
+    if has_old_version_passed {
         for way in reasons::what_would_show_it(answer.may_be_data_race) {
             writeln!(out, "  next: {way}")?;
         }
     }
-    writeln!(out, "  old version: {}; new version: {}", Escaped(&answer.names[0]), Escaped(&answer.names[1]))?;
-    answer.evidence.notes.iter().try_for_each(|note| writeln!(out, "  note: {}", Escaped(note)))
-}
 
-pub(crate) fn write_old(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
-    for known in &answer.evidence.known {
-        writeln!(out, "\nin the old version: {}", Escaped(&known.cause))?;
-        writeln!(out, "  {}", Escaped(clip(title(known), 600)))?;
-        write_choice(out, known.deciding.as_ref(), &known.provocation)?;
+    let [old_name, new_name] = &answer.names;
+    writeln!(out, "  old version: {}; new version: {}", Escaped(old_name), Escaped(new_name))?;
+    for note in &answer.evidence.notes {
+        writeln!(out, "  note: {}", Escaped(note))?;
     }
     Ok(())
 }
 
-pub fn write_excused(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
-    if !answer.evidence.excused.is_empty() {
-        let version = if answer.evidence.known.is_empty() { "old" } else { "new" };
-        writeln!(
-            out,
-            "\nThe search's own delays can explain these failures of the {version} version, so they do not count."
-        )?;
+/// Writes something that the change may cost or hide after `but:`, with its further lines indented.
+fn write_fact(fact: &str, out: &mut dyn Write) -> io::Result<()> {
+    for (index, line) in fact.lines().enumerate() {
+        let label = if index == 0 { "but:" } else { "    " };
+        writeln!(out, "  {label} {}", Escaped(clip(line, MAX_REASON)))?;
     }
+    Ok(())
+}
+
+/// Writes each known failure of the old version.
+pub(crate) fn write_old(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
+    for known in &answer.evidence.known {
+        writeln!(out, "\nin the old version: {}", Escaped(&known.cause))?;
+        writeln!(out, "  {}", Escaped(clip(title(known), MAX_MESSAGE)))?;
+        write_choice(known.deciding.as_ref(), &known.provocation, out)?;
+    }
+    Ok(())
+}
+
+/// Writes a failure of the new version, with its steps and its replay.
+fn write_new(failure: &NewFailure, style: Style, out: &mut dyn Write) -> io::Result<()> {
+    let NewFailure { cause, results, verdict, folder, .. } = failure;
+    writeln!(out, "\nin the new version: {}", Escaped(cause))?;
+    write_choice(verdict.deciding.as_ref(), &verdict.provocation, out)?;
+    super::run::write_cause(results, verdict, folder, style, out)?;
+    if let Some(replay) = &verdict.replay {
+        replay.write(out, "")?;
+    }
+    writeln!(out, "next: peerscope view {}", quoted(folder))
+}
+
+/// Writes the failures that our delays may have caused.
+pub(crate) fn write_excused(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
+    if answer.evidence.excused.is_empty() {
+        return Ok(());
+    }
+    let version = if answer.evidence.known.is_empty() { "old" } else { "new" };
+    writeln!(
+        out,
+        "\nThe search's own delays can explain these failures of the {version} version, so they do not count."
+    )?;
     super::write_excused(&answer.evidence.excused, out)
 }
 
+/// Writes the choice that decides a failure. If that is unknown, it writes the injections of its run.
 pub(crate) fn write_choice(
-    out: &mut dyn Write,
     deciding: Option<&twin::Cause>,
     provocation: &Provocation,
+    out: &mut dyn Write,
 ) -> io::Result<()> {
     match deciding {
-        Some(cause) => writeln!(out, "  {}", Escaped(clip(&cause.headline(), 600))),
+        Some(choice) => writeln!(out, "  {}", Escaped(clip(&choice.headline(), MAX_MESSAGE))),
         None => provocation.write(out, "  "),
     }
 }

@@ -10,163 +10,249 @@ use peerscope_run::supervisor::End;
 use crate::Verdict;
 use crate::report::escape::{Escaped, clip, quoted};
 use crate::report::{Report, Style};
+use crate::results::limits::{MAX_MESSAGE, MAX_NAME};
 use crate::results::run::next::Next;
-use crate::results::run::{Line, RunResults, Tested};
+use crate::results::run::{Line, RunResults, Tested, Verbosity};
 use crate::text::duration;
 
+/// How many gaps of the detectors a report lists without `--verbose`.
+const MAX_GAPS: usize = 5;
+
+/// How the report of a run is written.
+pub(crate) struct Options<'o> {
+    pub(crate) style: Style,
+    pub(crate) verbosity: Verbosity,
+    /// The run's directory, unless it was removed.
+    pub(crate) kept: Option<&'o Path>,
+    /// The commands with which the report ends.
+    pub(crate) next: Next,
+}
+
+/// Writes the report of `peerscope test`.
 pub(super) fn write_tested(tested: &Tested, style: Style, out: &mut dyn Write) -> io::Result<()> {
+    let verbosity = if tested.is_verbose { Verbosity::Verbose } else { Verbosity::Normal };
     let kept = tested.kept.as_deref();
     let next = kept.map(|folder| tested.run.next_in(folder)).unwrap_or_default();
     out.write_all(&tested.before)?;
-    write(&tested.run, style, out, kept, tested.is_verbose, &next)?;
+    write(&tested.run, &Options { style, verbosity, kept, next }, out)?;
     out.write_all(&tested.after)
 }
 
-/// `kept` is the run's directory, unless it was removed. The commands for the `next` questions come last.
-pub fn write(
-    results: &RunResults,
-    style: Style,
-    out: &mut dyn Write,
-    kept: Option<&Path>,
-    verbose: bool,
-    next: &Next,
-) -> io::Result<()> {
-    if let Some(messages) = results.outcome.build_failure.as_ref().filter(|_| !verbose) {
-        messages.write(out)?;
-    } else if !verbose
-        && (results.outcome.is_untraced() || results.outcome.end != End::Status(0) && !results.is_explained())
-    {
-        kept.and_then(Tail::of_crash).as_ref().unwrap_or(&results.tail).write(out)?;
+/// Writes the report of a run: its tests, its findings, its summary, and what to do next.
+pub(crate) fn write(results: &RunResults, options: &Options<'_>, out: &mut dyn Write) -> io::Result<()> {
+    // With `--verbose`, the user has already seen the whole output.
+    if options.verbosity == Verbosity::Normal {
+        write_output(results, options.kept, out)?;
     }
-    for line @ Line { name, notes, count, durations_ns, .. } in &results.lines {
-        let mut range = Vec::from_iter(
-            [durations_ns.iter().min(), durations_ns.iter().max()]
-                .into_iter()
-                .flatten()
-                .map(|ns| duration::format(*ns)),
-        );
-        range.dedup();
-        let figures = [(*count > 1).then(|| format!("{count} times")), (!range.is_empty()).then(|| range.join(" to "))];
-        let notes: Vec<_> = figures.into_iter().flatten().chain(notes.iter().cloned()).collect();
-        let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join(", ")) };
-        writeln!(out, "{:<4}  {}{notes}", line.words().0, Escaped(clip(name, 200)))?;
+    for line in &results.lines {
+        write_test(line, out)?;
     }
-    let stories = results.stories();
-    write_findings(results, style, out, &stories, next)?;
+    let reports = results.joined_reports();
+    write_findings(results, &reports, options, out)?;
     writeln!(out)?;
-    write_gaps(results, out, verbose)?;
+    write_gaps(results, options.verbosity, out)?;
     writeln!(out, "{}", results.summary())?;
-    results.replays.iter().try_for_each(|replay| replay.write(out, ""))?;
-    kept.map_or(Ok(()), |directory| write_paths(results, out, directory, &stories))?;
-    next.write(out, "next:   ")
+
+    for replay in &results.replays {
+        replay.write(out, "")?;
+    }
+    if let Some(directory) = options.kept {
+        write_paths(results, directory, &reports, out)?;
+    }
+    options.next.write("next:   ", out)
 }
 
-/// Writes the end of the output of the run in `folder`, unless an error explains its failure.
-pub(crate) fn write_unexplained(
+/// Writes the compiler's errors, or the end of the command's output if no finding can explain the result.
+fn write_output(results: &RunResults, kept: Option<&Path>, out: &mut dyn Write) -> io::Result<()> {
+    if let Some(messages) = &results.outcome.build_failure {
+        return messages.write(out);
+    }
+    let has_unexplained_failure = results.outcome.end != End::Status(0) && !results.is_explained();
+    if results.outcome.is_untraced() || has_unexplained_failure {
+        let crash = kept.and_then(Tail::of_crash);
+        crash.as_ref().unwrap_or(&results.tail).write(out)?;
+    }
+    Ok(())
+}
+
+/// Writes the result and the name of a test, and in parentheses its repetitions, its duration and its notes.
+fn write_test(line: &Line, out: &mut dyn Write) -> io::Result<()> {
+    let mut notes = Vec::new();
+    if line.count > 1 {
+        notes.push(format!("{} times", line.count));
+    }
+    notes.extend(range(&line.durations_ns));
+    notes.extend_from_slice(&line.notes);
+
+    write!(out, "{:<4}  {}", line.label(), Escaped(clip(&line.name, MAX_NAME)))?;
+    if !notes.is_empty() {
+        write!(out, " ({})", notes.join(", "))?;
+    }
+    writeln!(out)
+}
+
+/// Returns the shortest and the longest of some durations in words, or only one if both read the same.
+fn range(durations_ns: &[u64]) -> Option<String> {
+    let shortest = duration::format(*durations_ns.iter().min()?);
+    let longest = duration::format(*durations_ns.iter().max()?);
+    Some(if shortest == longest { shortest } else { format!("{shortest} to {longest}") })
+}
+
+/// Writes the end of the output of the run in `folder` and its story of values, unless an error explains its failure.
+pub(super) fn write_unexplained(
     results: &RunResults,
+    folder: &Path,
     style: Style,
     out: &mut dyn Write,
-    folder: &Path,
 ) -> io::Result<()> {
     if results.is_explained() {
         return Ok(());
     }
-    Tail::of_crash(folder).as_ref().unwrap_or(&results.tail).write(out)?;
-    results.detailed.iter().try_for_each(|detailed| detailed.write(out, style))
+    let crash = Tail::of_crash(folder);
+    crash.as_ref().unwrap_or(&results.tail).write(out)?;
+    if let Some(detailed) = &results.detailed {
+        detailed.write(out, style)?;
+    }
+    Ok(())
 }
 
 /// Writes only what went wrong in the run in `folder`: the finding that `verdict` names, or the end of the output.
-pub fn write_cause(
+pub(super) fn write_cause(
     results: &RunResults,
+    verdict: &Verdict,
+    folder: &Path,
     style: Style,
     out: &mut dyn Write,
-    folder: &Path,
-    verdict: &Verdict,
 ) -> io::Result<()> {
     if let Some(digest) = results.digest(verdict, "") {
         digest.write_title(out, style)?;
         digest.write(out, style)?;
     }
-    write_unexplained(results, style, out, folder)
+    write_unexplained(results, folder, style, out)
 }
 
+/// Writes the findings of the `reports`. The story of values goes into the first report that it is about, or else to the end.
 fn write_findings(
     results: &RunResults,
-    style: Style,
+    reports: &[Report],
+    options: &Options<'_>,
     out: &mut dyn Write,
-    stories: &[Report],
-    next: &Next,
 ) -> io::Result<()> {
-    let mut detailed = results.detailed.as_ref();
-    for report in stories {
+    let style = options.style;
+    let mut unwritten_values = results.detailed.as_ref();
+    for report in reports {
         writeln!(out)?;
-        let aside = detailed.take_if(|it| it.is_about(report)).map(|it| it.text(style)).unwrap_or_default();
-        if next.is_empty() {
-            report.write_story_with(&aside, out, style)?;
-            write_next_steps(results, out, report)?;
+        let values = match unwritten_values.take_if(|values| values.is_about(report)) {
+            Some(values) => values.text(style),
+            None => String::new(),
+        };
+        if options.next.is_empty() {
+            report.write_story_with(&values, out, style)?;
+            write_next_steps(results, report, out)?;
         } else {
-            report.write_story_before_questions(&aside, out, style)?;
+            report.write_story_before_questions(&values, out, style)?;
         }
     }
-    detailed.iter().try_for_each(|detailed| detailed.write(out, style))
-}
-
-/// Suggests follow-up commands for a joined report. A report does that itself only if it has a single trace,
-/// because event numbers are relative to each test's trace.
-fn write_next_steps(results: &RunResults, out: &mut dyn Write, story: &Report) -> io::Result<()> {
-    let root = story.groups().first().and_then(|group| story.findings[group.shown].witnesses.first());
-    let Some(first) = root.filter(|_| story.traces.len() > 1) else { return Ok(()) };
-    let path = &story.traces[first.trace].path;
-    if results.outcome.reports.iter().any(|report| matches!(&report.traces[..], [only] if only.path == *path)) {
-        writeln!(out, "      peerscope log {} --around {}", quoted(path), first.event)?;
-        writeln!(out, "      peerscope view {} --at event:{}", quoted(path), first.event)?;
+    if let Some(values) = unwritten_values {
+        values.write(out, style)?;
     }
     Ok(())
 }
 
-pub(crate) fn write_gaps(results: &RunResults, out: &mut dyn Write, verbose: bool) -> io::Result<()> {
-    const MAX_GAPS: usize = 5;
-    results.outcome.unrecorded.iter().try_for_each(|tests| writeln!(out, "not recorded: {tests}"))?;
-    results.outcome.left_out.iter().try_for_each(|tests| writeln!(out, "not run: {tests}"))?;
-    results.outcome.real_time.iter().try_for_each(|tests| writeln!(out, "in real time: {tests}"))?;
-    if let Some(tests) = &results.outcome.silent {
-        writeln!(out, "not checked: {} without events", Escaped(tests))?;
+/// Suggests commands that show the first finding of a `joined` report.
+///
+/// A report does that itself only if it has a single trace, because event numbers are relative to each test's trace.
+fn write_next_steps(results: &RunResults, joined: &Report, out: &mut dyn Write) -> io::Result<()> {
+    if joined.traces.len() <= 1 {
+        return Ok(());
     }
-    results.outcome.notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(clip(note, 600))))?;
-    let mut gaps = results.gaps(verbose).into_iter();
-    for gap in gaps.by_ref().take(if verbose { usize::MAX } else { MAX_GAPS }) {
-        let separator = if gap.advice.is_empty() { "" } else { "; " };
-        writeln!(out, "not checked: {}{separator}{}", Escaped(clip(&gap.why, 600)), gap.advice)?;
+    let groups = joined.groups();
+    let Some(first_group) = groups.first() else { return Ok(()) };
+    let Some(witness) = joined.findings[first_group.shown].witnesses.first() else { return Ok(()) };
+
+    // The number of the event applies to this file only if the file was checked by itself.
+    let path = &joined.traces[witness.trace].path;
+    let has_only_that_trace = |report: &Report| report.traces.len() == 1 && report.traces[0].path == *path;
+    if results.outcome.reports.iter().any(has_only_that_trace) {
+        writeln!(out, "      peerscope log {} --around {}", quoted(path), witness.event)?;
+        writeln!(out, "      peerscope view {} --at event:{}", quoted(path), witness.event)?;
     }
-    match gaps.count() {
-        0 => Ok(()),
-        more => writeln!(out, "not checked: {more} more (see --verbose)"),
-    }
+    Ok(())
 }
 
-fn write_paths(results: &RunResults, out: &mut dyn Write, directory: &Path, stories: &[Report]) -> io::Result<()> {
+/// Writes what the run has not checked: first whole tests, and then the gaps of the detectors.
+pub(crate) fn write_gaps(results: &RunResults, verbosity: Verbosity, out: &mut dyn Write) -> io::Result<()> {
+    let outcome = &results.outcome;
+    for tests in &outcome.unrecorded {
+        writeln!(out, "not recorded: {tests}")?;
+    }
+    for tests in &outcome.left_out {
+        writeln!(out, "not run: {tests}")?;
+    }
+    for tests in &outcome.real_time {
+        writeln!(out, "in real time: {tests}")?;
+    }
+    if let Some(tests) = &outcome.silent {
+        writeln!(out, "not checked: {} without events", Escaped(tests))?;
+    }
+    for note in &outcome.notes {
+        writeln!(out, "note: {}", Escaped(clip(note, MAX_MESSAGE)))?;
+    }
+
+    let gaps = results.gaps(verbosity);
+    let most = if verbosity == Verbosity::Verbose { usize::MAX } else { MAX_GAPS };
+    for gap in gaps.iter().take(most) {
+        let separator = if gap.advice.is_empty() { "" } else { "; " };
+        writeln!(out, "not checked: {}{separator}{}", Escaped(clip(&gap.why, MAX_MESSAGE)), gap.advice)?;
+    }
+    if gaps.len() > most {
+        writeln!(out, "not checked: {} more (see --verbose)", gaps.len() - most)?;
+    }
+    Ok(())
+}
+
+/// Writes where the files of the run in `directory` are, and how to view its traces. `printed` are the reports above.
+fn write_paths(results: &RunResults, directory: &Path, printed: &[Report], out: &mut dyn Write) -> io::Result<()> {
+    let outcome = &results.outcome;
     writeln!(out, "output: {}", quoted(directory.join(OUTPUT)))?;
-    for race in &results.outcome.races {
+    for race in &outcome.races {
         writeln!(out, "races:  {}", quoted(race.with_extension("txt")))?;
     }
-    let is_clean_suite = results.outcome.is_split && stories.is_empty();
-    if (results.outcome.reports.len() == 1 || is_clean_suite) && results.outcome.real_time.is_empty() {
+
+    let is_clean_suite = outcome.is_split && printed.is_empty();
+    let needs_one_command = outcome.reports.len() == 1 || is_clean_suite;
+    if needs_one_command && outcome.real_time.is_empty() {
         return writeln!(out, "open:   peerscope view {}", quoted(directory));
     }
-    // For a split suite, list only the traces that the printed root causes come from.
-    let mut shown = BTreeSet::new();
-    for story in stories {
-        let roots = story.groups().into_iter().filter(|group| group.depth == 0);
-        let witnesses = roots.flat_map(|group| &story.findings[group.shown].witnesses);
-        shown.extend(witnesses.map(|witness| &story.traces[witness.trace].path));
-    }
-    let is_listed = |report: &&Report| match results.outcome.is_split && !stories.is_empty() {
-        true => report.traces.iter().any(|trace| shown.contains(&trace.path)),
-        false => !results.has_failure || !report.findings.is_empty(),
-    };
-    for report in results.outcome.reports.iter().filter(is_listed) {
-        let files: Vec<_> = report.traces.iter().map(|trace| quoted(Path::new(&trace.path))).collect();
+    for report in reports_to_view(results, printed) {
+        let files = Vec::from_iter(report.traces.iter().map(|trace| quoted(&trace.path)));
         writeln!(out, "open:   peerscope view {}", files.join(" "))?;
     }
     Ok(())
+}
+
+/// Returns the reports of a run whose traces are worth viewing, given the joined reports that were `printed`.
+fn reports_to_view<'r>(results: &'r RunResults, printed: &[Report]) -> Vec<&'r Report> {
+    let mut reports = Vec::from_iter(&results.outcome.reports);
+    if results.outcome.is_split && !printed.is_empty() {
+        let paths = traces_of_root_causes(printed);
+        reports.retain(|report| report.traces.iter().any(|trace| paths.contains(&trace.path)));
+    } else if results.has_failure {
+        reports.retain(|report| !report.findings.is_empty());
+    }
+    reports
+}
+
+/// Returns the paths of the traces from which the root causes in these `reports` come.
+fn traces_of_root_causes(reports: &[Report]) -> BTreeSet<&String> {
+    let mut paths = BTreeSet::new();
+    for report in reports {
+        let root_causes = report.groups().into_iter().filter(|group| group.depth == 0);
+        for group in root_causes {
+            for witness in &report.findings[group.shown].witnesses {
+                paths.insert(&report.traces[witness.trace].path);
+            }
+        }
+    }
+    paths
 }

@@ -6,82 +6,143 @@ use std::io::{self, Write};
 use peerscope_run::captured::OUTPUT;
 use peerscope_run::supervisor::End;
 
+use super::provocation;
 use crate::causes::Cause;
 use crate::report::escape::{Escaped, clip, quoted};
-use crate::results::soak::{Rate, Summary, replay_of, simplest};
+use crate::results::limits::MAX_MESSAGE;
+use crate::results::soak::{Injected, Rate, Summary, replay_of, simplest};
 use crate::soak::journal::Record;
 use crate::soak::layout;
 use crate::text::duration;
 
+const NS_PER_MS: u64 = 1_000_000;
+
+/// Writes the figures of a soak, its failures by cause, and what to do next.
 pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let (all, ms) = (summary.records.len(), summary.elapsed_ms);
-    let folder = quoted(&summary.folder);
-    let verdict = summary.verdict();
+    write_first_line(summary, out)?;
+    write_rate(summary, out)?;
+    write_simulated_time(summary, out)?;
+    write_gaps(summary, out)?;
+    write_injected(summary, out)?;
+    for (cause, group) in summary.groups() {
+        write_group(summary, cause, &group, out)?;
+    }
+    write_excused(summary, out)?;
+    write_advice(summary, out)
+}
+
+/// Writes the number of runs, their time in tenths of a second, and how many have failed.
+fn write_first_line(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let runs = count_runs(summary.records.len());
+    let seconds = summary.elapsed_ms / 1000;
+    let tenths = summary.elapsed_ms % 1000 / 100;
     let interrupted = if summary.is_interrupted { ", then interrupted" } else { "" };
-    writeln!(out, "{} in {}.{} s{interrupted}: {verdict}", runs(all), ms / 1000, ms % 1000 / 100)?;
+    writeln!(out, "{runs} in {seconds}.{tenths} s{interrupted}: {}", summary.verdict())
+}
+
+/// Writes the share of runs that fail, with its confidence interval.
+fn write_rate(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     // A search aims at failures, so its share of them says nothing about ordinary runs.
-    if let Some(Rate { estimate, low, high }) = summary.rate().filter(|_| summary.injected().is_none()) {
-        let digits = all.ilog10().saturating_sub(1) as usize;
-        let [estimate, low, high] = [estimate, low, high].map(|share| format!("{:.digits$}%", share * 100.0));
-        writeln!(out, "failure rate: {estimate} (95% confidence interval: {low} to {high})")?;
+    if summary.injected().is_some() {
+        return Ok(());
     }
-    if let Some(ms) = summary.simulated_ms() {
-        let verified = summary.verified().len();
-        let verified = if verified > 0 { format!("; {} replayed identically", runs(verified)) } else { String::new() };
-        writeln!(out, "simulated time: {}{verified}", duration::format(ms.saturating_mul(1_000_000)))?;
+    let Some(Rate { estimate, low, high }) = summary.rate() else { return Ok(()) };
+    // From 100 runs on, each factor of ten adds a decimal place.
+    let digits = summary.records.len().ilog10().saturating_sub(1) as usize;
+    let percent = |share: f64| format!("{:.digits$}%", share * 100.0);
+    writeln!(
+        out,
+        "failure rate: {} (95% confidence interval: {} to {})",
+        percent(estimate),
+        percent(low),
+        percent(high)
+    )
+}
+
+/// For a simulated soak, writes the virtual time of all runs, and how many were verified by a replay.
+fn write_simulated_time(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let Some(ms) = summary.simulated_ms() else { return Ok(()) };
+    write!(out, "simulated time: {}", duration::format(ms.saturating_mul(NS_PER_MS)))?;
+    let verified = summary.verified().len();
+    if verified > 0 {
+        write!(out, "; {} replayed identically", count_runs(verified))?;
     }
+    writeln!(out)
+}
+
+/// Writes which tests and traces were not checked, and in which runs.
+fn write_gaps(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let unrecorded = summary.unrecorded();
     for (tests, runs) in &unrecorded {
         let what = if tests.is_left_out() { "not run" } else { "not recorded" };
-        writeln!(out, "{what} in {}: {tests}", names(runs))?;
+        writeln!(out, "{what} in {}: {tests}", name_runs(runs))?;
     }
-    if all > 0 && unrecorded.is_empty() && !summary.records.values().any(|record| record.recorded) {
+
+    let has_runs = !summary.records.is_empty();
+    let has_traces = summary.records.values().any(|record| record.recorded);
+    if has_runs && !has_traces && unrecorded.is_empty() {
         writeln!(out, "no traces, so only exit statuses were checked: is it instrumented with peerscope?")?;
     }
+
     let unchecked = summary.numbers(|record| record.unchecked);
     if !unchecked.is_empty() {
         let what = "trace files in subdirectories or without a header";
-        writeln!(out, "not checked: {what}, from {}; kept in {folder}", names(&unchecked))?;
-    }
-    if let Some((preemptions, delays)) = summary.injected() {
-        if preemptions > 0 {
-            writeln!(out, "preemptions: {preemptions}")?;
-        }
-        writeln!(out, "delays injected: {delays}")?;
-    }
-    for (cause, group) in summary.groups() {
-        writeln!(out, "\n{}: {}", runs(group.len()), Escaped(cause))?;
-        let example = simplest(&group);
-        let first = layout::of_run(&summary.folder, example.run);
-        example.provoked.iter().try_for_each(|provoked| provoked.write(out, "  "))?;
-        if !example.title.is_empty() {
-            writeln!(out, "  {}", Escaped(clip(&example.title, 600)))?;
-        }
-        let ends: BTreeSet<_> = group.iter().map(|record| &*record.end_text).collect();
-        let ends = Vec::from_iter(ends).join(", ");
-        let is_redundant = matches!(cause, Cause::Ended(_)) || ends == End::Status(0).to_string();
-        let ends = if is_redundant { String::new() } else { format!(" ({ends})") };
-        writeln!(out, "  {}{}", names(&Vec::from_iter(group.iter().map(|record| record.run))), Escaped(ends))?;
-        replay_of(&group).map_or(Ok(()), |replay| replay.write(out, "  "))?;
-        match cause {
-            Cause::Found { .. } => writeln!(out, "  next: peerscope check {}", quoted(&first))?,
-            _ => writeln!(out, "  next: {}", Escaped(first.join(OUTPUT).display()))?,
-        }
-    }
-    write_excused(summary, out)?;
-    if summary.records.values().any(Record::has_failing_trace) && !summary.kept_passing().is_empty() {
-        writeln!(out, "\ncompare with passing runs: peerscope diff {folder}")?;
-    }
-    if summary.is_interrupted && all > 0 {
-        writeln!(out, "\nto continue, repeat the command with --resume -o {folder}")?;
+        writeln!(out, "not checked: {what}, from {}; kept in {}", name_runs(&unchecked), quoted(&summary.folder))?;
     }
     Ok(())
 }
 
+/// For a provoked soak, writes the numbers of preemptions and delays.
+fn write_injected(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let Some(Injected { preemptions, delays }) = summary.injected() else { return Ok(()) };
+    if preemptions > 0 {
+        writeln!(out, "preemptions: {preemptions}")?;
+    }
+    writeln!(out, "delays injected: {delays}")
+}
+
+/// Writes a `group` of runs that have failed with one `cause`, with the details of the simplest one.
+fn write_group(summary: &Summary, cause: &Cause, group: &[&Record], out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "\n{}: {}", count_runs(group.len()), Escaped(cause))?;
+    let example = simplest(group);
+    if let Some(provoked) = &example.provoked {
+        provoked.write(out, "  ")?;
+    }
+    if !example.title.is_empty() {
+        writeln!(out, "  {}", Escaped(clip(&example.title, MAX_MESSAGE)))?;
+    }
+    write_runs_of_group(cause, group, out)?;
+    if let Some(replay) = replay_of(group) {
+        replay.write(out, "  ")?;
+    }
+    let folder = layout::of_run(&summary.folder, example.run);
+    match cause {
+        Cause::Found { .. } => writeln!(out, "  next: peerscope check {}", quoted(&folder)),
+        _ => writeln!(out, "  next: {}", Escaped(folder.join(OUTPUT).display())),
+    }
+}
+
+/// Writes the numbers of the runs of a `group`. It adds how they ended, unless `cause` says that or all ended well.
+fn write_runs_of_group(cause: &Cause, group: &[&Record], out: &mut dyn Write) -> io::Result<()> {
+    let numbers = Vec::from_iter(group.iter().map(|record| record.run));
+    write!(out, "  {}", name_runs(&numbers))?;
+
+    let different_ends = BTreeSet::from_iter(group.iter().map(|record| record.end_text.as_str()));
+    let ends = Vec::from_iter(different_ends).join(", ");
+    let is_redundant = matches!(cause, Cause::Ended(_)) || ends == End::Status(0).to_string();
+    if !is_redundant {
+        write!(out, "{}", Escaped(format!(" ({ends})")))?;
+    }
+    writeln!(out)
+}
+
+/// Writes the failures that our delays may have caused, with the first run of each.
 fn write_excused(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     for group in summary.excused() {
         let (record, provoked) = group[0];
-        provoked.write_excused(out, &format!("{}: ", runs(group.len())), record.replay.as_ref())?;
+        let prefix = format!("{}: ", count_runs(group.len()));
+        provocation::write_excused(provoked, &prefix, record.replay.as_ref(), out)?;
+        // Only that run keeps its traces.
         if provoked.is_first_excused() {
             writeln!(out, "  next: peerscope check {}", quoted(layout::of_run(&summary.folder, record.run)))?;
         }
@@ -89,13 +150,31 @@ fn write_excused(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-fn runs(count: usize) -> String {
+/// Writes the commands that compare the runs, and that continue an interrupted soak.
+fn write_advice(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let folder = quoted(&summary.folder);
+    let has_failing_trace = summary.records.values().any(Record::has_failing_trace);
+    if has_failing_trace && !summary.kept_passing().is_empty() {
+        writeln!(out, "\ncompare with passing runs: peerscope diff {folder}")?;
+    }
+    if summary.is_interrupted && !summary.records.is_empty() {
+        writeln!(out, "\nto continue, repeat the command with --resume -o {folder}")?;
+    }
+    Ok(())
+}
+
+fn count_runs(count: usize) -> String {
     if count == 1 { "1 run".into() } else { format!("{count} runs") }
 }
 
-fn names(runs: &[usize]) -> String {
-    const NAMED: usize = 8;
-    let named: Vec<_> = runs.iter().take(NAMED).map(usize::to_string).collect();
-    let more = if runs.len() > NAMED { format!(" and {} more", runs.len() - NAMED) } else { String::new() };
-    format!("{} {}{more}", if runs.len() == 1 { "run" } else { "runs" }, named.join(", "))
+/// Lists the first of the `numbers` of some runs, such as "runs 3, 5".
+fn name_runs(numbers: &[usize]) -> String {
+    const MAX_NAMED: usize = 8;
+    let noun = if numbers.len() == 1 { "run" } else { "runs" };
+    let named = Vec::from_iter(numbers.iter().take(MAX_NAMED).map(usize::to_string));
+    let mut text = format!("{noun} {}", named.join(", "));
+    if numbers.len() > MAX_NAMED {
+        text += &format!(" and {} more", numbers.len() - MAX_NAMED);
+    }
+    text
 }

@@ -1,0 +1,194 @@
+//! Collects the results of a search from its suite.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::{fs, mem};
+
+use peerscope_explore::evidence::Count;
+use peerscope_explore::shares::Share;
+use peerscope_run::launcher::Launcher;
+use peerscope_run::launcher::detailed::When;
+use peerscope_run::session::Session;
+use peerscope_run::{Error, shell};
+
+use super::{Found, Kept, Standing, Stopped, Summary, Test, shortfall};
+use crate::Verdict;
+use crate::campaign::Done;
+use crate::detect::registry;
+use crate::judge::account::{Account, Weight};
+use crate::judge::test::TestResult;
+use crate::report::instrumentation::distrusts;
+use crate::results::run::RunResults;
+use crate::results::run::repeat::Repeat;
+use crate::saved::ORIGIN;
+use crate::suite::Suite;
+use crate::suite::test::Searched;
+
+/// Turns a failed run into its results and its verdict.
+type ResultsOf<'a> = &'a dyn Fn(Done) -> Result<(RunResults, Verdict), Error>;
+
+impl Summary {
+    /// Returns the results of a search of the tests that `launcher` has built. It takes the failures out of `suite`.
+    pub fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64) -> Result<Summary, Error> {
+        let results_of = |done| RunResults::of_search(done, launcher, When::Never);
+        let mut summary = Summary::of(suite, launcher.session(), results_of)?;
+        summary.seed = seed;
+        summary.gaps.add_lesser(launcher.unsearched());
+        if let Some(text) = launcher.not_asked() {
+            summary.gaps.add(Weight::NotAsked, text);
+        }
+        Ok(summary)
+    }
+
+    /// Returns the results of a search of any target. It takes each failed run out of `suite`, and gives it to `results_of`.
+    pub fn of(
+        suite: &Suite<'_>,
+        session: &Session,
+        results_of: impl Fn(Done) -> Result<(RunResults, Verdict), Error>,
+    ) -> Result<Summary, Error> {
+        let state = &mut *suite.conclude();
+        let mut summary = Summary {
+            gaps: state.gaps.clone(),
+            elapsed: suite.elapsed(),
+            is_interrupted: session.is_interrupted(),
+            source_root: session.source_root().map(PathBuf::from),
+            ..Summary::default()
+        };
+
+        let is_listed = Vec::from_iter(state.tests.iter().map(|test| test.is_listed(&state.tests)));
+        let tests_with_shares = state.tests.iter_mut().zip(&state.shares.tests);
+        for (index, (test, share)) in tests_with_shares.enumerate() {
+            if is_listed[index] {
+                summary.add_test(test, share, session, &results_of)?;
+            }
+        }
+
+        for test in &mut state.tests {
+            if let Some(longest) = test.stopped.take() {
+                summary.stopped.push(Stopped { id: test.id.clone(), runs: test.cut_off, longest, story: None });
+            }
+        }
+        Ok(summary)
+    }
+
+    /// Adds the results of `test`, and takes its runs and its warnings. `share` has the time that it was given.
+    fn add_test(
+        &mut self,
+        test: &mut Searched,
+        share: &Share,
+        session: &Session,
+        results_of: ResultsOf<'_>,
+    ) -> Result<(), Error> {
+        let verdict = test.verdict().at_end();
+        let stub = test.stub();
+        let result = if stub.is_some() { TestResult::Unfinished } else { verdict.result };
+
+        // A test that has passed fails only without the other tests of its package. One that reaches a stub is left out.
+        if result == TestResult::Passed || stub.is_some() {
+            for done in test.ledger.failures.drain(..) {
+                let _ = fs::remove_dir_all(done.folder);
+            }
+        }
+        let failures = self.take_failures(test, session, results_of)?;
+        self.time_for_more += shortfall::time_for_more(test, share);
+
+        let (plain_runs, plain_failed) = test.plain_runs();
+        self.tests.push(Test {
+            id: test.id.clone(),
+            result,
+            runs: verdict.runs,
+            batched: test.batched(),
+            plain_runs: Count { failed: plain_failed, runs: plain_runs },
+            earlier_runs: share.earlier_runs,
+            spent: share.spent,
+            failed: verdict.failed,
+            sightings: test.sightings.clone(),
+            set_aside: test.cut_off + test.lost.count_unusable(),
+            lost: test.lost.clone(),
+            has_choices: test.has_choices,
+            has_obstacle: test.obstacle.is_some(),
+            is_lab: test.is_lab(),
+            is_scenario: test.is_scenario(),
+            real_time: test.real_time.clone(),
+            is_confirmed: verdict.is_confirmed,
+            stub,
+            shortfall: shortfall::of(test, share, self.is_interrupted),
+            failures,
+            excused: test.ledger.excused.drain(..).map(excused).collect(),
+            warnings: mem::take(&mut test.warnings),
+        });
+        Ok(())
+    }
+
+    /// Takes the failed runs out of the ledger of `test`, and describes each.
+    fn take_failures(
+        &self,
+        test: &mut Searched,
+        session: &Session,
+        results_of: ResultsOf<'_>,
+    ) -> Result<Vec<Found>, Error> {
+        let mut failures = Vec::new();
+        for mut done in mem::take(&mut test.ledger.failures) {
+            // Another run may have shown the same bug with only such faults as the course's tester has.
+            if test.sightings.of(&done.verdict).is_within_course {
+                done.verdict.provocation.within_course.add(true);
+            }
+            if let Some(found) = self.describe_failure(done, session, results_of)? {
+                failures.push(found);
+            }
+        }
+        Ok(failures)
+    }
+
+    /// Collects what the reports need about a failed run. Returns `None` if its failure cannot be saved.
+    fn describe_failure(
+        &self,
+        done: Done,
+        session: &Session,
+        results_of: ResultsOf<'_>,
+    ) -> Result<Option<Found>, Error> {
+        let origin = done.origin(session);
+        // Without this file, `confirm --schedule` only has weaker runs.
+        let _ = fs::write(done.folder.join(ORIGIN), origin.to_text());
+        let Some(saved) = done.to_any_saved(session)? else { return Ok(None) };
+
+        let folder = done.folder.clone();
+        let is_simulated = done.run.seed.is_some();
+        let repeat = Repeat::of(&done);
+        let (results, verdict) = results_of(done)?;
+        let may_be_misread = is_distrusted(&verdict, &self.gaps);
+        Ok(Some(Found {
+            replay_of_file: replay_of_file(session),
+            run: Kept { verdict, folder, is_simulated, may_be_misread, request: None },
+            repeat,
+            results,
+            saved,
+            origin,
+            root: self.root().into(),
+            number: None,
+            standing: Standing::New,
+            changed_line: None,
+            may_be_old: false,
+        }))
+    }
+}
+
+/// Whether one of the `gaps` casts doubt on the detector that has found the failure of `verdict`.
+fn is_distrusted(verdict: &Verdict, gaps: &Account) -> bool {
+    let (name, _) = verdict.finding();
+    let Some(detector) = name.and_then(registry::find) else { return false };
+    gaps.texts().any(|gap| distrusts(gap, detector))
+}
+
+/// Returns the command that replays a failure which the user has saved as `failure.toml`.
+fn replay_of_file(session: &Session) -> String {
+    let mut options: Vec<OsString> = vec!["--schedule".into(), "failure.toml".into()];
+    options.extend_from_slice(&session.options.repeated);
+    shell::command("test", &options, &session.command)
+}
+
+/// Returns what the reports need about a run whose failure does not count.
+fn excused(done: Done) -> Kept {
+    let is_simulated = done.run.seed.is_some();
+    Kept { verdict: done.verdict, folder: done.folder, is_simulated, may_be_misread: false, request: None }
+}

@@ -1,0 +1,145 @@
+//! The lines of the text report of a search about what looks wrong, but is no new failure.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+
+use peerscope_explore::fairness::Doubt;
+
+use super::write_list;
+use crate::judge::test::TestResult;
+use crate::report::Style;
+use crate::report::escape::{Escaped, clip};
+use crate::report::twin::CauseKind;
+use crate::results::limits::MAX_REASON;
+use crate::results::search::headline::{headline, title};
+use crate::results::search::{Found, Kept, Standing, Summary};
+use crate::results::text::names::Names;
+
+/// The doubts about a failure that have a label of their own, in the order of the report.
+static LABELS: [(Doubt, &str); 6] = [
+    (Doubt::Shuffled, SHUFFLED),
+    (Doubt::OneThread, "fails only with reordered tasks"),
+    (Doubt::KilledPeer, "fails by a race in the course's tester"),
+    (Doubt::Leftovers, "fails only with the files of an earlier run"),
+    (Doubt::Neighbors, "failed beside another test that writes files, and passes alone"),
+    (Doubt::Tmpdir, "fails only with a TMPDIR of its own"),
+];
+const SHUFFLED: &str = "fails only when shuffled";
+/// The label for all other doubts.
+const WITH_DELAYS: &str = "fails only with delays";
+
+/// Writes the story of each test that was still waiting for a request when the time was over.
+pub(super) fn write_endless(summary: &Summary, names: Names<'_>, style: Style, out: &mut dyn Write) -> io::Result<()> {
+    for stopped in &summary.stopped {
+        let Some(story) = &stopped.story else { continue };
+        write!(out, "{} has not finished in the time of the search", names.of(&stopped.id))?;
+        story.write(out, style)?;
+        writeln!(out)?;
+    }
+    Ok(())
+}
+
+/// Writes the first new failure of each test that fails only under Peerscope.
+pub(super) fn write_undecided(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
+    for test in summary.with(TestResult::Undecided) {
+        let first_new = test.failures.iter().find(|found| found.standing == Standing::New);
+        let Some(Found { run, .. }) = first_new else { continue };
+        writeln!(out, "fails only under Peerscope: {}: {}", names.of(&test.id), title(run))?;
+        writeln!(out, "  {}", headline(test, run))?;
+        writeln!(out, "  This may be a rare bug. If the test depends on a real machine instead, add --accept once.")?;
+        if let Some(replay) = &run.verdict.replay {
+            replay.write(out, "  ")?;
+        }
+    }
+    Ok(())
+}
+
+/// Lists the failures that are old or accepted, and then the accepted ones that have not happened again.
+pub(super) fn write_known(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
+    let mut known = Vec::new();
+    for test in &summary.tests {
+        for Found { run, standing, .. } in &test.failures {
+            let Some(label) = standing.label() else { continue };
+            known.push(format!("{} ({}): {}", names.of(&test.id), Escaped(label), Escaped(headline(test, run))));
+        }
+    }
+    write_list("known failure", &known, out)?;
+
+    let advice = "delete the file if `peerscope confirm` shows that it is fixed";
+    let mut gone = Vec::new();
+    for (file, why) in &summary.gone {
+        gone.push(format!("{}: {}; {advice}", Escaped(file), Escaped(why)));
+    }
+    write_list("gone", &gone, out)
+}
+
+/// Lists the failures that do not count, by their reason, and then the warnings of the detectors.
+pub(super) fn write_doubts(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
+    for (_, label) in &LABELS {
+        write_excused(summary, label, names, out)?;
+    }
+    write_excused(summary, WITH_DELAYS, names, out)?;
+    write_warnings(summary, names, out)
+}
+
+/// Lists the tests that have a failure with this `label`, and none that counts.
+fn write_excused(summary: &Summary, label: &str, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
+    let mut lines = Vec::new();
+    for test in summary.tests.iter().filter(|test| test.failures.is_empty()) {
+        let runs = test.excused.iter().filter(|run| label_of(run) == label);
+        // A run with a known cause comes first. The one that needs the shortest delay is the likeliest to happen.
+        let likeliest = runs.min_by_key(|run| (run.verdict.deciding.is_none(), run.verdict.paused_ns));
+        if let Some(run) = likeliest {
+            lines.push(describe_excused(names.of(&test.id), run));
+        }
+    }
+    write_list(label, &lines, out)
+}
+
+/// Returns the words for the reason why the failure of `run` does not count.
+fn label_of(run: &Kept) -> &'static str {
+    let needs_other_test = run.verdict.deciding.as_ref().is_some_and(|choice| choice.kind == CauseKind::OtherTest);
+    if needs_other_test {
+        return SHUFFLED;
+    }
+    // A verdict has its doubt only in words.
+    let Some(words) = &run.verdict.provocation.doubt else { return WITH_DELAYS };
+    for (doubt, label) in &LABELS {
+        if doubt.to_string() == *words {
+            return label;
+        }
+    }
+    WITH_DELAYS
+}
+
+/// Describes a failure that does not count by its deciding choice, or else by its message and its replay.
+fn describe_excused(test_name: String, run: &Kept) -> String {
+    if let Some(choice) = &run.verdict.deciding {
+        return format!("{test_name}: {}", Escaped(clip(&choice.text, MAX_REASON)));
+    }
+    let mut text = test_name;
+    let title = title(run);
+    if !title.is_empty() {
+        text += &format!(": {title}");
+    }
+    if let Some(replay) = &run.verdict.replay {
+        text += &format!("\n  replay: {}", Escaped(&replay.command));
+    }
+    text
+}
+
+/// Lists the warnings in the tests that passed, once for each detector and line.
+fn write_warnings(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
+    let mut seen = BTreeSet::new();
+    let mut lines = Vec::new();
+    for test in summary.with(TestResult::Passed) {
+        for warning in &test.warnings {
+            let is_new = seen.insert((warning.detector, warning.src()));
+            if is_new {
+                let at = warning.src().map(|src| format!(" at {}", Escaped(src))).unwrap_or_default();
+                lines.push(format!("{}: {}{at}", names.of(&test.id), warning.detector));
+            }
+        }
+    }
+    write_list("warning", &lines, out)
+}

@@ -1,0 +1,82 @@
+//! Tells the user of each bug as soon as the search finds it.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Mutex;
+
+use peerscope_explore::aim::Aim;
+use peerscope_run::Observer;
+use peerscope_run::session::Session;
+use peerscope_run::target::TestId;
+
+use crate::parallel::lock;
+use crate::report::escape::clip;
+use crate::results::limits::MAX_REASON;
+use crate::results::search::keys;
+use crate::saved::{self, Saved};
+use crate::suite::OnFailure;
+use crate::{Verdict, schedules};
+
+struct Announcer {
+    /// The failures of the open bugs, each with the number of its bug.
+    open: Vec<(Aim, u32)>,
+    accepted: Vec<Aim>,
+    source_root: Option<PathBuf>,
+    observer: &'static dyn Observer,
+    /// All names of the failures so far.
+    seen: Mutex<BTreeSet<String>>,
+}
+
+/// Returns a function that prints a line for the first failure of each bug, unless that is among the `accepted` ones.
+pub(crate) fn announcer(session: &Session, open: &[Saved], accepted: &[Saved]) -> Box<OnFailure> {
+    let mut numbered = Vec::new();
+    for (aim, saved) in saved::aims(open, session).into_iter().zip(open) {
+        if let Some(number) = saved.bug {
+            numbered.push((aim, number));
+        }
+    }
+    let announcer = Announcer {
+        open: numbered,
+        accepted: saved::aims(accepted, session),
+        source_root: session.source_root().map(PathBuf::from),
+        observer: session.options.observer,
+        seen: Mutex::default(),
+    };
+    Box::new(move |test, verdict| announcer.announce(test, verdict))
+}
+
+impl Announcer {
+    /// Prints a line for a failure of `test`, unless it is accepted or an earlier failure had the same bug.
+    fn announce(&self, test: &TestId, verdict: &Verdict) {
+        let mut seen = lock(&self.seen);
+        let is_new_in_test = seen.insert(format!("{test:?} {}", verdict.cause()));
+        if !is_new_in_test || self.accepted.iter().any(|aim| verdict.is(aim)) {
+            return;
+        }
+
+        // Failures belong to one bug if they share a name, or the number of an open bug.
+        let mut names = keys::names(test, verdict, &schedules::sources(self.source_root.as_deref()));
+        let mut again = String::new();
+        if let Some((_, number)) = self.open.iter().find(|(aim, _)| verdict.is(aim)) {
+            again = format!(" bug {number} again");
+            names.push(again.clone());
+        }
+
+        let is_new_bug = !names.iter().any(|name| seen.contains(name));
+        if is_new_bug {
+            self.observer.note(&format!("found{again}: {} [{test}]", clip(&cause_in_words(verdict), MAX_REASON)));
+        }
+        seen.extend(names);
+    }
+}
+
+/// Returns the cause of a failure that an experiment has found, or else its finding.
+fn cause_in_words(verdict: &Verdict) -> String {
+    if let Some(write) = verdict.lost_write() {
+        return write.text.clone();
+    }
+    match verdict.choice_of_assertion() {
+        Some(choice) => choice.text.clone(),
+        None => verdict.cause(),
+    }
+}
