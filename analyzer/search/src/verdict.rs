@@ -3,7 +3,7 @@
 use peerscope_explore::aim::Aim;
 use peerscope_explore::evidence::Count;
 use peerscope_explore::fairness::Doubt;
-use peerscope_explore::scenario::{LostWrite, Story};
+use peerscope_explore::scenario::{LostWrite, Outline};
 use peerscope_explore::schedule::Failure;
 use peerscope_explore::tuning::experiment as tuning;
 use peerscope_run::simulation::replay::Replay;
@@ -32,7 +32,8 @@ pub struct Provocation {
     pub delays: Vec<String>,
     /// The steps of its scenario that lead to the failure.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub story: Option<Story>,
+    #[serde(rename = "story")]
+    pub outline: Option<Outline>,
     /// The wait that nothing can end, in words, if its test has timed out on one.
     #[serde(skip)]
     pub(crate) endless_wait: Option<String>,
@@ -117,7 +118,7 @@ impl Verdict {
 
     /// Returns the change to a file that a loss of power has undone, if an experiment has proved that to be the cause.
     pub(crate) fn lost_write(&self) -> Option<&LostWrite> {
-        self.provocation.story.as_ref()?.lost_write.as_ref()
+        self.provocation.outline.as_ref()?.lost_write.as_ref()
     }
 
     /// Makes its failure one that does not count, because of `doubt`.
@@ -145,7 +146,7 @@ impl Verdict {
             return false;
         }
         // A scenario is only shrunk again if it is already shorter.
-        let is_scenario = self.provocation.story.is_some();
+        let is_scenario = self.provocation.outline.is_some();
         if is_scenario || !other.provocation.shrunk {
             return true;
         }

@@ -159,12 +159,11 @@ fn json_keys_are_documented() {
         "simulation/recipe.rs",
         "executions/files.rs",
     ];
-    let source: String =
-        files(&SERIALIZING, "rs")
-            .iter()
-            .filter(|file| !private.iter().any(|name| file.ends_with(name)))
-            .map(read)
-            .collect();
+    let source: String = files(&SERIALIZING, "rs")
+        .iter()
+        .filter(|file| !private.iter().any(|name| file.ends_with(name)))
+        .map(read)
+        .collect();
     let keys = between(&source, "Serialize)]", "}\n").flat_map(|fields| {
         let lines = fields.lines().zip(fields.lines().skip(1));
         let written = lines.filter(|(above, line)| !above.contains("serde(skip)") && !line.contains("//"));

@@ -7,7 +7,7 @@ use peerscope_explore::fairness::{Baseline, Doubt};
 use peerscope_explore::order;
 use peerscope_explore::pair::Watch;
 use peerscope_explore::plan::{self, Effect, Fired, Injection};
-use peerscope_explore::scenario::{self, Story};
+use peerscope_explore::scenario::{self, Outline};
 use peerscope_run::outcome::{Outcome, Test};
 use peerscope_run::place::Place;
 use peerscope_run::supervisor::End;
@@ -209,12 +209,12 @@ impl Trial {
     }
 
     /// Returns the steps that have led to its failure, in words, if it is a scenario.
-    pub fn scenario(&self) -> Option<Story> {
+    pub fn scenario(&self) -> Option<Outline> {
         if !self.is_scenario() {
             return None;
         }
         let (trace, failed_at_ns) = self.time_of_failure()?;
-        Some(Story::of(trace, failed_at_ns))
+        Some(Outline::of(trace, failed_at_ns))
     }
 
     /// Returns the number of steps and conditions that a reader of its scenario has to follow.

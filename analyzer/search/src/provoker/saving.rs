@@ -113,7 +113,7 @@ fn has_exact_schedule(attempts: &Attempts<'_>, trial: &Trial) -> bool {
 /// Writes into `note` what the failure of `trial` needs: the steps of its scenario, and the other injections of `plan`.
 fn describe(attempts: &Attempts<'_>, trial: &Trial, plan: &[Injection], note: &mut Provocation) {
     let injected = Vec::from_iter(plan.iter().filter(|it| !it.is_step()));
-    note.story = trial.scenario();
+    note.outline = trial.scenario();
     note.has_faults = trial.delays() > 0;
     if trial.is_scenario() && injected.len() > SHOWN {
         note.delays = scenario::summary(&trial.lines_besides_steps());
@@ -175,7 +175,7 @@ fn save_loss(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation,
         twin::remove_unknown_cause(report);
     }
     loss.unsynced.write(attempts.folder).map_err(Error::at(attempts.folder))?;
-    if let Some(scenario) = &mut note.story {
+    if let Some(scenario) = &mut note.outline {
         scenario.lost_write = Some(loss.write);
     }
     Ok(())

@@ -14,7 +14,7 @@ use super::Exit;
 use super::run::RunResults;
 use crate::Verdict;
 use crate::bugs::Bug;
-use crate::compare::{Evidence, Known};
+use crate::compare::{Evidence, Known, Recurred};
 use crate::judge::doubt;
 use crate::judge::fix::{self, FixVerdict, Remaining};
 use crate::text::duration;
@@ -114,11 +114,12 @@ impl Answer {
 
     /// Returns the bug that the run of `failure` shows. A known one need not be the root cause of that run.
     fn subject<'a>(&'a self, failure: &'a NewFailure) -> Subject<'a> {
-        let all_recurred = &self.evidence.recurred;
-        let mut recurred = all_recurred.iter().find(|recurred| recurred.cause == failure.cause);
-        if recurred.is_none() && failure.is_known {
-            recurred = all_recurred.first();
-        }
+        // The run of a known failure stands for each bug that has recurred only beside another root cause.
+        let lacks_own_run = |recurred: &Recurred| self.failures.iter().all(|other| other.cause != recurred.cause);
+        let is_shown =
+            |recurred: &&Recurred| recurred.cause == failure.cause || failure.is_known && lacks_own_run(recurred);
+        let number = |recurred: &&Recurred| recurred.saved.bug.unwrap_or(u32::MAX);
+        let recurred = self.evidence.recurred.iter().filter(is_shown).min_by_key(number);
         match recurred {
             Some(recurred) => Subject { cause: &recurred.cause, bug: recurred.saved.bug.or(failure.bug) },
             None => Subject { cause: &failure.cause, bug: failure.bug },

@@ -27,7 +27,7 @@ use crate::facts::Facts;
 use crate::report::digest::Digest;
 use crate::report::instrumentation::INSTRUMENTATION;
 use crate::report::twin::Flaky;
-use crate::report::values::Story;
+use crate::report::values::Provenance;
 use crate::report::{GapNote, Report, verdicts};
 use crate::suite::rules::RuleGaps;
 use crate::words::story::Stories;
@@ -149,14 +149,14 @@ impl RunResults {
         Ok((results, verdict))
     }
 
-    /// Repeats the run with its values recorded, and keeps the story that they tell.
-    pub fn add_story(&mut self, repeat: &Repeat, launcher: &Launcher, values: When) {
+    /// Repeats the run with its values recorded, and keeps their provenance.
+    pub fn add_provenance(&mut self, repeat: &Repeat, launcher: &Launcher, values: When) {
         self.detailed = repeat.in_detail(&self.outcome, launcher, values);
     }
 
     /// Returns the values that explain its failure, if a replay has recorded them.
-    pub fn story(&self) -> Option<&Story> {
-        self.detailed.as_ref()?.story()
+    pub fn provenance(&self) -> Option<&Provenance> {
+        self.detailed.as_ref()?.provenance()
     }
 
     /// Says why the run has neither passed nor failed, if so.
@@ -240,10 +240,10 @@ impl RunResults {
     /// Returns the steps of the finding that `verdict` names. They do not repeat the `headline` that the caller has written.
     pub(super) fn digest<'r>(&'r self, verdict: &Verdict, headline: &'r str) -> Option<Digest<'r>> {
         let (report, finding) = self.finding_of(verdict)?;
-        let story = self.detailed.as_ref().and_then(|detailed| detailed.story_of(report, finding));
+        let provenance = self.detailed.as_ref().and_then(|detailed| detailed.provenance_of(report, finding));
         // The other bugs of its run have their own entries.
         let names_others = verdict.beside.is_empty();
-        Some(Digest { report, finding, story, said: headline, names_others, room: usize::MAX })
+        Some(Digest { report, finding, provenance, said: headline, names_others, room: usize::MAX })
     }
 
     /// Returns the report with the finding that `verdict` names, and the index of that finding in the report.

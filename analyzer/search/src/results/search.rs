@@ -98,8 +98,8 @@ pub struct Stopped {
     pub id: TestId,
     pub runs: u64,
     pub(crate) longest: Done,
-    /// The story of the request that it was still waiting for.
-    pub story: Option<Detailed>,
+    /// The replay that explains the request that it was still waiting for.
+    pub detailed: Option<Detailed>,
 }
 
 /// A run whose files are kept.

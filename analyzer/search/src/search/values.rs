@@ -10,35 +10,35 @@ use crate::results::limits::MAX_DESCRIBED_BUGS;
 use crate::results::run::repeat::Repeat;
 use crate::results::search::{Found, Summary, Test, grouping};
 
-/// How many tests that never end are replayed, until one of them has a story.
+/// How many tests that never end are replayed, until one of them has an explanation.
 const MAX_ENDLESS_REPLAYS: usize = 5;
 
-/// Adds a story of values to each failure that needs one, and to a test that never ends. `asked` is the value of `--values`.
+/// Adds the provenance of its values to each failure that needs one, and to a test that never ends. `asked` is the value of `--values`.
 pub(super) fn add(summary: &mut Summary, launcher: &Launcher, asked: Option<When>) {
     add_to_failures(summary, launcher, asked);
     add_to_endless_test(summary, launcher, asked.unwrap_or(When::Auto));
 }
 
-/// Adds a story to each bug that the report describes in full and that needs one. What the user has `asked` for applies to
+/// Adds a provenance to each bug that the report describes in full and that needs one. What the user has `asked` for applies to
 /// every failure instead.
 fn add_to_failures(summary: &mut Summary, launcher: &Launcher, asked: Option<When>) {
     let mut wanted_folders = Vec::new();
     for bug in grouping::of(summary).iter().take(MAX_DESCRIBED_BUGS) {
         let (test, found) = bug.first();
-        if needs_story(test, found) {
+        if needs_provenance(test, found) {
             wanted_folders.push(found.run.folder.clone());
         }
     }
 
     for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
         if asked.is_some() || wanted_folders.contains(&found.run.folder) {
-            found.results.add_story(&found.repeat, launcher, asked.unwrap_or(When::Auto));
-            found.run.request = found.results.story().and_then(|story| story.request.clone());
+            found.results.add_provenance(&found.repeat, launcher, asked.unwrap_or(When::Auto));
+            found.run.request = found.results.provenance().and_then(|provenance| provenance.request.clone());
         }
     }
 }
 
-/// Saves the longest run of each unfinished test for later questions, and adds a story to one of them.
+/// Saves the longest run of each unfinished test for later questions, and adds a provenance to one of them.
 fn add_to_endless_test(summary: &mut Summary, launcher: &Launcher, values: When) {
     let mut endless = Vec::new();
     for stopped in &mut summary.stopped {
@@ -60,15 +60,15 @@ fn add_to_endless_test(summary: &mut Summary, launcher: &Launcher, values: When)
     // Tests that never end usually share one reason, and each replay takes several seconds.
     for stopped in endless.into_iter().take(MAX_ENDLESS_REPLAYS) {
         let run = &stopped.longest;
-        stopped.story = Repeat::of(run).in_detail(&run.outcome, launcher, values);
-        if stopped.story.is_some() {
+        stopped.detailed = Repeat::of(run).in_detail(&run.outcome, launcher, values);
+        if stopped.detailed.is_some() {
             break;
         }
     }
 }
 
 /// Whether only the values of a replay can explain the failure `found` of `test`.
-fn needs_story(test: &Test, found: &Found) -> bool {
+fn needs_provenance(test: &Test, found: &Found) -> bool {
     if let Some((report, index)) = found.finding() {
         // These findings raise a question that only a replay answers: which guard, or which lines.
         let finding = &report.findings[index];
@@ -96,7 +96,7 @@ fn has_blamed_line(test: &Test, found: &Found) -> bool {
     let Some((report, index)) = found.finding() else { return true };
     // An error that has no proven link to the failure comes after it.
     let is_unexplained = report.groups().first().is_some_and(|first| report.findings[first.shown].blames_no_line());
-    // A scenario has a story of its own.
+    // A scenario is explained by its steps.
     let is_symptom_in_service = report.findings[index].is_of_service() && !test.id.is_scenario();
     !is_unexplained && !is_symptom_in_service
 }

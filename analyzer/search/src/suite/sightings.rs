@@ -52,8 +52,9 @@ impl Sightings {
         let Some((cause, _)) = failure else { return };
         let sighted = self.sighted(cause);
         sighted.runs += u64::from(is_independent);
-        let is_story_within_course = provocation.story.as_ref().is_some_and(|story| story.beyond_course.is_empty());
-        if is_story_within_course || provocation.within_course.failed > 0 {
+        let is_scenario_within_course =
+            provocation.outline.as_ref().is_some_and(|outline| outline.beyond_course.is_empty());
+        if is_scenario_within_course || provocation.within_course.failed > 0 {
             sighted.is_within_course = true;
         }
 
@@ -123,7 +124,7 @@ impl Sightings {
     pub(crate) fn examination(&self, verdict: &Verdict) -> Examination {
         let Verdict { deciding, provocation, .. } = verdict;
         let is_in_every_run = self.of(verdict).runs == self.runs;
-        let needs_no_choice = deciding.is_none() && provocation.story.is_none();
+        let needs_no_choice = deciding.is_none() && provocation.outline.is_none();
         let certain_runs = if is_in_every_run && needs_no_choice { self.runs } else { 0 };
         Examination::new(deciding.clone(), certain_runs)
     }

@@ -25,7 +25,7 @@ pub(super) fn of(results: &RunResults, kept: Option<&Path>) -> Value {
         "summary": results.summary(),
         "tests": Vec::from_iter(tests),
         "reports": Vec::from_iter(reports_with_findings.map(of_report)),
-        "story": results.story(),
+        "story": results.provenance(),
         "replays": results.replays,
         "folder": kept.map(Path::to_string_lossy),
         "source_root": results.source_root.as_deref().map(Path::to_string_lossy),

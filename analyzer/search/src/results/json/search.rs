@@ -53,7 +53,7 @@ fn stopped(stopped: &Stopped) -> Value {
         "runs": stopped.runs,
         "longest_ms": stopped.longest.took.as_millis() as u64,
         "folder": stopped.longest.folder.to_string_lossy(),
-        "values": stopped.story.as_ref().and_then(|detailed| detailed.story()),
+        "values": stopped.detailed.as_ref().and_then(|detailed| detailed.provenance()),
     })
 }
 
@@ -117,7 +117,7 @@ fn failure(found: &Found) -> Value {
     let mut all = failed_run(&found.run);
     all["saved"] = found.saved.to_text().into();
     all["assertions_passed"] = found.results.assertions_passed().into();
-    all["values"] = json!(found.results.story());
+    all["values"] = json!(found.results.provenance());
     all["known"] = match found.standing {
         Standing::New => Value::Null,
         Standing::Old(_) => "old".into(),
@@ -140,7 +140,7 @@ fn failed_run(Kept { verdict, folder, may_be_misread, .. }: &Kept) -> Value {
         "folder": folder.to_string_lossy(),
         "schedule": schedule_in(folder),
         "passing_schedule": schedule_in(&folder.join(PASSING)),
-        "story": verdict.provocation.story,
+        "story": verdict.provocation.outline,
         "cause": verdict.deciding,
         "experiment": verdict.support,
     })

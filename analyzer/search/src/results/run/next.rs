@@ -63,7 +63,7 @@ impl RunResults {
         let failure = Failure {
             report,
             finding,
-            story: self.detailed.as_ref().and_then(|detailed| detailed.story_beside(report)),
+            provenance: self.detailed.as_ref().and_then(|detailed| detailed.provenance_beside(report)),
             choice,
             is_lab: self.outcome.is_lab,
             root: self.source_root.as_deref().unwrap_or(Path::new(".")),

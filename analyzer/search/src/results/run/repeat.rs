@@ -38,7 +38,7 @@ impl Repeat {
         replay.save(&self.folder, outcome, launcher.session())
     }
 
-    /// Repeats the run, which had this `outcome`, and returns the story of its values.
+    /// Repeats the run, which had this `outcome`, and returns the provenance of its values.
     ///
     /// Returns `None` if `values` does not ask for that, or if it is not possible.
     pub(crate) fn in_detail(&self, outcome: &Outcome, launcher: &Launcher, values: When) -> Option<Detailed> {

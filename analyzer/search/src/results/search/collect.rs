@@ -65,7 +65,7 @@ impl Summary {
 
         for test in &mut state.tests {
             if let Some(longest) = test.stopped.take() {
-                summary.stopped.push(Stopped { id: test.id.clone(), runs: test.cut_off, longest, story: None });
+                summary.stopped.push(Stopped { id: test.id.clone(), runs: test.cut_off, longest, detailed: None });
             }
         }
         Ok(summary)

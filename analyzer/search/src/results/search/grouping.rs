@@ -108,11 +108,11 @@ struct Rank {
 
 impl Rank {
     fn of(verdict: &Verdict) -> Rank {
-        let scenario = verdict.provocation.story.as_ref();
+        let scenario = verdict.provocation.outline.as_ref();
         Rank {
             is_unproved: !verdict.is_proved(),
             pause_ns: verdict.deciding.as_ref().map_or(verdict.paused_ns, margin_ns),
-            steps: scenario.map_or(usize::MAX, |story| story.steps.len()),
+            steps: scenario.map_or(usize::MAX, |outline| outline.steps.len()),
             lacks_deciding_choice: verdict.deciding.is_none(),
             injections: verdict.provocation.needed,
         }

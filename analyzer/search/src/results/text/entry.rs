@@ -104,7 +104,7 @@ impl<'e> Entry<'e> {
             return false;
         }
         let is_explained_by_choice = !self.is_named_by_finding() && self.deciding().is_some();
-        let has_story = self.found.results.story().is_some();
+        let has_story = self.found.results.provenance().is_some();
         has_story || !is_explained_by_choice
     }
 
@@ -168,7 +168,7 @@ impl<'e> Entry<'e> {
             writeln!(out, "  {}: {}", choice.kind.label(), Escaped(clip(&choice.text, MAX_MESSAGE)))?;
         }
 
-        let is_scenario = provocation.story.is_some();
+        let is_scenario = provocation.outline.is_some();
         let is_explained = self.run.verdict.is_proved() || deciding.is_some() || is_scenario;
         // A deciding choice describes one injection.
         let described_injections = if deciding.is_some() { 1 } else { 0 };

@@ -9,6 +9,7 @@ use crate::report::escape::{Escaped, clip, quoted};
 use crate::report::{Style, twin};
 use crate::results::fix::{Answer, Headline, NewFailure, lines, reasons, title};
 use crate::results::limits::{MAX_MESSAGE, MAX_REASON};
+use crate::results::search::headline::plural;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Length {
@@ -53,7 +54,7 @@ pub(crate) fn write_evidence(answer: &Answer, out: &mut dyn Write) -> io::Result
     let verdict = answer.verdict();
     let further_runs = answer.evidence.suite_runs;
     if matches!(verdict, FixVerdict::Fixed(_)) && further_runs > 0 {
-        writeln!(out, "  A search of the selected tests found no failure in {further_runs} further runs.")?;
+        writeln!(out, "  A search of the selected tests found no failure in {}.", plural(further_runs, "further run"))?;
     }
     if let Some(margins) = answer.margins() {
         writeln!(out, "  {margins}")?;

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use peerscope_explore::evidence::Count;
-use peerscope_explore::scenario::{LostWrite, Story};
+use peerscope_explore::scenario::{LostWrite, Outline};
 use peerscope_run::simulation::replay::Replay;
 
 use crate::Provocation;
@@ -35,11 +35,11 @@ pub(super) fn write_conditions(
     indent: &str,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let Provocation { story, within_course, needed, delays, reproduced, .. } = provocation;
-    if let Some(story) = story {
-        write_steps(story, indent, out)?;
-        write_lost_write(story, indent, out)?;
-        write_beyond_course(story, *within_course, indent, out)?;
+    let Provocation { outline, within_course, needed, delays, reproduced, .. } = provocation;
+    if let Some(outline) = outline {
+        write_steps(outline, indent, out)?;
+        write_lost_write(outline, indent, out)?;
+        write_beyond_course(outline, *within_course, indent, out)?;
     } else if *needed == 0 {
         writeln!(out, "{indent}fails with no delay at all")?;
     }
@@ -63,19 +63,19 @@ pub(super) fn write_conditions(
 }
 
 /// Writes the numbered steps of a scenario, below a heading.
-fn write_steps(story: &Story, indent: &str, out: &mut dyn Write) -> io::Result<()> {
-    let whose = if story.has_nodes { "" } else { " of Peerscope's own (not a test of the course)" };
-    let start = if story.steps.is_empty() { " the cluster starts" } else { "" };
+fn write_steps(outline: &Outline, indent: &str, out: &mut dyn Write) -> io::Result<()> {
+    let whose = if outline.has_nodes { "" } else { " of Peerscope's own (not a test of the course)" };
+    let start = if outline.steps.is_empty() { " the cluster starts" } else { "" };
     writeln!(out, "{indent}in this scenario{whose}:{start}")?;
-    for line in numbered(&story.steps) {
+    for line in numbered(&outline.steps) {
         writeln!(out, "{indent}{}", Escaped(line))?;
     }
     Ok(())
 }
 
 /// If a scenario fails because a change to a file is lost, writes the result of the experiment that has shown that.
-fn write_lost_write(story: &Story, indent: &str, out: &mut dyn Write) -> io::Result<()> {
-    let Some(LostWrite { src, prevented, runs, .. }) = &story.lost_write else { return Ok(()) };
+fn write_lost_write(outline: &Outline, indent: &str, out: &mut dyn Write) -> io::Result<()> {
+    let Some(LostWrite { src, prevented, runs, .. }) = &outline.lost_write else { return Ok(()) };
     let result = match runs {
         1 => "the same run passes".into(),
         _ => format!("{prevented} of {runs} runs of these steps change from failing to passing"),
@@ -84,11 +84,11 @@ fn write_lost_write(story: &Story, indent: &str, out: &mut dyn Write) -> io::Res
 }
 
 /// Writes which faults of a scenario the course's tester lacks. `without_them` counts the runs without those faults.
-fn write_beyond_course(story: &Story, without_them: Count, indent: &str, out: &mut dyn Write) -> io::Result<()> {
-    if story.beyond_course.is_empty() {
+fn write_beyond_course(outline: &Outline, without_them: Count, indent: &str, out: &mut dyn Write) -> io::Result<()> {
+    if outline.beyond_course.is_empty() {
         return Ok(());
     }
-    let faults = Escaped(story.beyond_course.join(", or "));
+    let faults = Escaped(outline.beyond_course.join(", or "));
     let result = if without_them.failed > 0 {
         "The bug also happens without that.".into()
     } else if without_them.runs == 0 {

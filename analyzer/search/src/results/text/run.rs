@@ -98,7 +98,7 @@ fn range(durations_ns: &[u64]) -> Option<String> {
     Some(if shortest == longest { shortest } else { format!("{shortest} to {longest}") })
 }
 
-/// Writes the end of the output of the run in `folder` and its story of values, unless an error explains its failure.
+/// Writes the end of the output of the run in `folder` and the provenance of its values, unless an error explains its failure.
 pub(super) fn write_unexplained(
     results: &RunResults,
     folder: &Path,
@@ -131,7 +131,7 @@ pub(super) fn write_cause(
     write_unexplained(results, folder, style, out)
 }
 
-/// Writes the findings of the `reports`. The story of values goes into the first report that it is about, or else to the end.
+/// Writes the findings of the `reports`. The provenance goes into the first report that it is about, or else to the end.
 fn write_findings(
     results: &RunResults,
     reports: &[Report],

@@ -28,12 +28,12 @@ const SHUFFLED: &str = "fails only when shuffled";
 /// The label for all other doubts.
 const WITH_DELAYS: &str = "fails only with delays";
 
-/// Writes the story of each test that was still waiting for a request when the time was over.
+/// Explains each test that was still waiting for a request when the time was over.
 pub(super) fn write_endless(summary: &Summary, names: Names<'_>, style: Style, out: &mut dyn Write) -> io::Result<()> {
     for stopped in &summary.stopped {
-        let Some(story) = &stopped.story else { continue };
+        let Some(detailed) = &stopped.detailed else { continue };
         write!(out, "{} has not finished in the time of the search", names.of(&stopped.id))?;
-        story.write(out, style)?;
+        detailed.write(out, style)?;
         writeln!(out)?;
     }
     Ok(())
