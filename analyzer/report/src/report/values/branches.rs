@@ -111,7 +111,7 @@ impl Search<'_> {
         }
         let object =
             self.receiver(step).filter(|_| is_own || is_local).map(|(address, _)| (address, &*reader.receiver));
-        let trail = trail.plus(if trail.is_obstacle { costs::ABSENT_WRITE_OF_OBSTACLE } else { costs::ABSENT_WRITE });
+        let trail = trail.plus(if trail.is_obstacle { 0 } else { costs::ABSENT_WRITE });
         self.follow_companions(step, target, within.clone(), trail);
         // Storing the same constant again would change nothing.
         let is_constant = |it: &Record| {

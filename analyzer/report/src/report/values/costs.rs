@@ -26,18 +26,14 @@ pub(super) const STORED_KEY: u32 = SHORT_DETOUR;
 pub(super) const ANY_ENTRY: u32 = SHORT_DETOUR;
 /// From an entry that was never stored to the origin of its map.
 pub(super) const COPIED_MAP: u32 = 2 * DETOUR;
-/// From a field to the statements that could have changed it and did not run.
+/// From a field to the statements that could have changed it and did not run, unless its value is an obstacle.
 pub(super) const ABSENT_WRITE: u32 = 2 * DETOUR;
-/// The same for a value that kept something from happening.
-pub(super) const ABSENT_WRITE_OF_OBSTACLE: u32 = SHORT_DETOUR;
 /// From a function that never ran to its callers.
 pub(super) const ABSENT_CALLER: u32 = SHORT_DETOUR;
 /// From a waiting call of the test to the sends that did not run.
 pub(super) const ABSENT_SEND: u32 = DETOUR;
 /// To the receive in which a call of the test waits.
 pub(super) const WAITING_CALL: u32 = DETOUR;
-/// To the length of a wait that has not ended.
-pub(super) const TIMER: u32 = DETOUR;
 /// To the end of a branch without an effect.
 pub(super) const IDLE_BRANCH: u32 = SHORT_DETOUR;
 /// To a `break` or `return` that skips elements.
@@ -94,5 +90,3 @@ pub(super) const AVOIDED_BRANCH: u32 = SHORT_DETOUR;
 pub(super) const OUTER_BRANCH: u32 = DETOUR / 2;
 /// Each check that lies nearer to the failing statement.
 pub(super) const EARLIER_CHECK: u32 = DETOUR / 2;
-/// Each later one among the last branches of the run.
-pub(super) const OLDER_BRANCH: u32 = DETOUR / 2;

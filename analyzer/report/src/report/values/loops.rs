@@ -21,7 +21,7 @@ const MIN_ROUNDS: usize = 3;
 const MIN_WAIT_NS: u64 = 1_000_000;
 /// How many of the last executions of an exit's condition are compared.
 const MAX_COMPARED: usize = 30;
-const MAX_RECENT: u32 = 24;
+const MAX_RECENT: usize = 24;
 /// The functions of package `time` that take the length of a wait.
 const TIMERS: [&str; 5] = ["Sleep", "After", "NewTimer", "NewTicker", "Reset"];
 
@@ -53,7 +53,7 @@ impl Search<'_> {
         current.extend(Vec::from_iter(handlers));
         let loops = Vec::from_iter(current.iter().flat_map(|top| log.stack(*top)).flat_map(|step| self.retries(step)));
         if loops.is_empty() {
-            all.into_iter().for_each(|top| self.follow_timer(top, trail.plus(costs::TIMER).with_obstacle(true)));
+            all.into_iter().for_each(|top| self.follow_timer(top, trail.with_obstacle(true)));
         }
         for retry in loops {
             self.follow_retry(&retry, trail.with_obstacle(true));
@@ -121,13 +121,9 @@ impl Search<'_> {
             Vec::from_iter(branches.filter_map(|(id, _)| log.steps_of_statement(id, 0..moment).last().copied()));
         last.retain(|step| !self.is_tester(*step));
         last.sort();
-        for (rank, step) in (0..MAX_RECENT).zip(last.into_iter().rev()) {
-            self.show(
-                step,
-                Ask::Inputs,
-                trail.plus(rank * costs::OLDER_BRANCH),
-                "one of the last branches before the failure".into(),
-            );
+        // Leads of equal cost are taken in the order in which they were added.
+        for step in last.into_iter().rev().take(MAX_RECENT) {
+            self.show(step, Ask::Inputs, trail, "one of the last branches before the failure".into());
         }
     }
 
