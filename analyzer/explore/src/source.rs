@@ -4,7 +4,7 @@
 //! also works for a schedule that was saved many commits ago.
 
 mod essential;
-pub mod tokens;
+pub(crate) mod tokens;
 
 /// Returns the text of a source file, given its name in a trace.
 pub type Sources<'s> = &'s dyn Fn(&str) -> Option<String>;

@@ -74,7 +74,7 @@ pub struct Site {
 }
 
 #[derive(Clone)]
-pub struct Function {
+pub(crate) struct Function {
     pub name: String,
     pub(crate) first_line: u32,
     pub(crate) last_line: u32,
@@ -83,7 +83,7 @@ pub struct Function {
     bytes: Range<usize>,
 }
 
-pub struct Edited {
+pub(crate) struct Edited {
     pub text: String,
     /// In the order of their numbers.
     pub sites: Vec<Site>,
@@ -98,7 +98,7 @@ pub struct Edited {
 }
 
 /// Edits `text`, whose sites are numbered from `first_site`. The error is one of syntax.
-pub fn edit(text: &str, wanted: &Wanted, first_site: u32) -> Result<Edited, String> {
+pub(crate) fn edit(text: &str, wanted: &Wanted, first_site: u32) -> Result<Edited, String> {
     let text = text.trim_start_matches('\u{feff}');
     let syntax: syn::File =
         syn::parse_str(text).map_err(|error| format!("line {}: {error}", error.span().start().line))?;
@@ -106,7 +106,7 @@ pub fn edit(text: &str, wanted: &Wanted, first_site: u32) -> Result<Edited, Stri
 }
 
 /// The lines and kinds of all sites that `text` can have.
-pub fn places(text: &str) -> BTreeSet<(u32, Kind)> {
+pub(crate) fn places(text: &str) -> BTreeSet<(u32, Kind)> {
     let wanted = Wanted { counts_statements: true, ..Wanted::default() };
     let sites = edit(text, &wanted, 0).map(|edited| edited.sites).unwrap_or_default();
     sites.iter().map(|site| (site.line, site.kind)).collect()
@@ -130,7 +130,7 @@ impl Edited {
     }
 
     /// The values of all sites.
-    pub fn values(&self) -> impl Iterator<Item = ValueId> {
+    pub(crate) fn values(&self) -> impl Iterator<Item = ValueId> {
         self.sites.iter().flat_map(|site| site.values.iter().flatten().map(|name| (site.line, name.clone())))
     }
 }

@@ -76,11 +76,11 @@ struct Progress {
 }
 
 impl<'t> Campaign<'t> {
-    pub fn new(target: &'t dyn Target) -> Campaign<'t> {
+    pub(crate) fn new(target: &'t dyn Target) -> Campaign<'t> {
         Campaign { target, workers: 1, spare_threads: 0, end: Duration::MAX, stop: Duration::MAX }
     }
 
-    pub fn workers(self, workers: usize) -> Campaign<'t> {
+    pub(crate) fn workers(self, workers: usize) -> Campaign<'t> {
         Campaign { workers, ..self }
     }
 
@@ -90,7 +90,7 @@ impl<'t> Campaign<'t> {
     }
 
     /// Starts no run after this time.
-    pub fn until(self, end: Duration) -> Campaign<'t> {
+    pub(crate) fn until(self, end: Duration) -> Campaign<'t> {
         Campaign { end, ..self }
     }
 
@@ -103,7 +103,7 @@ impl<'t> Campaign<'t> {
     ///
     /// It calls `on_overdue` if all processes were stopped some time ago, but a worker is still checking a trace. A caller
     /// that must keep time can then report the results so far, and exit.
-    pub fn run(&self, strategy: &impl Strategy, on_overdue: &dyn Fn()) -> Result<(), Error> {
+    pub(crate) fn run(&self, strategy: &impl Strategy, on_overdue: &dyn Fn()) -> Result<(), Error> {
         let shared = Shared::default();
         // Nothing is sent. The channel closes when the workers have ended.
         let (working, ended) = mpsc::channel::<()>();

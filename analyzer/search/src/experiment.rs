@@ -10,7 +10,7 @@ pub(crate) mod budget;
 mod clock;
 pub(crate) mod effort;
 mod injections;
-pub mod leftovers;
+pub(crate) mod leftovers;
 mod limits;
 pub(crate) mod lost_write;
 pub(crate) mod other_tests;
@@ -38,7 +38,7 @@ use crate::report::twin::Cause;
 use crate::verdict::Support;
 
 /// A cause, with the runs that support it.
-pub struct Claim {
+pub(crate) struct Claim {
     pub cause: Cause,
     pub support: Support,
 }

@@ -29,7 +29,7 @@ pub(crate) struct SetAside {
 }
 
 impl SetAside {
-    pub fn merge(&mut self, other: SetAside) {
+    pub(crate) fn merge(&mut self, other: SetAside) {
         self.runs += other.runs;
         self.first = self.first.take().or(other.first);
     }

@@ -24,7 +24,7 @@ pub(crate) struct Profile {
 }
 
 impl Profile {
-    pub const PROGRAM: Profile = Profile {
+    pub(crate) const PROGRAM: Profile = Profile {
         has_short_tests: true,
         may_share_state: true,
         tolerates_slowdown: false,
@@ -47,7 +47,7 @@ impl Profile {
     /// Nodes draw random timeouts too.
     pub(crate) const NODES: Profile = Profile { has_nodes: true, ..Profile::LAB };
 
-    pub fn of(outcome: &Outcome) -> Profile {
+    pub(crate) fn of(outcome: &Outcome) -> Profile {
         if outcome.has_nodes {
             Profile::NODES
         } else if outcome.is_lab {

@@ -71,7 +71,7 @@ pub(crate) struct Examination {
 }
 
 impl Examination {
-    pub fn new(deciding: Option<twin::Cause>, certain_runs: u64) -> Examination {
+    pub(crate) fn new(deciding: Option<twin::Cause>, certain_runs: u64) -> Examination {
         let is_race_in_program = deciding.as_ref().is_some_and(|it| it.is_race_in_program);
         Examination { deciding, is_race_in_program, certain_runs }
     }

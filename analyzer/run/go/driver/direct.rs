@@ -75,7 +75,7 @@ impl Direct {
     }
 
     /// Returns a key that changes with the binary or its arguments. The start of the file has Go's hash of the rest.
-    pub fn key(&self) -> Option<String> {
+    pub(crate) fn key(&self) -> Option<String> {
         let mut start = Vec::new();
         File::open(&self.binary).ok()?.take(1 << 16).read_to_end(&mut start).ok()?;
         Some(cache::key((start, &self.arguments, &self.directory)))
@@ -98,7 +98,7 @@ impl Direct {
     }
 
     /// The call of the binary, for all selected tests or for those of `run`.
-    pub fn command(&self, run: &Run<'_>) -> Command {
+    pub(crate) fn command(&self, run: &Run<'_>) -> Command {
         let own = run.test.and_then(|test| narrow::with_filter(self.arguments.clone(), test));
         let flag = |word: &String| OsString::from(if word == "-run" { "-test.run" } else { word });
         let mut arguments = Vec::from_iter(own.as_ref().unwrap_or(&self.arguments).iter().map(flag));
@@ -112,13 +112,13 @@ impl Direct {
 
     /// Starts a [`Direct::command`]. The binary sees to it that it ends with this thread, because doing that here would
     /// take a `fork`, which costs as much as a small test.
-    pub fn start(mut command: Command) -> io::Result<Job> {
+    pub(crate) fn start(mut command: Command) -> io::Result<Job> {
         command.env("PEERSCOPE_END_WITH_PARENT", "1");
         Job::unprepared(command)
     }
 
     /// The tests, fuzz tests and examples in the binary. It is `None` if `TestMain` gets in the way.
-    pub fn list(&self, session: &Session) -> Option<Vec<String>> {
+    pub(crate) fn list(&self, session: &Session) -> Option<Vec<String>> {
         const PATIENCE: Duration = Duration::from_secs(5);
         let (mut command, folder) = (self.command(&Run::default()), cache::Temporary::new("runs").ok()?);
         let output = private::create(&folder.path().join(captured::OUTPUT)).ok()?;
@@ -136,7 +136,7 @@ impl Direct {
     }
 
     /// Adds the package's result to the `output` in `folder`, and returns the exit status of `go test`.
-    pub fn finish(&self, status: i32, folder: &Path, mut output: &File) -> io::Result<i32> {
+    pub(crate) fn finish(&self, status: i32, folder: &Path, mut output: &File) -> io::Result<i32> {
         let (package, tail) = (&self.package, Tail::read(folder).0);
         let is_empty = tail.lines().any(|line| GoLine::parse(line) == GoLine::NoTestsToRun);
         match status {
@@ -147,7 +147,7 @@ impl Direct {
     }
 
     /// The last lines of a binary that exits by itself, with those that [`Direct::finish`] adds.
-    pub fn result(&self, has_failed: bool) -> String {
+    pub(crate) fn result(&self, has_failed: bool) -> String {
         let start = if has_failed { "FAIL\n\nexit status 1\nFAIL" } else { "PASS\n\nok  " };
         format!("{start}\t{}\t(simulated)\n", self.package)
     }

@@ -22,7 +22,11 @@ pub(crate) struct Prebuilt {
 impl Prebuilt {
     /// Returns the command that builds the tests of `command` without running them, if it is a plain `go test`.
     /// With `is_direct`, it also prepares [`Prebuilt::direct`].
-    pub fn plan(overlay: Option<&Overlay>, command: &[OsString], is_direct: bool) -> Option<(Prebuilt, Command)> {
+    pub(crate) fn plan(
+        overlay: Option<&Overlay>,
+        command: &[OsString],
+        is_direct: bool,
+    ) -> Option<(Prebuilt, Command)> {
         let (_, arguments) = command.split_first().filter(|_| program_name(command) == "go")?;
         let flags_at = flags::start_of_test_flags(arguments)?;
         if flags::parse(arguments).iter().any(|(name, _)| matches!(*name, "c" | "o" | "exec")) {
@@ -44,13 +48,13 @@ impl Prebuilt {
     }
 
     /// Returns how many packages Go has dealt with so far.
-    pub fn progress(&self) -> usize {
+    pub(crate) fn progress(&self) -> usize {
         let is_result = |text: &str| matches!(GoLine::parse(text), GoLine::Package(_) | GoLine::NoTestFiles);
         captured::lines(self.directory.path()).filter(|line| is_result(&line.text)).count()
     }
 
     /// Returns the packages that did not compile, each with the first error of the compiler about it.
-    pub fn broken(&self) -> Vec<(String, String)> {
+    pub(crate) fn broken(&self) -> Vec<(String, String)> {
         let lines = Vec::from_iter(captured::lines(self.directory.path()).map(|line| line.text));
         let packages = lines.iter().filter_map(|line| match GoLine::parse(line) {
             GoLine::Package(result) if result.has_failed => result.path(),
@@ -66,12 +70,12 @@ impl Prebuilt {
     }
 
     /// How to run the tests without Go, once they are built; empty if that is not possible.
-    pub fn direct(&self, packages: &Packages) -> Vec<Direct> {
+    pub(crate) fn direct(&self, packages: &Packages) -> Vec<Direct> {
         Direct::read(self.directory.path(), packages).unwrap_or_default()
     }
 
     /// Makes `go` with these arguments use the binaries.
-    pub fn apply(&self, arguments: &mut Vec<OsString>) {
+    pub(crate) fn apply(&self, arguments: &mut Vec<OsString>) {
         if !self.is_direct {
             arguments.splice(self.flags_at..self.flags_at, ["-o".into(), self.directory.path().join("").into()]);
         }

@@ -11,7 +11,7 @@ pub(crate) struct Lacked {
 }
 
 /// Returns the checks that a command lacks, unless it is a script, whose flags are unknown.
-pub fn of(command: &[OsString], overlay: &Overlay) -> Lacked {
+pub(crate) fn of(command: &[OsString], overlay: &Overlay) -> Lacked {
     match overlay.variables.get("GOFLAGS") {
         Some(goflags) if super::program_name(command) == "go" => lacked(command, goflags),
         _ => Lacked::default(),

@@ -30,7 +30,7 @@ use self::source::File;
 use self::types::Types;
 
 /// The texts of a package, by their paths in the workspace.
-pub type Sources = BTreeMap<String, String>;
+pub(crate) type Sources = BTreeMap<String, String>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Course {
@@ -86,7 +86,7 @@ pub(crate) fn solution(sources: &Sources, course: Course, overrides: &[(String, 
 }
 
 /// Edits talent-plan's network.
-pub fn network(sources: &Sources, glue: &Path) -> Rewritten {
+pub(crate) fn network(sources: &Sources, glue: &Path) -> Rewritten {
     let files = File::parse_all(sources);
     course::hook_network(&files, glue);
     Rewritten { sources: File::edited(&files), ..Rewritten::default() }

@@ -26,7 +26,7 @@ pub(crate) struct Columns(BTreeMap<u32, Vec<(usize, usize)>>);
 
 impl Columns {
     /// The column that the code at a column of the edited text had. Both count from 1.
-    pub fn original(&self, line: u32, column: usize) -> usize {
+    pub(crate) fn original(&self, line: u32, column: usize) -> usize {
         let before = self.0.get(&line).and_then(|edits| edits.iter().rfind(|(end, _)| *end < column));
         column - before.map_or(0, |(_, growth)| *growth)
     }

@@ -41,7 +41,7 @@ pub(crate) struct Trap(Vec<(i32, libc::sighandler_t)>);
 
 impl Trap {
     /// Keeps `signals` from ending the process. An ignored one stays ignored, as `nohup` expects, except for SIGCHLD.
-    pub fn block(signals: &[i32]) -> Trap {
+    pub(crate) fn block(signals: &[i32]) -> Trap {
         let wanted = signals.iter().filter(|signal| **signal == libc::SIGCHLD || !is_ignored(**signal));
         // SAFETY: the handler only uses atomics.
         let install = |signal| unsafe { libc::signal(signal, handle as *const () as libc::sighandler_t) };
@@ -49,7 +49,7 @@ impl Trap {
     }
 
     /// Lets the signals take effect again.
-    pub fn restore(&self) {
+    pub(crate) fn restore(&self) {
         for (signal, previous) in &self.0 {
             // SAFETY: this handler was installed before.
             unsafe { libc::signal(*signal, *previous) };

@@ -39,7 +39,7 @@ impl Watcher {
     const PAUSE: Duration = Duration::from_millis(250);
     const LONG_PAUSE: Duration = Duration::from_secs(10);
 
-    pub fn new(stall: Duration) -> Watcher {
+    pub(crate) fn new(stall: Duration) -> Watcher {
         let now = Instant::now();
         let (slots_due, events_due) = (now + Self::PAUSE, now + Self::LONG_PAUSE);
         Watcher { stall_ns: ns(stall), slots_due, events_due, passed: BTreeMap::new() }

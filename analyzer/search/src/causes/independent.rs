@@ -32,7 +32,7 @@ pub(crate) struct Parts<'o> {
 
 impl<'o> Parts<'o> {
     /// Returns the bugs of a run in the order of its reports. A run that has passed has only [`Part::Rest`].
-    pub fn of(outcome: &Outcome, options: &'o Options) -> (Parts<'o>, Vec<Part>) {
+    pub(crate) fn of(outcome: &Outcome, options: &'o Options) -> (Parts<'o>, Vec<Part>) {
         let fails = |finding: &FindingNote| causes::fails(finding, options);
         // Each finding that fails the run, with its root cause.
         let mut failures = Vec::new();
@@ -68,7 +68,7 @@ impl<'o> Parts<'o> {
     }
 
     /// Returns `report` with only the findings of `part`.
-    pub fn select(&self, part: &Part, report: &Report) -> Report {
+    pub(crate) fn select(&self, part: &Part, report: &Report) -> Report {
         let mut selected = report.clone();
         selected.findings.retain(|finding| self.of_root(causes::root_of(finding, report)) == *part);
         selected

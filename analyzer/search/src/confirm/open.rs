@@ -23,7 +23,12 @@ pub(super) struct Listed<'l> {
 impl<'l> Listed<'l> {
     /// Selects the failures of the open bugs in the packages of `new`, whose source root in the working tree is `root`.
     /// Without any, it takes those of the closed bugs of the old version, so that a repeated command has the same answer.
-    pub fn new(list: &'l List, versions: &Versions, new: &dyn Target, root: &'l Path) -> Result<Listed<'l>, Error> {
+    pub(crate) fn new(
+        list: &'l List,
+        versions: &Versions,
+        new: &dyn Target,
+        root: &'l Path,
+    ) -> Result<Listed<'l>, Error> {
         let mut failures = bugs::failures_in(&list.open(), new, root)?;
         if failures.is_empty() {
             failures = bugs::failures_in(&Vec::from_iter(&list.bugs), new, root)?;
@@ -38,25 +43,31 @@ impl<'l> Listed<'l> {
         Ok(Listed { list, root, failures })
     }
 
-    pub fn saved(&self) -> Vec<Saved> {
+    pub(crate) fn saved(&self) -> Vec<Saved> {
         self.failures.iter().map(|(saved, _)| saved.clone()).collect()
     }
 
     /// Returns the entries of the failures whose tests the command of `new` runs.
-    pub fn run_by(&self, new: &dyn Target) -> Vec<Occurrence> {
+    pub(crate) fn run_by(&self, new: &dyn Target) -> Vec<Occurrence> {
         let run = self.failures.iter().filter(|(saved, _)| is_run(saved, new));
         run.map(|(_, entry)| Occurrence::clone(entry)).collect()
     }
 
     /// Returns the number and the cause of each open bug, and whether the command may run one of its tests.
-    pub fn open_bugs(&self) -> Vec<(u32, String, bool)> {
+    pub(crate) fn open_bugs(&self) -> Vec<(u32, String, bool)> {
         let applies = |number| self.failures.iter().any(|(saved, _)| saved.bug == Some(number));
         self.list.open().iter().map(|bug| (bug.number, bug.cause.clone(), applies(bug.number))).collect()
     }
 
     /// Adds to the `saved` failures what a search has learned, if it has tested the version with these `files`.
     /// Its counts of runs hold only in the same `circumstances`.
-    pub fn add_examinations(&self, saved: &mut [Saved], versions: &Versions, files: &Files, circumstances: &str) {
+    pub(crate) fn add_examinations(
+        &self,
+        saved: &mut [Saved],
+        versions: &Versions,
+        files: &Files,
+        circumstances: &str,
+    ) {
         let mut revisions = Vec::from_iter(self.failures.iter().filter_map(|(_, entry)| self.list.revision_of(entry)));
         revisions.dedup();
         revisions.retain(|revision| versions.is_revision(files, revision));
@@ -86,7 +97,7 @@ fn is_run(saved: &Saved, new: &dyn Target) -> bool {
 
 /// Closes the bugs that are gone from the working tree, and numbers its failures that are not on the list yet.
 /// The command has run the tests of the `checked` failures.
-pub fn update(
+pub(crate) fn update(
     answer: &mut Answer,
     versions: &Versions,
     root: &Path,

@@ -10,7 +10,7 @@ use crate::saved::Saved;
 use crate::versions::Versions;
 
 /// Compares under each test command of a wrapper such as `make`, until the old version fails under one.
-pub fn compare(
+pub(crate) fn compare(
     setup: &Setup,
     comparison: &Comparison,
     mut versions: Versions,

@@ -128,7 +128,7 @@ impl Attempts<'_> {
     }
 
     /// Executes `plan` in the run's own directory.
-    pub fn execute(&self, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
+    pub(crate) fn execute(&self, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
         self.execute_in(self.folder, setup, plan)
     }
 

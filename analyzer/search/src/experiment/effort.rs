@@ -9,7 +9,7 @@ use crate::identity;
 use crate::parallel::lock;
 
 /// After this long, a user is better served by a schedule that is not the smallest. A cause is worth more time.
-pub const LONGEST: Duration = Duration::from_secs(30);
+pub(crate) const LONGEST: Duration = Duration::from_secs(30);
 /// Once the total is spent, a failure gets this fraction of the usual time. That still explains one of a short test.
 const REDUCTION: u32 = 6;
 

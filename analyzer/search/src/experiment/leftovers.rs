@@ -21,7 +21,7 @@ const WEEKS: [u64; 2] = [50, 2500];
 
 /// The failures of one test that have come from old files.
 #[derive(Default)]
-pub struct Leftovers {
+pub(crate) struct Leftovers {
     /// Each is checked only once, because a check leaves more files.
     messages: Mutex<BTreeSet<String>>,
     checks: AtomicU64,
@@ -29,7 +29,7 @@ pub struct Leftovers {
 
 impl Leftovers {
     /// Whether the run of `best` passes on an unused date, and then fails when it is repeated on that date.
-    pub fn explain(&self, attempts: &Attempts<'_>, best: &Trial) -> Result<bool, Error> {
+    pub(crate) fn explain(&self, attempts: &Attempts<'_>, best: &Trial) -> Result<bool, Error> {
         let Some(failed) = &best.failed else { return Ok(false) };
         let is_possible = best.outcome.has_written && attempts.is_simulated() && failed.cause.is_assertion();
         if !is_possible {

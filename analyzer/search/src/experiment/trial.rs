@@ -96,7 +96,7 @@ pub(crate) struct Trial {
 }
 
 impl Trial {
-    pub fn new(setup: Setup, place: Place, outcome: Outcome, plan: Vec<Injection>) -> Trial {
+    pub(crate) fn new(setup: Setup, place: Place, outcome: Outcome, plan: Vec<Injection>) -> Trial {
         let all = outcome.traces.iter().flat_map(plan::fired);
         // The rules of the base are numbered after those of the plan.
         let (fired, of_base): (Vec<_>, Vec<_>) = all.partition(|it| it.rule < plan.len());
@@ -128,7 +128,7 @@ impl Trial {
     }
 
     /// The source lines of its events.
-    pub fn lines(&self) -> BTreeSet<String> {
+    pub(crate) fn lines(&self) -> BTreeSet<String> {
         let events = self.outcome.traces.iter().flat_map(Trace::events);
         let lines = BTreeSet::from_iter(events.filter_map(|event| event.src()));
         lines.into_iter().map(str::to_owned).collect()
@@ -176,12 +176,12 @@ impl Trial {
         self.failed.is_none() && self.outcome.end == End::Status(0) && !self.outcome.reports.is_empty()
     }
 
-    pub fn traces(&self) -> impl Iterator<Item = (&Trace, &Report)> {
+    pub(crate) fn traces(&self) -> impl Iterator<Item = (&Trace, &Report)> {
         self.outcome.traces.iter().zip(&self.outcome.reports)
     }
 
     /// What clocks have decided in it.
-    pub fn baseline(&self) -> Baseline {
+    pub(crate) fn baseline(&self) -> Baseline {
         let mut baseline = Baseline::default();
         for trace in &self.outcome.traces {
             baseline.add(trace);
@@ -190,12 +190,12 @@ impl Trial {
     }
 
     /// The number of its injections that took time.
-    pub fn delays(&self) -> usize {
+    pub(crate) fn delays(&self) -> usize {
         self.fired.iter().filter(|it| it.exact.takes_time()).count()
     }
 
     /// Returns the steps of its scenario that had an effect.
-    pub fn steps(&self) -> Vec<Injection> {
+    pub(crate) fn steps(&self) -> Vec<Injection> {
         self.by_arrival().into_iter().filter(Injection::is_step).collect()
     }
 
@@ -209,7 +209,7 @@ impl Trial {
     }
 
     /// Returns the steps that have led to its failure, in words, if it is a scenario.
-    pub fn scenario(&self) -> Option<Outline> {
+    pub(crate) fn scenario(&self) -> Option<Outline> {
         if !self.is_scenario() {
             return None;
         }
@@ -267,7 +267,7 @@ impl Trial {
         Some((first_trace, u64::MAX))
     }
 
-    pub fn cause(&self) -> Option<&Cause> {
+    pub(crate) fn cause(&self) -> Option<&Cause> {
         self.failed.as_ref().map(|failed| &failed.cause)
     }
 
@@ -293,12 +293,12 @@ impl Trial {
     }
 
     /// Whether it has a failure that is the program's.
-    pub fn counts(&self) -> bool {
+    pub(crate) fn counts(&self) -> bool {
         self.failed.as_ref().is_some_and(|failed| failed.doubt.is_none())
     }
 
     /// The injections that fired, with one rule for each source line.
-    pub fn by_line(&self) -> Vec<Injection> {
+    pub(crate) fn by_line(&self) -> Vec<Injection> {
         order::by_line(&self.plan, &self.fired)
     }
 
@@ -308,7 +308,7 @@ impl Trial {
     }
 
     /// The first `count` of the injections that fired, in words. Preemptions come first.
-    pub fn describe(&self, count: usize) -> Vec<String> {
+    pub(crate) fn describe(&self, count: usize) -> Vec<String> {
         let mut preemptions = Vec::new();
         let mut delays = Vec::new();
         for (trace, _) in self.traces() {

@@ -39,7 +39,7 @@ pub(crate) fn ruling(history: &History, suspect: Suspect) -> Ruling {
 }
 
 /// Returns `history` with the rulings applied.
-pub fn apply(history: &History) -> Cow<'_, History> {
+pub(crate) fn apply(history: &History) -> Cow<'_, History> {
     if history.suspected.is_empty() {
         return Cow::Borrowed(history);
     }

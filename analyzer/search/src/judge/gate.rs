@@ -66,7 +66,7 @@ pub(crate) fn pause_for_old(needed: Duration, limit: Duration) -> Duration {
 }
 
 /// Decides whether a failure of the new version is old, from what was `seen` in both. The first row that applies decides.
-pub fn verdict(seen: Observations) -> GateVerdict {
+pub(crate) fn verdict(seen: Observations) -> GateVerdict {
     let Rates { old, new } = seen.rates;
     let rate = |count: Count| count.failed as f64 / count.runs.max(1) as f64;
     let is_certain = seen.always_fails && new.runs > 0 && new.failed == new.runs;

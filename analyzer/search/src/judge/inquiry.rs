@@ -60,7 +60,7 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
 }
 
 /// Returns the opinion in real time that is worth asking for again. One pass there says little, if the bug is rare.
-pub fn repeated(history: &History, situation: Situation) -> Option<Opinion> {
+pub(crate) fn repeated(history: &History, situation: Situation) -> Option<Opinion> {
     let verdict = verdict(history);
     let opinion = situation.plain_opinion();
     let is_open = matches!(verdict.blame, Some(Blame::Simulator | Blame::Recorder));

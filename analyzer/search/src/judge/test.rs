@@ -46,7 +46,7 @@ pub(crate) enum Blame {
 }
 
 impl Blame {
-    pub fn reason(self) -> &'static str {
+    pub(crate) fn reason(self) -> &'static str {
         match self {
             Blame::Neighbors => "it fails beside the processes of other tests, and passes alone",
             Blame::Isolation => "it fails by itself, and passes among the other tests of its package",

@@ -161,7 +161,7 @@ impl Found {
 
 impl Standing {
     /// Says why the failure does not count. Returns `None` if it does.
-    pub fn label(&self) -> Option<String> {
+    pub(crate) fn label(&self) -> Option<String> {
         match self {
             Standing::New => None,
             Standing::Old(revision) => Some(format!("also in {revision}")),

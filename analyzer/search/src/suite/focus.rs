@@ -40,7 +40,7 @@ pub(crate) struct Focus {
 }
 
 impl Focus {
-    pub fn new(change: &Change) -> Focus {
+    pub(crate) fn new(change: &Change) -> Focus {
         Focus { functions: change.touched_functions(), lines: change.touched_lines() }
     }
 

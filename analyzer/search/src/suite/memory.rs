@@ -47,7 +47,7 @@ pub(crate) struct Memory(BTreeMap<usize, (PathBuf, Tests)>);
 
 impl Memory {
     /// Reads what is remembered of the binaries of these `tests`. `rules` is whatever else decides which failures count.
-    pub fn load(target: &dyn Target, tests: &[TestId], rules: impl Hash) -> Memory {
+    pub(crate) fn load(target: &dyn Target, tests: &[TestId], rules: impl Hash) -> Memory {
         let Ok(directory) = cache::directory("searches") else { return Memory::default() };
         remove_old(&directory);
         let mut binaries = BTreeMap::new();

@@ -13,7 +13,7 @@ use super::memory::Memory;
 use crate::experiment::effort::Effort;
 use crate::verdict::Verdict;
 
-pub type OnFailure = dyn Fn(&TestId, &Verdict) + Sync;
+pub(crate) type OnFailure = dyn Fn(&TestId, &Verdict) + Sync;
 
 #[derive(Default)]
 pub struct Options {

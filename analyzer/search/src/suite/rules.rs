@@ -20,7 +20,7 @@ pub(crate) struct RuleGaps {
 
 impl RuleGaps {
     /// Notes what each rule could check in the `report` of one run. `test` is any number that tells the tests apart.
-    pub fn add(&mut self, test: usize, report: &Report, options: &Options) {
+    pub(crate) fn add(&mut self, test: usize, report: &Report, options: &Options) {
         for rule in options.thresholds.custom() {
             self.add_rule(rule.name(), test, report);
         }

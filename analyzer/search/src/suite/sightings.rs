@@ -110,7 +110,7 @@ impl Sightings {
     }
 
     /// Returns the counts for the failure of `verdict`. They are empty if no run has had it.
-    pub fn of(&self, verdict: &Verdict) -> Sighted {
+    pub(crate) fn of(&self, verdict: &Verdict) -> Sighted {
         let Some((cause, _)) = &verdict.failure else { return Sighted::default() };
         self.causes.get(cause).copied().unwrap_or_default()
     }

@@ -28,7 +28,7 @@ pub(crate) struct Base {
 impl Base {
     /// Compares the commit that `revision` names with the working tree. The `outputs` of this command are no part of
     /// the change. `option` is for errors.
-    pub fn new(revision: &str, option: &str, outputs: &[PathBuf]) -> Result<Base, Error> {
+    pub(crate) fn new(revision: &str, option: &str, outputs: &[PathBuf]) -> Result<Base, Error> {
         let versions = Versions::against(revision, option, &format!("leave out {option}"))?;
         let commit = commit_of(&versions.root, revision, option)?;
         let cache = cache::directory(cache::COPIES)?.join("..");
@@ -58,7 +58,7 @@ impl Base {
         Base::of(versions, self.commit.clone(), self.outputs.clone())
     }
 
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.versions.names[0]
     }
 
@@ -73,7 +73,7 @@ impl Base {
     }
 
     /// The change from the commit to the working tree, with names that are relative to `source_root`.
-    pub fn change(&self, source_root: &Path) -> Change {
+    pub(crate) fn change(&self, source_root: &Path) -> Change {
         self.versions.change(&self.versions.old, source_root)
     }
 
@@ -130,7 +130,7 @@ impl Base {
     }
 
     /// Enters a copy of the commit. Also returns `command` with its absolute paths leading there.
-    pub fn enter(&self, command: &[OsString]) -> Result<(Entered<'_>, Vec<OsString>), Error> {
+    pub(crate) fn enter(&self, command: &[OsString]) -> Result<(Entered<'_>, Vec<OsString>), Error> {
         // 1. Make the copy.
         let root = &self.versions.root;
         let replaced = self.replacements()?;

@@ -51,7 +51,7 @@ pub(super) struct Passing<'p> {
 /// Returns how many of the first `count` indexes pass `test`, assuming that those come first.
 ///
 /// It tries index 0, or the first few of a long list, and then bisects.
-pub fn leading(count: usize, mut test: impl FnMut(usize) -> Result<bool, Error>) -> Result<usize, Error> {
+pub(crate) fn leading(count: usize, mut test: impl FnMut(usize) -> Result<bool, Error>) -> Result<usize, Error> {
     let tried_in_order = if count >= LONG_LIST { FIRST_ROUND } else { 1 };
     let mut open = 0..count;
     while !open.is_empty() {
