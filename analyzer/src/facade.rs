@@ -19,7 +19,6 @@ pub mod model {
     //! - A *scope* is the context of an event: its file, test, cluster, peer, task and Raft term.
     //! - A *shape* is the layout of an event record: its kind, and the names and encodings of its fields.
 
-    pub(crate) use peerscope_trace::model::*;
     pub use peerscope_trace::model::{
         Accuracy, ChannelId, ClientId, ClusterId, ConditionId, Correction, Dense, Event, EventId, EventList, Events,
         EventsOf, GroupId, Grouped, LineId, LockId, MessageId, OnceId, PeerId, PeerScope, RpcId, Scope, SemaphoreId,
@@ -62,7 +61,6 @@ pub mod facts {
     //! Data that is derived from a trace and shared by the bug detectors, such as lock holds, the wait-for graph and
     //! each Raft peer's log.
 
-    pub(crate) use peerscope_detect::facts::*;
     #[doc(hidden)]
     pub use peerscope_detect::facts::{
         Accounts, Advance, Advanced, Ballot, Ballots, Blocker, Certainty, Claim, Config, Configs, Coverage, Cycle,
@@ -90,7 +88,6 @@ pub mod detect {
         //! Re-exports the types in which a detector reports its results: findings, their evidence and severity, and the
         //! coverage gaps that say what it could not check.
 
-        pub(crate) use peerscope_detect::detect::finding::*;
         pub use peerscope_detect::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome, Severity, Witness};
     }
 
@@ -155,7 +152,6 @@ pub mod report {
     //! are stored verbatim and escaped by [`Report::write_text`] and [`Report::write_json`]. Output is deterministic:
     //! the same trace produces the same bytes.
 
-    pub(crate) use peerscope_report::report::*;
     pub use peerscope_report::report::{
         ClockNote, Detail, FORMATS, FindingNote, Format, GapNote, Group, Invocation, Options, ProblemNote, Report,
         Style, TraceNote, WARNING, WitnessNote, check, check_facts, check_facts_watched, source_line, source_place,
@@ -191,7 +187,6 @@ pub mod report {
 
     #[doc(hidden)]
     pub mod instrumentation {
-        pub(crate) use peerscope_report::report::instrumentation::*;
         pub use peerscope_report::report::instrumentation::{INSTRUMENTATION, RACE_TOPIC, SCHEDULER_ONLY};
     }
 
@@ -340,7 +335,6 @@ pub mod diff {
 #[doc(hidden)]
 pub mod html {
     pub use peerscope_report::html::Page;
-    pub(crate) use peerscope_report::html::*;
 }
 
 // The viewer re-exports the same module.

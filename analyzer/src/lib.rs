@@ -67,8 +67,6 @@ mod cli;
 mod facade;
 pub mod testing;
 
-#[cfg(test)]
-use peerscope_test_support as test_support;
 #[cfg(feature = "cli")]
 use peerscope_trace::parallel;
 

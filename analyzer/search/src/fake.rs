@@ -76,7 +76,7 @@ pub(crate) struct FakeTest {
 
 impl FakeTest {
     /// A name with a `/` is that of a subtest.
-    pub fn new(name: &'static str, failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
+    pub(crate) fn new(name: &'static str, failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
         FakeTest {
             name,
             cost: Duration::from_millis(50),
@@ -203,7 +203,7 @@ pub(crate) struct Fake {
 }
 
 impl Fake {
-    pub fn new(tests: &[FakeTest]) -> Fake {
+    pub(crate) fn new(tests: &[FakeTest]) -> Fake {
         let stall = Duration::from_secs(2);
         let (repeated, observer) = (Vec::new(), &Silent);
         let date = peerscope_explore::schedule::Date::UNNAMED;

@@ -38,7 +38,7 @@ fn search_as(target: &Fake, time: Duration, is_lab: bool) -> (u8, String) {
     (summary.exit().status(), String::from_utf8(text).unwrap())
 }
 
-pub fn summarize(target: &Fake, options: Options) -> Summary {
+pub(crate) fn summarize(target: &Fake, options: Options) -> Summary {
     let suite = Suite::new(target, target.tests().unwrap(), &[], options);
     suite.search(&|| {}).unwrap();
     let results = |done: Done| {
