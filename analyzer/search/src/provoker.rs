@@ -291,13 +291,13 @@ impl Provoker {
         attempts.subject = Some(cause.clone());
 
         // 2. Examine it, unless an equally good run has been examined.
-        let kind = FailureKind { cause, counts: trial.counts() };
+        let kind = FailureKind { cause, counts: trial.failure_counts() };
         note.shrunk = !is_spared && self.claim(&kind, attempts, trial);
         let is_due = note.shrunk && !has_leftovers && self.is_worth_experiments(&kind.cause, attempts.run, trial);
         let was_excused = self.examined.contains(&FailureKind::excused(&kind.cause));
         let examination = if is_due { Some(examination::examine(self, attempts, trial, &kind)?) } else { None };
         // Only the experiments have shown that it does not count, so the next run like it needs them too.
-        if kind.counts && !trial.counts() {
+        if kind.counts && !trial.failure_counts() {
             self.examined.forget(&kind);
             note.shrunk = !was_excused;
         }
@@ -330,12 +330,12 @@ impl Provoker {
 
     /// If our delays may have caused the failure of `trial`, looks for a run with fewer of them whose failure counts.
     fn resolve_doubt(&self, attempts: &mut Attempts<'_>, trial: &mut Trial) -> Result<(), Error> {
-        let is_in_doubt = trial.failed.is_some() && !trial.counts();
+        let is_in_doubt = trial.failed.is_some() && !trial.failure_counts();
         if is_in_doubt && attempts.run.others.is_empty() {
             attempts.control(trial)?;
         }
         let is_new = trial.cause().is_some_and(|cause| self.is_new(cause));
-        if is_new && !trial.counts() {
+        if is_new && !trial.failure_counts() {
             single::isolate_delay(attempts, trial)?;
         }
         Ok(())
@@ -344,12 +344,12 @@ impl Provoker {
     /// Returns whether a new failure comes from the files of an earlier run. If so, `trial` is judged again.
     fn blame_leftovers(&self, attempts: &Attempts<'_>, trial: &mut Trial) -> Result<bool, Error> {
         let is_new = trial.cause().is_some_and(|cause| self.is_new(cause));
-        if !is_new || !trial.counts() {
+        if !is_new || !trial.failure_counts() {
             return Ok(false);
         }
         let has_leftovers = self.leftovers.explain(attempts, trial)?;
         if has_leftovers {
-            trial.fails_only_on_used_date = true;
+            trial.comes_from_leftovers = true;
             attempts.assess(trial);
         }
         Ok(has_leftovers)
@@ -378,7 +378,7 @@ impl Provoker {
         }
         let is_explained_elsewhere = self.effort.is_explained(cause, run.binary, run.test) && !trial.is_scenario();
         let is_known = is_explained_elsewhere || self.is_accepted(cause);
-        let is_duplicate = is_known && trial.counts() && run.others.is_empty();
+        let is_duplicate = is_known && trial.failure_counts() && run.others.is_empty();
         !is_duplicate
     }
 }

@@ -233,7 +233,7 @@ impl Attempts<'_> {
         }
         let is_replaced = self.replace(best, setup, plan, |trial, best| {
             // Any failure that counts matters more than one that does not.
-            let matters_more = trial.counts() && !best.counts();
+            let matters_more = trial.failure_counts() && !best.failure_counts();
             fails_alike(trial, best) || matters_more
         })?;
         Ok(Change::accepted_if(is_replaced))
@@ -256,7 +256,7 @@ impl Attempts<'_> {
         let mut baseline = Baseline::default();
         let is_replaced = self.replace(best, &setup, &steps, |control, _| {
             baseline = control.baseline();
-            control.counts()
+            control.failure_counts()
         })?;
         if !is_replaced {
             self.baseline = baseline;

@@ -60,7 +60,7 @@ impl<'a> Budget<'a> {
         if runs > MOST_RUNS {
             return true;
         }
-        let time = if best.counts() { self.limit } else { TIME_IN_DOUBT.min(self.limit / FRACTION_IN_DOUBT) };
+        let time = if best.failure_counts() { self.limit } else { TIME_IN_DOUBT.min(self.limit / FRACTION_IN_DOUBT) };
         if runs > RUNS_DESPITE_TIME && self.is_late(time) {
             return true;
         }

@@ -19,7 +19,7 @@ pub(super) fn is_phase_needed(attempts: &Attempts<'_>, best: &Trial) -> Result<b
         return Ok(false);
     }
     let setup = &best.setup;
-    let plan = with_longer_pauses(best.by_arrival(), attempts.judge.policy.pause_ns());
+    let plan = with_longer_pauses(best.rules_by_arrival(), attempts.judge.policy.pause_ns());
     for phase in choices::far_from_turn() {
         let mut at_other_time = setup.clone();
         at_other_time.base.insert(0, phase);
@@ -55,7 +55,7 @@ fn with_longer_pauses(mut plan: Vec<Injection>, longest_ns: u64) -> Vec<Injectio
 
 /// Moves the clock from the turn of a day to that of an ordinary second, if the failure allows that.
 pub(super) fn avoid_midnight(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
-    let own_plan = best.by_arrival();
+    let own_plan = best.rules_by_arrival();
     let plan = Vec::from_iter(own_plan.iter().map(choices::without_midnight));
     let base = Vec::from_iter(best.setup.base.iter().map(choices::without_midnight));
     if base == best.setup.base && plan == own_plan {

@@ -52,7 +52,7 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
     }
     let effects =
         if holds_tasks(best, shape) { reordering::find_effects(attempts, best, &[])? } else { Effects::default() };
-    let may_need_clock = shape == Shape::Few && best.counts() && reads_clock;
+    let may_need_clock = shape == Shape::Few && best.failure_counts() && reads_clock;
     let needs_clock = may_need_clock && clock::is_phase_needed(attempts, best)?;
 
     // 3. Check them under other seeds.
@@ -78,7 +78,7 @@ fn shape(best: &Trial) -> Option<Shape> {
 /// Whether a failure counts, and comes from holding up a few tasks.
 fn holds_tasks(best: &Trial, shape: Shape) -> bool {
     let injects_values = best.fired.iter().any(|it| it.exact.is_choice());
-    shape == Shape::Few && best.counts() && !injects_values
+    shape == Shape::Few && best.failure_counts() && !injects_values
 }
 
 /// Moves a hold to the last place at which it breaks the test, and makes delays as short as possible. Returns the last
@@ -102,7 +102,7 @@ fn pin_arrivals(attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error
     clock::avoid_midnight(attempts, best)?;
     let setup = best.setup.clone();
     // The simulators record more about a rule for one line, and a replay has the rules in this order.
-    let mut exact = best.by_arrival();
+    let mut exact = best.rules_by_arrival();
     exact.sort_by_key(schedule::position);
     attempts.replace(best, &setup, &exact, fails_alike)
 }
@@ -110,14 +110,14 @@ fn pin_arrivals(attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error
 /// Whether the same run passes without the injections. The judge then compares `best` with the runs that pass.
 fn has_twin(attempts: &mut Attempts<'_>, best: &mut Trial, near_miss: Option<&NearMiss>) -> Result<bool, Error> {
     // A failure that does not count has had its control, which is its twin.
-    if best.counts() {
+    if best.failure_counts() {
         let Some(twin) = attempts.keep_twin(&best.setup, &[])? else { return Ok(false) };
         attempts.baseline = twin.baseline();
         attempts.assess(best);
     }
     // A timeout that the twin has too may still be one that decides.
     if let Some(near_miss) = near_miss
-        && best.counts()
+        && best.failure_counts()
     {
         attempts.baseline = near_miss.baseline.clone();
         attempts.assess(best);
@@ -140,7 +140,7 @@ fn may_be_chance(attempts: &mut Attempts<'_>, best: &Trial, shape: Shape, effect
         let rule = Rule { at: best.fired[0].exact.rule.at.clone(), ..Rule::default() };
         order::at_every_point(&rule, Effect::Preempt { rank: None })
     } else if is_short || breaks_assertion {
-        best.by_arrival()
+        best.rules_by_arrival()
     } else {
         return Ok(false);
     };

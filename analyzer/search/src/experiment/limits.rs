@@ -46,7 +46,7 @@ impl Margin {
 /// replace them. Returns the last run that passed with shorter ones.
 pub(super) fn find_margin(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Option<NearMiss>, Error> {
     let setup = best.setup.clone();
-    let without_time = with_preemptions_for_delays(best.by_arrival());
+    let without_time = with_preemptions_for_delays(best.rules_by_arrival());
     if attempts.adopt(best, &setup, &without_time)? == Change::Accepted {
         shrink::lines_and_arrivals(attempts, best)?;
         return Ok(None);
@@ -81,11 +81,11 @@ fn with_preemptions_for_delays(plan: Vec<Injection>) -> Vec<Injection> {
 /// Shortens all pauses of `best` by one factor, and bisects for the shortest that fail. That run replaces `best`.
 fn bisect_margin(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Margin, Error> {
     let setup = best.setup.clone();
-    let original = best.by_arrival();
+    let original = best.rules_by_arrival();
     let original_ns = best.paused_ns();
     let mut margin = Margin { harmless_ns: 0, failing_ns: original_ns, last_pass: None };
     while !attempts.budget.is_spent(best) {
-        let precision = if best.counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
+        let precision = if best.failure_counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
         let Some(ns) = margin.next_ns(attempts.judge.policy.pause_ns(), precision) else { break };
         let plan = scaled(&original, original_ns, ns);
         let has_failed_alike = attempts.replace(best, &setup, &plan, |trial, best| {
@@ -134,7 +134,9 @@ pub(super) fn rule_out_timers(
     let mut deciding = Vec::new();
     for (line, is_at_margin) in explain::suspected_timers(trace, &best.fired_in(trace), timers, limit) {
         let lengthen = Watch { duration_ns: added_ns, timers_at: Some(line.clone()), ..Watch::default() };
-        let Some(run) = watching::run(attempts, best, &best.setup, &best.by_arrival(), lengthen)? else { continue };
+        let Some(run) = watching::run(attempts, best, &best.setup, &best.rules_by_arrival(), lengthen)? else {
+            continue;
+        };
         let expected_ns = longest_timer_ns(timers, &line).map(|ns| ns + added_ns / 2);
         let was_lengthened = longest_timer_ns(&run.watched.timers, &line) >= expected_ns;
         if run.result == Probe::Passes {
@@ -191,7 +193,7 @@ fn is_sleep_too_short(attempts: &Attempts<'_>, best: &Trial, line: &str) -> Resu
     let mut pause = pauses::at(&(line.to_owned(), is_async), 1, is_stall, 2 * best.paused_ns());
     // It applies to every arrival at that line.
     pause.rule.nth = None;
-    let mut plan = best.by_arrival();
+    let mut plan = best.rules_by_arrival();
     plan.push(pause);
     Ok(attempts.probe(best, &best.setup, &plan)? == Probe::Passes)
 }

@@ -76,7 +76,7 @@ fn run_pair(attempts: &Attempts<'_>, best: &Trial, synced_plan: &[Injection], nu
     if fails_alike(&synced, best) {
         return Ok(Pair::Contradicts);
     }
-    let fails_unsynced = attempts.observe(&setup, &best.plan)?.is_some_and(|trial| trial.counts());
+    let fails_unsynced = attempts.observe(&setup, &best.plan)?.is_some_and(|trial| trial.failure_counts());
     let passes_synced = synced.has_passed();
     if fails_unsynced && passes_synced {
         Ok(Pair::Supports)

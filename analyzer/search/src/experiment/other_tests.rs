@@ -51,7 +51,7 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
     shrink::injections(attempts, best)?;
 
     // 4. Describe it. Tests that run at once race like any other tasks.
-    if needs_others && is_simulated_race && best.counts() {
+    if needs_others && is_simulated_race && best.failure_counts() {
         let claim = super::first_claim(attempts, super::OF_CHOICES, best)?;
         if let Some(race) = claim.and_then(|claim| claim.cause.order) {
             return Ok(Some(explain::other_tests(&best.setup.others, is_at_once, Some(race))));

@@ -64,7 +64,7 @@ fn find_passing_order(attempts: &Attempts<'_>, best: &Trial) -> Result<Option<(S
         if let Some(trial) = attempts.observe(&setup, &order::sample())?
             && trial.has_passed()
         {
-            return Ok(Some((setup, trial.by_arrival())));
+            return Ok(Some((setup, trial.rules_by_arrival())));
         }
     }
     Ok(None)

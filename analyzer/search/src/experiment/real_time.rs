@@ -13,10 +13,10 @@ use crate::report::twin::Cause;
 
 /// Returns the only delay of a run in real time as its cause, if that breaks the test nearly every time.
 pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Cause>, Error> {
-    if best.fired.len() != 1 || !best.counts() {
+    if best.fired.len() != 1 || !best.failure_counts() {
         return Ok(None);
     }
-    let delay = best.by_line();
+    let delay = best.rules_by_line();
     let tally = seeds::tally(attempts, best, Plans { passing: &[], failing: &delay }, Values::Same)?;
     if !tally.is_reliable() {
         // A report should not list a delay if the test also fails without one.

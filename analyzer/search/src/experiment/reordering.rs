@@ -23,7 +23,7 @@ const PREEMPTION_NS: u64 = 0;
 /// Compares the failure of `best` with its twin, which has `twin_plan`, to find the operations whose order decides.
 pub(super) fn find_effects(attempts: &Attempts<'_>, best: &Trial, twin_plan: &[Injection]) -> Result<Effects, Error> {
     // Both runs are repeated, so that they record their operations.
-    let plan = best.by_arrival();
+    let plan = best.rules_by_arrival();
     let Some(failing) = watching::expecting(attempts, best, &plan, Watch::default(), Probe::FailsAlike)? else {
         return Ok(Effects::default());
     };
@@ -219,7 +219,7 @@ impl<'s> PairSearch<'s> {
         if !held.can_wait() {
             return Ok(false);
         }
-        let plan = best.by_arrival();
+        let plan = best.rules_by_arrival();
 
         // The longest possible hold shows which number the second operation then has.
         let longest_hold = Watch { hold: held.number, ..Watch::default() };

@@ -55,7 +55,7 @@ pub(crate) fn shrink(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Er
 /// Runs the scenario of `best` without the faults that the course's tester lacks, until it fails alike.
 pub(crate) fn try_within_course(attempts: &Attempts<'_>, best: &Trial) -> Result<Count, Error> {
     let mut count = Count::default();
-    if !best.counts() {
+    if !best.failure_counts() {
         return Ok(count);
     }
     let goes_beyond_course = best.scenario().is_some_and(|scenario| !scenario.beyond_course.is_empty());

@@ -21,7 +21,7 @@ pub(super) fn to_failed_test(attempts: &Attempts<'_>, best: &mut Trial) -> Resul
         return Ok(());
     }
     let setup = Setup { test: Some(failed.name.clone()), ..best.setup.clone() };
-    let mut own_rules = best.by_line();
+    let mut own_rules = best.rules_by_line();
     own_rules.retain(|it| it.rule.test.as_ref().is_none_or(|test| *test == failed.id));
     attempts.replace(best, &setup, &own_rules, fails_alike)?;
     Ok(())
@@ -34,13 +34,13 @@ pub(super) fn injections(attempts: &Attempts<'_>, best: &mut Trial) -> Result<()
     }
     let setup = best.setup.clone();
     // A failure in doubt has had its control, which is the run without any.
-    if best.counts() {
+    if best.failure_counts() {
         let without_any = attempts.adopt(best, &setup, &[])?;
         if without_any != Change::Rejected {
             return Ok(());
         }
     }
-    let (preemptions, delays): (Vec<_>, Vec<_>) = best.by_line().into_iter().partition(Injection::is_preemption);
+    let (preemptions, delays): (Vec<_>, Vec<_>) = best.rules_by_line().into_iter().partition(Injection::is_preemption);
     if !preemptions.is_empty() && !delays.is_empty() {
         let only_preemptions = attempts.adopt(best, &setup, &preemptions)?;
         if only_preemptions == Change::Rejected {
@@ -53,31 +53,31 @@ pub(super) fn injections(attempts: &Attempts<'_>, best: &mut Trial) -> Result<()
 /// Removes the injections of whole lines from `best`, and then single ones, as far as its failure allows.
 pub(super) fn lines_and_arrivals(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
     let setup = best.setup.clone();
-    minimize(best.by_line(), |plan| attempts.adopt(best, &setup, plan))?;
+    minimize(best.rules_by_line(), |plan| attempts.adopt(best, &setup, plan))?;
     // Only in a simulation does an arrival keep its number.
     if !attempts.is_simulated() {
         return Ok(());
     }
     // In a stress test, any one of many arrivals will do, and each run is slow.
-    let arrivals = best.by_arrival();
+    let arrivals = best.rules_by_arrival();
     if arrivals.len() > MAX_DECIDING {
         attempts.adopt(best, &setup, slice::from_ref(&arrivals[0]))?;
     }
-    minimize(best.by_arrival(), |plan| attempts.adopt(best, &setup, plan))?;
+    minimize(best.rules_by_arrival(), |plan| attempts.adopt(best, &setup, plan))?;
     Ok(())
 }
 
 /// Removes rules from the base of `best`, so that its schedule is small. The seed then makes those kinds of choice.
 pub(super) fn base(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
     let setup = best.setup.clone();
-    let plan = best.by_arrival();
+    let plan = best.rules_by_arrival();
     let mut base = if plan.iter().any(Injection::is_choice) {
         // The twin may make choices that the failing run does not.
         Vec::from_iter(setup.base.iter().filter(|it| it.is_choice()).cloned())
     } else {
         best.used_base()
     };
-    if best.counts() && !base.is_empty() {
+    if best.failure_counts() && !base.is_empty() {
         let mut try_base = |base: &[Injection]| {
             let setup = Setup { base: base.to_vec(), ..setup.clone() };
             adopt_if_plan_decides(attempts, best, &setup, &plan)

@@ -15,7 +15,7 @@ pub(crate) fn isolate_delay(attempts: &Attempts<'_>, best: &mut Trial) -> Result
         return Ok(());
     }
     let setup = best.setup.clone();
-    let delays = Vec::from_iter(best.by_arrival().into_iter().filter(Injection::takes_time));
+    let delays = Vec::from_iter(best.rules_by_arrival().into_iter().filter(Injection::takes_time));
     // Among several tests, each of them gets the pauses of a line.
     let most_delays = if setup.others.is_empty() { MAX_DECIDING } else { tuning::SINGLE_HOLDS };
     if delays.len() < 2 || delays.len() > most_delays {
@@ -31,7 +31,7 @@ pub(crate) fn isolate_delay(attempts: &Attempts<'_>, best: &mut Trial) -> Result
         }
         let mut plan = other_rules.clone();
         plan.push(delay);
-        if attempts.replace(best, &setup, &plan, |trial, _| trial.counts())? {
+        if attempts.replace(best, &setup, &plan, |trial, _| trial.failure_counts())? {
             break;
         }
     }

@@ -73,7 +73,7 @@ pub(super) fn calm(setup: &Setup) -> Setup {
 
 /// Whether `trial` has the failure of `best`, and leaves no more doubt about it.
 pub(super) fn fails_alike(trial: &Trial, best: &Trial) -> bool {
-    let adds_doubt = best.counts() && !trial.counts();
+    let adds_doubt = best.failure_counts() && !trial.failure_counts();
     trial.cause() == best.cause() && !adds_doubt
 }
 
@@ -88,7 +88,7 @@ pub(crate) struct Trial {
     /// The effects of the base that have made a choice.
     chosen: BTreeSet<Effect>,
     /// Whether it has passed on an unused date, and then failed when it was repeated on that date.
-    pub(crate) fails_only_on_used_date: bool,
+    pub(crate) comes_from_leftovers: bool,
     /// `None` until the judge has found a failure.
     pub failed: Option<Failed>,
     /// Its other bugs, which are independent of that one.
@@ -109,7 +109,7 @@ impl Trial {
             plan,
             fired,
             chosen,
-            fails_only_on_used_date: false,
+            comes_from_leftovers: false,
             failed: None,
             beside: Vec::new(),
         }
@@ -196,7 +196,7 @@ impl Trial {
 
     /// Returns the steps of its scenario that had an effect.
     pub(crate) fn steps(&self) -> Vec<Injection> {
-        self.by_arrival().into_iter().filter(Injection::is_step).collect()
+        self.rules_by_arrival().into_iter().filter(Injection::is_step).collect()
     }
 
     /// Whether its test executes the steps of a scenario.
@@ -225,7 +225,7 @@ impl Trial {
 
     /// Returns a rule for each line with injections, apart from the steps of a scenario.
     pub(crate) fn lines_besides_steps(&self) -> Vec<Injection> {
-        self.by_line().into_iter().filter(|it| !it.is_step()).collect()
+        self.rules_by_line().into_iter().filter(|it| !it.is_step()).collect()
     }
 
     pub(crate) fn steps_before_failure(&self) -> Vec<Injection> {
@@ -241,7 +241,7 @@ impl Trial {
 
     /// Returns the injections of a scenario that came before its failure.
     pub(crate) fn before_failure(&self) -> impl Iterator<Item = Injection> {
-        let Some((trace, failed_at_ns)) = self.time_of_failure() else { return self.by_arrival().into_iter() };
+        let Some((trace, failed_at_ns)) = self.time_of_failure() else { return self.rules_by_arrival().into_iter() };
         let early = self.fired_in(trace).into_iter().filter(|it| trace.event(it.event).ts() <= failed_at_ns);
         Vec::from_iter(early.map(|it| it.exact)).into_iter()
     }
@@ -293,17 +293,17 @@ impl Trial {
     }
 
     /// Whether it has a failure that is the program's.
-    pub(crate) fn counts(&self) -> bool {
+    pub(crate) fn failure_counts(&self) -> bool {
         self.failed.as_ref().is_some_and(|failed| failed.doubt.is_none())
     }
 
     /// The injections that fired, with one rule for each source line.
-    pub(crate) fn by_line(&self) -> Vec<Injection> {
+    pub(crate) fn rules_by_line(&self) -> Vec<Injection> {
         order::by_line(&self.plan, &self.fired)
     }
 
     /// The injections that fired, with one rule for each of them.
-    pub(crate) fn by_arrival(&self) -> Vec<Injection> {
+    pub(crate) fn rules_by_arrival(&self) -> Vec<Injection> {
         self.fired.iter().map(|it| it.exact.clone()).collect()
     }
 

@@ -48,10 +48,10 @@ impl Hold {
 /// Moves the only injection of `best` to the last place at which it breaks the test. Returns whether it has found a
 /// place. A delay is then a little longer.
 pub(super) fn move_to_end(attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error> {
-    let [own] = &best.by_arrival()[..] else { return Ok(false) };
+    let [own] = &best.rules_by_arrival()[..] else { return Ok(false) };
     let is_pause = own.rule.duration_ns > 0 && !matches!(own.effect, Effect::Network(_));
     let is_movable = own.is_preemption() || is_pause;
-    if !is_movable || !best.counts() || !best.profile.moves_holds {
+    if !is_movable || !best.failure_counts() || !best.profile.moves_holds {
         return Ok(false);
     }
     // A true cause matters more than the best place, so its checks keep half of the time.

@@ -90,7 +90,7 @@ impl Judge {
     /// Returns why a failure does not count.
     fn doubt(&self, trial: &Trial, failed: &Failed, context: &Context<'_>) -> Option<Doubt> {
         let traces = || trial.outcome.traces.iter();
-        if trial.fails_only_on_used_date {
+        if trial.comes_from_leftovers {
             Some(Doubt::Leftovers)
         } else if trial.setup.shuffle.is_some() && !context.shuffles_tests {
             Some(Doubt::Shuffled)

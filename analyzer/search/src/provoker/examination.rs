@@ -48,7 +48,7 @@ pub(super) fn examine(
     let lacked_time = attempts.budget.is_out_of_time() && attempts.is_simulated();
     let within_course = scenario::try_within_course(attempts, trial)?;
 
-    let counting_cause = trial.counts().then_some(&kind.cause);
+    let counting_cause = trial.failure_counts().then_some(&kind.cause);
     provoker.effort.add(attempts.budget.used(), counting_cause, attempts.run.binary, attempts.run.test);
     Ok(Examination { claim, loss, lacked_time, within_course })
 }
@@ -84,7 +84,7 @@ fn shrink_and_explain(
     }
 
     // The experiments may have changed whether it counts.
-    let kind = FailureKind { cause: failure.clone(), counts: trial.counts() };
+    let kind = FailureKind { cause: failure.clone(), counts: trial.failure_counts() };
     let deciding = claim.as_ref().map(|claim| &claim.cause);
     provoker.examined.note_result(kind, attempts, trial, deciding);
     Ok(claim)

@@ -100,7 +100,7 @@ impl Examined {
         let mut entries = lock(&self.entries);
         let entry = entries.entry(kind).or_default();
         entry.times = entry.times.max(1);
-        if !trial.counts() || entry.times >= tuning::EXAMINATIONS {
+        if !trial.failure_counts() || entry.times >= tuning::EXAMINATIONS {
             return;
         }
 

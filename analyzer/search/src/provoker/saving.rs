@@ -58,7 +58,7 @@ pub(super) fn save(
         if let Some(wait) = &note.endless_wait {
             cause.text += &format!("; in the failing run, {wait}");
         }
-        if trial.counts() {
+        if trial.failure_counts() {
             cause.write(attempts.folder).map_err(Error::at(attempts.folder))?;
         }
     }
@@ -74,7 +74,7 @@ pub(super) fn save(
 
 /// Saves the schedule of a failure, and describes it in `note`. Returns the command that replays it.
 fn save_replay(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, check: Check) -> Result<Replay, Error> {
-    let mut plan = if has_exact_schedule(attempts, trial) { trial.by_arrival() } else { trial.by_line() };
+    let mut plan = if has_exact_schedule(attempts, trial) { trial.rules_by_arrival() } else { trial.rules_by_line() };
     describe(attempts, trial, &plan, note);
     plan.sort_by_key(schedule::position);
     let setup = Setup { base: trial.used_base(), ..trial.setup.clone() };
@@ -84,7 +84,7 @@ fn save_replay(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, c
     let needs_schedule = !plan.is_empty() || !setup.base.is_empty();
     if needs_schedule {
         options = vec!["--schedule".into(), attempts.folder.join(SCHEDULE).into()];
-        let may_run = check == Check::Allowed && trial.counts();
+        let may_run = check == Check::Allowed && trial.failure_counts();
         let census = if may_run { Census::Allowed } else { Census::Skipped };
         save_schedule(attempts, trial, &plan, census)?;
         if may_run && !attempts.is_simulated() {
@@ -96,7 +96,7 @@ fn save_replay(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, c
     }
 
     // The search of a suite can have many failures that do not count, and needs the time.
-    let is_worth_replay = trial.counts() || !attempts.judge.policy.measures_margins();
+    let is_worth_replay = trial.failure_counts() || !attempts.judge.policy.measures_margins();
     if check == Check::Allowed && attempts.is_simulated() && is_worth_replay {
         return attempts.with_plan(attempts.folder, &setup, &plan, |run| {
             Replay::verified(attempts.target, run, (&trial.place, &trial.outcome), None, &options)
@@ -135,7 +135,7 @@ fn describe(attempts: &Attempts<'_>, trial: &Trial, plan: &[Injection], note: &m
 /// Writes the schedule that repeats `trial` with `plan` into the run's directory.
 fn save_schedule(attempts: &Attempts<'_>, trial: &Trial, plan: &[Injection], census: Census) -> Result<(), Error> {
     let mut schedule = attempts.schedule_of(trial, plan, census)?;
-    if attempts.is_simulated() && trial.counts() {
+    if attempts.is_simulated() && trial.failure_counts() {
         schedule = schedule.with_digest(digest::of(&trial.outcome, trial.failed_test()));
     }
     schedules::save(attempts.folder, &schedule)?;
@@ -184,7 +184,7 @@ fn save_loss(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation,
 /// Describes the wait that nothing can end, if the test of a simulated `trial` has timed out on one.
 fn endless_wait(attempts: &Attempts<'_>, trial: &Trial) -> Option<String> {
     let cause = trial.cause()?;
-    if !cause.is_assertion() || !trial.counts() || !attempts.is_simulated() {
+    if !cause.is_assertion() || !trial.failure_counts() || !attempts.is_simulated() {
         return None;
     }
     let (_, line) = cause.finding();

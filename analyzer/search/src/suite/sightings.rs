@@ -26,9 +26,9 @@ pub(crate) struct Sighted {
     /// The independent runs that had it as a root cause.
     pub runs: u64,
     /// The runs without faults that the test failed with this root cause. It is 0 if only a replay has shown that.
-    pub(crate) fails_test: Option<u64>,
+    pub(crate) failed_runs: Option<u64>,
     /// The runs without faults that had the finding at all. It is 0 if only a replay has shown that.
-    pub(crate) is_reported: Option<u64>,
+    pub(crate) reported_runs: Option<u64>,
     /// Whether a scenario has had it with only such faults as the course's tester has.
     pub(crate) is_within_course: bool,
 }
@@ -63,9 +63,9 @@ impl Sightings {
             return;
         }
         if is_unfaulted && has_failed {
-            add_runs(&mut sighted.fails_test, 1);
+            add_runs(&mut sighted.failed_runs, 1);
         } else if !provocation.has_faults && causes::is_failure(done.outcome.end) {
-            add_runs(&mut sighted.fails_test, 0);
+            add_runs(&mut sighted.failed_runs, 0);
         }
         self.add_findings(cause, done, u64::from(is_unfaulted));
     }
@@ -79,10 +79,10 @@ impl Sightings {
         found.insert(root.clone());
         for cause in &found {
             let sighted = self.sighted(cause);
-            add_runs(&mut sighted.is_reported, runs);
+            add_runs(&mut sighted.reported_runs, runs);
             // An assertion fails the test even if another finding is the root cause.
             if cause.is_assertion() && cause != root {
-                add_runs(&mut sighted.fails_test, runs);
+                add_runs(&mut sighted.failed_runs, runs);
             }
         }
     }
@@ -99,11 +99,11 @@ impl Sightings {
         for (cause, more) in other.causes {
             let own = self.causes.entry(cause).or_default();
             own.runs += more.runs;
-            if let Some(runs) = more.fails_test {
-                add_runs(&mut own.fails_test, runs);
+            if let Some(runs) = more.failed_runs {
+                add_runs(&mut own.failed_runs, runs);
             }
-            if let Some(runs) = more.is_reported {
-                add_runs(&mut own.is_reported, runs);
+            if let Some(runs) = more.reported_runs {
+                add_runs(&mut own.reported_runs, runs);
             }
             own.is_within_course |= more.is_within_course;
         }

@@ -96,7 +96,7 @@ fn runs_with_bug(test: &Test, failures: &[(&Test, &Found)], group: Group) -> Opt
         let has_line = found.saved.failure().is_some_and(|failure| failure.at.is_some());
         if failed_test.id == test.id || has_line {
             let sighted = test.sightings.of(&found.run.verdict);
-            let runs = if group == Group::FailsTest { sighted.fails_test } else { sighted.is_reported };
+            let runs = if group == Group::FailsTest { sighted.failed_runs } else { sighted.reported_runs };
             counts.extend(runs);
         }
     }
