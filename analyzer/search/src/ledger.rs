@@ -73,7 +73,7 @@ impl Ledger {
             return None;
         };
         // Of two runs that find a failure at once, the one that was not shrunk ends first.
-        if !is_clearer(&done, &self.failures[index]) {
+        if !self.is_clearer(&done, &self.failures[index]) {
             return Some(done);
         }
         let replaced = mem::replace(&mut self.failures[index], done);
@@ -88,13 +88,14 @@ impl Ledger {
             one.verdict.is_same_bug(&other.verdict)
         }
     }
-}
 
-/// Whether `done` shows a failure better than `other` does. A replay matters most.
-fn is_clearer(done: &Done, other: &Done) -> bool {
-    let has_replay = done.run.seed.is_some();
-    if has_replay != other.run.seed.is_some() {
-        return has_replay;
+    /// Whether `done` shows a failure better than `other` does.
+    fn is_clearer(&self, done: &Done, other: &Done) -> bool {
+        // A replay matters most. A run of all tests has a seed even if the test that failed ran in real time.
+        let has_replay = done.run.seed.is_some();
+        if self.is_of_one_test && has_replay != other.run.seed.is_some() {
+            return has_replay;
+        }
+        done.verdict.improves_on(&other.verdict)
     }
-    done.verdict.improves_on(&other.verdict)
 }

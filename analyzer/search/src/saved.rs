@@ -57,6 +57,7 @@ pub struct Counts {
     pub any: Count,
     pub same: Count,
     pub(crate) skipped: u64,
+    #[serde(default)]
     pub(crate) time_per_run: std::time::Duration,
 }
 

@@ -189,7 +189,7 @@ fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<
     }
 
     // 7. Save the failures in the project, if the user wants that.
-    drop(built);
+    built.0.release();
     request.store(summary).map(Some)
 }
 

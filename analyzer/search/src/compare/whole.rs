@@ -33,6 +33,8 @@ pub(super) fn run_suite(series: &Series<'_>, notes: &mut Vec<String>) -> Result<
     let Done { outcome, verdict, .. } = &mut done;
     verdict.failure = causes::of_outcome(outcome, series.target.session().checks());
     verdict.owner = Owner::in_run(series.target, &Run::default(), outcome, verdict.root_cause());
+    // There is nothing to shrink, so only a better explanation may replace this run.
+    verdict.provocation.shrunk = true;
 
     notes.extend(outcome.real_time.iter().map(|tests| format!("run once, in real time: {tests}")));
     notes.extend(outcome.unrecorded.iter().chain(&outcome.left_out).map(|tests| format!("not checked: {tests}")));

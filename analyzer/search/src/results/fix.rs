@@ -118,10 +118,12 @@ impl Answer {
         let lacks_own_run = |recurred: &Recurred| self.failures.iter().all(|other| other.cause != recurred.cause);
         let is_shown =
             |recurred: &&Recurred| recurred.cause == failure.cause || failure.is_known && lacks_own_run(recurred);
-        let number = |recurred: &&Recurred| recurred.saved.bug.unwrap_or(u32::MAX);
-        let recurred = self.evidence.recurred.iter().filter(is_shown).min_by_key(number);
-        match recurred {
-            Some(recurred) => Subject { cause: &recurred.cause, bug: recurred.saved.bug.or(failure.bug) },
+        let is_root = |recurred: &Recurred| recurred.cause == failure.cause;
+        // The number of the run is that of its root cause.
+        let number = |recurred: &Recurred| recurred.saved.bug.or(failure.bug.filter(|_| is_root(recurred)));
+        let rank = |recurred: &&Recurred| (number(recurred).unwrap_or(u32::MAX), !is_root(recurred));
+        match self.evidence.recurred.iter().filter(is_shown).min_by_key(rank) {
+            Some(recurred) => Subject { cause: &recurred.cause, bug: number(recurred) },
             None => Subject { cause: &failure.cause, bug: failure.bug },
         }
     }

@@ -44,7 +44,7 @@ pub struct Tally {
     pub(crate) set_aside: u64,
     /// How long a run had lasted when the time was over, if that is far longer than the others.
     pub(crate) endless: Option<Duration>,
-    /// How long a run has taken, on average. It is zero before the first.
+    /// How long a run has taken, on average. Before the first, it is that of an earlier command, or zero.
     pub(crate) time_per_run: Duration,
     /// The runs behind that average. Those of an earlier command are not among them.
     timed_runs: u32,
