@@ -37,6 +37,7 @@ pub fn of(end: End, report: Option<Result<Report, String>>, options: &Options) -
     if end == End::Interrupted {
         // A run that was stopped has failed only if its end could not have changed that.
         report.findings.retain(is_final);
+        // Without a finding left that fails it, the run has not failed.
         report.first_failure(options)?;
         return root_cause(&report, options).map(named);
     }
@@ -79,6 +80,7 @@ pub fn add_proved(outcome: &mut Outcome, folder: &Path, options: &Options) {
             }
             let follows_from_new = positions.iter().any(|position| report.proved_cause_of(*position) == 0);
             if follows_from_new {
+                // The test also gets the new finding, as its first, because that has caused one of its own.
                 positions.insert(0, 0);
             }
         }
@@ -146,12 +148,12 @@ pub fn fails(finding: &FindingNote, options: &Options) -> bool {
 
 /// The start of the chain of causes that leads to `finding`.
 pub(crate) fn root_of<'r>(finding: &'r FindingNote, report: &'r Report) -> &'r FindingNote {
-    let mut first = finding;
+    let mut root = finding;
     // A cause precedes its consequences, so this ends.
-    while let Some(cause) = first.caused_by.first()
-        && let Some(found) = report.findings.iter().find(|finding| finding.id == *cause)
+    while let Some(id_of_cause) = root.caused_by.first()
+        && let Some(cause_of_root) = report.findings.iter().find(|finding| finding.id == *id_of_cause)
     {
-        first = found;
+        root = cause_of_root;
     }
-    first
+    root
 }

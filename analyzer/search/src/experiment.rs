@@ -73,17 +73,21 @@ const EXPERIMENTS: &[Experiment] = &[
 const OF_TESTS: &[Experiment] = EXPERIMENTS.split_at(1).0;
 const OF_CHOICES: &[Experiment] = EXPERIMENTS.split_at(1).1;
 
-/// Shrinks the failure of `best`. Returns its cause, if the policy asks for one and an experiment finds it.
+/// Shrinks the failure of `best`: first to the tests that it needs, and then to the injections. Returns its cause, if the
+/// policy asks for one and an experiment finds it.
 pub(crate) fn examine(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Claim>, Error> {
+    // Tests that the search has put into one process on purpose are left to the experiments `OF_TESTS`.
     if best.setup.others.is_empty() {
         shrink::to_failed_test(attempts, best)?;
     }
     let claim = first_claim(attempts, OF_TESTS, best)?;
     let needs_other_tests = !best.setup.others.is_empty();
+    // That experiment has already shrunk the injections, and tried the other experiments where they apply.
     if needs_other_tests {
         return Ok(claim);
     }
     shrink::injections(attempts, best)?;
+    // `--provoke` only shrinks a failure, and does not look for the choice that decides it.
     if !attempts.judge.policy.measures_margins() {
         return Ok(None);
     }
@@ -117,6 +121,7 @@ impl Experiment {
             Subject::OtherTests => !best.setup.others.is_empty(),
             Subject::RealTime => !is_simulated,
             Subject::Injections => is_simulated && !best.fired.is_empty(),
+            // The failure needs no injection. A choice can decide it only if some other run has passed.
             Subject::Seed => is_simulated && best.fired.is_empty() && attempts.can_pass(),
         }
     }

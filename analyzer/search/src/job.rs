@@ -82,14 +82,15 @@ impl Job {
     pub fn execute(self, target: &dyn Target, slice: Option<&dyn Slice>) -> Result<Done, Error> {
         let Job { folder, mut run, mut test, mut others, plan } = self;
         let begin = target.now();
+        // Shrinking changes the plan and the seed, so the original ones are noted first.
         let origin = plan.as_ref().map(Plan::without_census).unwrap_or_default();
         let origin_seed = plan.as_ref().map_or(0, |plan| plan.seed);
-        let first = Run { test: test.as_deref(), others: &others, slice, ..run };
+        let before_shrinking = Run { test: test.as_deref(), others: &others, slice, ..run };
 
         let (outcome, mut verdict, took) = match plan {
             Some(Plan { provoker, seed, injections, sought }) => {
                 let Executed { outcome, verdict, took, setup } =
-                    provoker.execute(target, &folder, &first, seed, injections, sought.as_ref())?;
+                    provoker.execute(target, &folder, &before_shrinking, seed, injections, sought.as_ref())?;
                 // Shrinking may have changed the seed, the order of the tests, and which of several tests run.
                 if run.seed.is_some() {
                     run.seed = Some(setup.seed);
@@ -102,14 +103,15 @@ impl Job {
                 (outcome, verdict, took)
             }
             None => {
-                let outcome = execute_without_plan(target, &folder, &first)?;
+                let outcome = execute_without_plan(target, &folder, &before_shrinking)?;
                 let failure = causes::of_outcome(&outcome, target.session().checks());
                 (outcome, Verdict { failure, ..Verdict::default() }, target.now() - begin)
             }
         };
 
-        let last = Run { test: test.as_deref(), ..run };
-        verdict.owner = Owner::in_run(target, &last, &outcome, verdict.root_cause());
+        let after_shrinking = Run { test: test.as_deref(), ..run };
+        // The owner says which test and package the failure belongs to.
+        verdict.owner = Owner::in_run(target, &after_shrinking, &outcome, verdict.root_cause());
         Ok(Done { outcome, verdict, folder, run, test, others, origin, origin_seed, took, suspended: Duration::ZERO })
     }
 }
@@ -144,8 +146,10 @@ impl Done {
             Some((_, schedule)) => schedule,
             // The seed alone repeats it.
             None => {
+                // The schedule has no rules, and so reads no sources. The digest lets a replay check that it is the same run.
                 let digest = digest::of_failed(&self.outcome, self.verdict.owner.test.as_deref(), session.checks());
-                Schedule::of(seed, true, &[], &|_| None).with_digest(digest)
+                let is_simulated = true;
+                Schedule::of(seed, is_simulated, &[], &|_| None).with_digest(digest)
             }
         };
         let saved = saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner);
@@ -161,6 +165,8 @@ impl Done {
         let Some(failure) = self.verdict.failure.clone() else { return Ok(None) };
         let schedule = match self.schedule()? {
             Some((_, schedule)) => schedule,
+            // It has had no delays, so its schedule is empty: no seed, no simulation, no rules, and no sources to read
+            // for them.
             None => Schedule::of(0, false, &[], &|_| None),
         };
         Ok(Some(saved::describe(schedule, failure, session, &self.run(), &self.verdict.owner)))

@@ -215,7 +215,7 @@ impl Provoker {
         sought: Option<&Sought>,
     ) -> Result<Executed, Error> {
         let drawn_as = match sought {
-            // A run with another seed is not meant to repeat any draw.
+            // With its own seed, a known failure repeats its random draws. A run with another seed is not meant to.
             Some(Sought::Known(aim)) if aim.seed == seed => &aim.drawn_as,
             _ => &DrawnAs::default(),
         };
@@ -239,12 +239,14 @@ impl Provoker {
         let took = attempts.budget.used();
         let experiment = Run { slice: None, is_experiment: true, ..*run };
         attempts.run = &experiment;
+        // A caller that only screens tests wants nothing but the outcome.
         if self.is_screening {
             return Ok(Executed { outcome: trial.outcome, verdict: Verdict::default(), took, setup: trial.setup });
         }
 
         // 2. Learn from the run.
         self.learn(&trial);
+        // Without a trace, no run of this command can be provoked, so the user is told how to get one.
         if passed_without_trace(&trial.outcome) && !target.session().is_go() {
             let _ = fs::remove_dir_all(folder);
             return Err(Error::Other(NOTHING_TO_DELAY.into()));
@@ -255,7 +257,7 @@ impl Provoker {
         Ok(Executed::new(trial, verdict, took))
     }
 
-    /// Tells the search what a first execution has reached, and notes whether that includes a stub.
+    /// Tells the search what a first execution has reached, and notes whether that includes a stub such as `todo!()`.
     fn learn(&self, trial: &Trial) {
         let is_complete = trial.outcome.end != End::Interrupted;
         if is_complete {
@@ -263,6 +265,7 @@ impl Provoker {
                 self.search().learn(trace, report);
             }
         }
+        // A run that was interrupted before it failed might still have reached a stub, so it says nothing.
         if is_complete || trial.failed.is_some() {
             lock(&self.stubs).add(trial);
         }
@@ -276,7 +279,8 @@ impl Provoker {
         trial: &mut Trial,
         sought: Option<&Sought>,
     ) -> Result<Verdict, Error> {
-        let is_spared = self.stub().is_some();
+        // A test that has reached a stub such as `todo!()` in every run is not implemented yet, and needs no explanation.
+        let is_unimplemented = self.stub().is_some();
         let mut note = note_before_shrinking(trial);
         let all_causes = trial.counting_causes();
 
@@ -284,19 +288,21 @@ impl Provoker {
         self.choose_bug(trial, sought);
         attempts.subject = trial.cause().cloned();
         self.resolve_doubt(attempts, trial)?;
-        let has_leftovers = !is_spared && self.blame_leftovers(attempts, trial)?;
+        let has_leftovers = !is_unimplemented && self.blame_leftovers(attempts, trial)?;
         let Some(cause) = trial.cause().cloned() else {
             return Ok(Verdict { provocation: note, ..Verdict::default() });
         };
+        // The runs above may have replaced `trial` by one with another bug.
         attempts.subject = Some(cause.clone());
 
         // 2. Examine it, unless an equally good run has been examined.
         let kind = FailureKind { cause, counts: trial.failure_counts() };
-        note.shrunk = !is_spared && self.claim(&kind, attempts, trial);
+        note.shrunk = !is_unimplemented && self.claim(&kind, attempts, trial);
         let is_due = note.shrunk && !has_leftovers && self.is_worth_experiments(&kind.cause, attempts.run, trial);
         let was_excused = self.examined.contains(&FailureKind::excused(&kind.cause));
         let examination = if is_due { Some(examination::examine(self, attempts, trial, &kind)?) } else { None };
-        // Only the experiments have shown that it does not count, so the next run like it needs them too.
+        // If only the experiments have shown that it does not count, the next run like it needs them too. This run then
+        // stands for such failures, unless an earlier one that did not count already does.
         if kind.counts && !trial.failure_counts() {
             self.examined.forget(&kind);
             note.shrunk = !was_excused;
@@ -331,10 +337,12 @@ impl Provoker {
     /// If our delays may have caused the failure of `trial`, looks for a run with fewer of them whose failure counts.
     fn resolve_doubt(&self, attempts: &mut Attempts<'_>, trial: &mut Trial) -> Result<(), Error> {
         let is_in_doubt = trial.failed.is_some() && !trial.failure_counts();
+        // First try the same seed without any delay.
         if is_in_doubt && attempts.run.others.is_empty() {
             attempts.control(trial)?;
         }
         let is_new = trial.cause().is_some_and(|cause| self.is_new(cause));
+        // Then try each delay alone, unless a failure with this root cause already counts.
         if is_new && !trial.failure_counts() {
             single::isolate_delay(attempts, trial)?;
         }
@@ -367,7 +375,8 @@ impl Provoker {
         self.effort.add_excused(&kind.cause, attempts.run.test)
     }
 
-    /// Whether to spend more runs on the failure of `trial`, which has this root `cause`.
+    /// Whether to spend more runs on the failure of `trial`, which has this root `cause`. They are not spent on a failure
+    /// that the user has accepted, or whose bug another test has already explained.
     fn is_worth_experiments(&self, cause: &Cause, run: &Run<'_>, trial: &Trial) -> bool {
         if !self.examines.load(Relaxed) {
             return false;
@@ -376,6 +385,7 @@ impl Provoker {
         if matches!(trial.outcome.end, End::TookTooLong(_) | End::Interrupted) {
             return false;
         }
+        // A scenario is shrunk even then, because its own steps are what a reader has to follow.
         let is_explained_elsewhere = self.effort.is_explained(cause, run.binary, run.test) && !trial.is_scenario();
         let is_known = is_explained_elsewhere || self.is_accepted(cause);
         let is_duplicate = is_known && trial.failure_counts() && run.others.is_empty();

@@ -48,7 +48,8 @@ pub(crate) fn until_fair_to(
     (place, run): (&Place, &Run<'_>),
     execute: impl Fn() -> Result<Outcome, Error>,
 ) -> Result<Outcome, Error> {
-    // The search of a suite, whose runs have an allowance, schedules the opinions itself.
+    // Only a simulated failure gets second opinions, the further runs that show whether it is ours. The search of a
+    // suite, whose runs have an allowance, schedules those itself.
     if run.seed.is_none() || run.allowance.is_some() {
         return execute();
     }
@@ -60,10 +61,12 @@ pub(crate) fn until_fair_to(
         if !outcome.has_failed(session.checks()) || outcome.end == End::Interrupted {
             return Ok(outcome);
         }
-        // A parallel run with the same failure waits for the result.
+        // The lock is held during the further runs, so that a parallel run with the same failure waits for their result.
         let mut examined = lock(&session.examined);
         let mut failure = Failure { target, place, run, outcome: &outcome, group: None };
         failure.examine_new_tests(&mut examined, is_flaky)?;
+        // Another execution can end differently only if the target has changed how it runs a test, here or for a parallel
+        // run.
         let has_adapted = examined.adaptations != adaptations_before;
         if !has_adapted || session.is_interrupted() {
             return Ok(outcome);
@@ -83,9 +86,10 @@ struct Failure<'a> {
 }
 
 impl Failure<'_> {
-    /// Examines each failed test that is not yet among those `examined`, and counts the adaptations there.
+    /// Finds out for each failed test that is not yet among those `examined` whether its failure is ours. Counts there
+    /// how often the target has changed the way in which it runs a test.
     fn examine_new_tests(&mut self, examined: &mut Examined, is_flaky: &dyn Fn(&Cause) -> bool) -> Result<(), Error> {
-        // The failures that are the program's.
+        // The failures that are the program's. After a few of them, further runs would only delay the report.
         let mut confirmed = 0;
         for test in self.outcome.failed_tests(self.target.session().checks()) {
             if confirmed >= tuning::MAX_CONFIRMED {
@@ -107,7 +111,7 @@ impl Failure<'_> {
     /// Finds out whether the failure of `test` is ours. Returns whether the target now runs it in another way.
     fn examine(&mut self, test: &Test, is_flaky: &dyn Fn(&Cause) -> bool) -> Result<bool, Error> {
         let Some((cause, title)) = self.failure_of(test) else { return Ok(false) };
-        // The duration of a spin is only that of our patience, and says nothing about the time that the test needs.
+        // A test that spins is stopped when we give up on it, so its duration says nothing about the time that it needs.
         let duration_ns = if title.ends_with(SPINS) { 0 } else { test.duration_ns.unwrap_or(0) };
         let duration = Duration::from_nanos(duration_ns);
         let Some(blame) = self.inquire(test, &cause, duration, is_flaky)? else { return Ok(false) };
@@ -130,6 +134,7 @@ impl Failure<'_> {
                 Adaptation::Together
             }
             Blame::Simulator => {
+                // A pass in real time does not clear a test, unless the user has accepted its simulated failure.
                 if !self.is_accepted(name)? {
                     lock(&session.undecided).insert(name.to_owned());
                 }
@@ -165,13 +170,17 @@ impl Failure<'_> {
         let run = Run { test: Some(&test.name), ..*self.run };
         let owner = Owner::of_failed(self.target, &run, Some(test));
         accepted.iter().any(|aim| {
+            // Each `aim` describes one accepted failure. It must be of this test or a subtest, in this package, with this
+            // cause.
             let is_of_test = aim.test().is_some_and(|it| subtests::contains(&test.name, it));
-            let is_elsewhere = aim.failure.as_ref().is_some_and(|it| Owner::of(it).is_in_other_package(&owner));
-            is_of_test && !is_elsewhere && aim.is_same(detector, src)
+            let is_in_other_package = aim.failure.as_ref().is_some_and(|it| Owner::of(it).is_in_other_package(&owner));
+            is_of_test && !is_in_other_package && aim.is_same(detector, src)
         })
     }
 
-    /// Asks for opinions on `test`, which has failed after this `duration`, while one of them could put the blame on us.
+    /// Gets second opinions on `test`, which has failed after this `duration`. Each is a further run that undoes one way
+    /// in which our runs differ from the user's. Returns the part of Peerscope that they blame, or `None` if the failure
+    /// is the program's.
     fn inquire(
         &mut self,
         test: &Test,
@@ -182,6 +191,7 @@ impl Failure<'_> {
         let is_known_as_flaky = self.run.test.is_some() && is_flaky(cause);
         let begin = self.target.now();
         let mut situation = self.situation(test, duration);
+        // The test has passed in a simulation before, so a pass in real time could not put the blame on the simulator.
         if is_known_as_flaky {
             situation.can_run_in_real_time = false;
         }
@@ -190,6 +200,7 @@ impl Failure<'_> {
         while let Some(opinion) = next_opinion(&history, situation) {
             let shown = self.ask(opinion, &history, test, tuning::real_time_limit(duration))?;
             history.add(Purpose::Opinion(opinion), shown.unwrap_or(Shown::Nothing));
+            // Once the time for other seeds is over, one of them is enough.
             if self.target.now() - begin > tuning::SEEDS_TIME {
                 situation.seeds = 1;
             }
@@ -197,10 +208,12 @@ impl Failure<'_> {
         Ok(verdict(&history).blame)
     }
 
-    /// Says which opinions are possible on `test`, which has failed after this `duration`.
+    /// Says which further runs are possible to check the failure of `test`, which has failed after this `duration`.
     fn situation(&self, test: &Test, duration: Duration) -> Situation {
         let only_this_test = Run { test: Some(&test.name), ..*self.run };
         let can_select = self.target.command(&only_this_test).is_some();
+        // A test that sleeps for long would keep the user waiting in real time. The duration of a busy test, which the
+        // simulator has slowed down, is not spent in sleeps.
         let is_quick = duration <= tuning::MAX_SLEEPS || self.outcome.was_slowed;
         Situation {
             may_be_disturbed: test.may_be_disturbed,
@@ -213,7 +226,8 @@ impl Failure<'_> {
         }
     }
 
-    /// Executes the run for an `opinion` on `test`, and returns what it shows, or `None` if it cannot be simulated.
+    /// Executes the further run of `test` that gives this `opinion`. Returns what it shows, or `None` if it cannot be
+    /// simulated.
     fn ask(
         &mut self,
         opinion: Opinion,
@@ -223,8 +237,10 @@ impl Failure<'_> {
     ) -> Result<Option<Shown>, Error> {
         let session = self.target.session();
         let name = Some(test.name.as_str());
+        // The run shows no output, and no other process of ours can disturb it.
         let quiet =
             Run { echo: false, jobs: None, has_started: None, is_alone: true, ..opinion.run(self.run, history) };
+        // One run of all tests together answers this for each failed test, so it is executed only once.
         if opinion == Opinion::InGroup {
             if self.group.is_none() {
                 self.group = self.execute(&quiet)?;
@@ -255,11 +271,12 @@ impl Failure<'_> {
     }
 }
 
-/// Returns the opinion to ask for next, or `None` if no further one could put the blame on us.
+/// Returns the further run of a failed test to make next, or `None` if no further one could put the blame on us.
 fn next_opinion(history: &History, situation: Situation) -> Option<Opinion> {
     match inquiry::pending(history, situation)[..] {
+        // A calm run, in which each task runs until it blocks, can only show that the test is flaky.
         [] | [Opinion::Calm] => None,
-        // One failure of the user's own command saves all further runs.
+        // After one calm run has failed, the user's own command goes next. One failure of that saves all further runs.
         [Opinion::Calm, Opinion::Plain, ..] if history.has_failed(Purpose::Opinion(Opinion::Calm)) => {
             Some(Opinion::Plain)
         }

@@ -139,7 +139,8 @@ impl Verdict {
         self.failure.as_ref().map(|(cause, _)| cause.to_string()).unwrap_or_default()
     }
 
-    /// Whether it explains a failure better than `other` does.
+    /// Whether it explains a failure better than `other` does. Only a run that has been shrunk can, and never if it lacks
+    /// a lost write that `other` has proved to be the cause.
     pub(crate) fn improves_on(&self, other: &Verdict) -> bool {
         let drops_proved_cause = self.lost_write().is_none() && other.lost_write().is_some();
         if drops_proved_cause || !self.provocation.shrunk {
@@ -150,6 +151,7 @@ impl Verdict {
         if is_scenario || !other.provocation.shrunk {
             return true;
         }
+        // Both have been shrunk, so the choices that decide their failures are compared.
         match (&self.deciding, &other.deciding) {
             (Some(own), Some(other)) => is_better(own, other),
             (Some(_), None) => true,
@@ -180,7 +182,8 @@ impl Verdict {
 
 /// Whether the deciding choice `own` is a better explanation than `other`.
 ///
-/// A clearly shorter pause wins. Two measurements of one margin differ a little, so between similar ones precision decides.
+/// The one with the clearly shorter margin, the shortest pause that breaks the test, wins. Two measurements of one margin
+/// differ a little, so between similar ones the more precise cause wins.
 fn is_better(own: &twin::Cause, other: &twin::Cause) -> bool {
     let own_ns = margin_ns(own);
     let other_ns = margin_ns(other);

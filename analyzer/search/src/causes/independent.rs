@@ -31,7 +31,8 @@ pub(crate) struct Parts<'o> {
 }
 
 impl<'o> Parts<'o> {
-    /// Returns the bugs of a run in the order of its reports. A run that has passed has only [`Part::Rest`].
+    /// Returns the bugs of a run in the order of its reports, after the value that divides its findings among them. A run
+    /// that has passed has only [`Part::Rest`].
     pub(crate) fn of(outcome: &Outcome, options: &'o Options) -> (Parts<'o>, Vec<Part>) {
         let fails = |finding: &FindingNote| causes::fails(finding, options);
         // Each finding that fails the run, with its root cause.
@@ -50,21 +51,22 @@ impl<'o> Parts<'o> {
         };
         let parts = Parts { options, separates_races: failures.iter().any(|(_, root)| is_other_proof(root)) };
 
-        let mut all = Vec::new();
+        let mut bugs = Vec::new();
         for (_, root) in &failures {
             let part = parts.of_root(root);
-            if !all.contains(&part) {
-                all.push(part);
+            if !bugs.contains(&part) {
+                bugs.push(part);
             }
         }
-        // A broken rule does not end a process, so something else has.
+        // If the process has failed although no test has, that is a bug too. A broken rule of the project does not end a
+        // process.
         let has_failed_test = failures.iter().any(|(finding, _)| causes::is_assertion(finding.detector));
         let has_unexplained_end = causes::is_failure(outcome.end) && !has_failed_test;
-        let needs_rest = all.is_empty() || has_unexplained_end;
-        if needs_rest && !all.contains(&Part::Rest) {
-            all.push(Part::Rest);
+        let needs_rest = bugs.is_empty() || has_unexplained_end;
+        if needs_rest && !bugs.contains(&Part::Rest) {
+            bugs.push(Part::Rest);
         }
-        (parts, all)
+        (parts, bugs)
     }
 
     /// Returns `report` with only the findings of `part`.
@@ -93,16 +95,17 @@ pub(crate) fn causes_of(outcome: &Outcome, options: &Options) -> Vec<Cause> {
 
 /// Returns the root cause and the title of each bug of a run without delays.
 fn failures_of(outcome: &Outcome, options: &Options) -> Vec<(Cause, String)> {
-    let (parts, all) = Parts::of(outcome, options);
-    let mut found = Vec::new();
-    for part in &all {
+    let (parts, bugs) = Parts::of(outcome, options);
+    let mut failures = Vec::new();
+    for part in &bugs {
+        // The findings of this bug, from all reports, are judged as if they were the only ones.
         let mut joined = Report::default();
         for report in &outcome.reports {
             joined.append(parts.select(part, report));
         }
-        found.extend(causes::of(outcome.end, Some(Ok(joined)), options));
+        failures.extend(causes::of(outcome.end, Some(Ok(joined)), options));
     }
-    found
+    failures
 }
 
 /// A bug that a run has shown.

@@ -103,7 +103,8 @@ impl Attempts<'_> {
         }
     }
 
-    /// Writes `plan` and the rules of `setup` to a file in `folder`, and calls `work` with a run that follows them.
+    /// Writes `plan`, and the rules that `setup` adds to every plan, to a file in `folder`. Then calls `work` with a run
+    /// that follows them.
     pub(crate) fn with_plan<R>(
         &self,
         folder: &Path,
@@ -116,6 +117,7 @@ impl Attempts<'_> {
         if let Some(watch) = &setup.watch {
             text += &watch.encode();
         }
+        // A saved failure repeats its random draws only with the lines that it had when it was saved.
         text += &self.drawn_as.encode();
 
         let mut variables = self.run.variables.to_vec();
@@ -135,6 +137,7 @@ impl Attempts<'_> {
     /// Executes `plan` in `folder`, has the result judged, and enters it in the budget and the log.
     fn execute_in(&self, folder: &Path, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
         let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?;
+        // The simulator is not suspected of a failure if comparable simulated runs have passed.
         let is_flaky = |cause: &Cause| self.can_pass() && self.judge.is_comparable(cause);
         let outcome = self.with_plan(folder, setup, plan, |run| {
             rerun::until_fair_to(&is_flaky, self.target, (&place, run), || self.target.run(&place, run))
@@ -158,6 +161,7 @@ impl Attempts<'_> {
             has_time_limit: session.options.time_limit.is_some(),
         };
         self.judge.assess(trial, &context, &self.baseline);
+        // A run with several bugs fails with the one that is being examined, so that it can be compared with the others.
         trial.prefer(|cause| self.subject.as_ref() == Some(cause));
         if trial.has_passed() {
             self.has_passed.store(true, Relaxed);
@@ -173,6 +177,8 @@ impl Attempts<'_> {
     }
 
     /// Returns whether a run with `setup` and `plan` passes, or fails like `best`. Executes it only if that is unknown.
+    ///
+    /// The result is `Unknown` if the budget is spent, or if the run does not finish or fails in another way.
     pub(super) fn probe(&self, best: &Trial, setup: &Setup, plan: &[Injection]) -> Result<Probe, Error> {
         let repeats_best = best.ignores_seed() && best.plan == plan && best.setup.equals_but_for_seed(setup);
         if repeats_best {
@@ -193,6 +199,7 @@ impl Attempts<'_> {
             return Ok(Probe::Unknown);
         };
         if self.is_simulated() {
+            // Only a simulated run ends in the same way each time.
             self.probes.add(&trial, result);
         }
         Ok(result)
@@ -207,6 +214,7 @@ impl Attempts<'_> {
         is_wanted: impl FnOnce(&Trial, &Trial) -> bool,
     ) -> Result<bool, Error> {
         let unusable = Error::at(self.folder);
+        // The new run uses the same directory, so the files of `best` wait elsewhere until one of the two is chosen.
         let files_of_best = Aside::new(self.folder).map_err(unusable)?;
         let trial = match if_finished(self.execute(setup, plan)) {
             Ok(trial) => trial,
@@ -239,8 +247,9 @@ impl Attempts<'_> {
         Ok(Change::accepted_if(is_replaced))
     }
 
-    /// Repeats a failure that is in doubt without injections. If the same seed still fails, that run takes its place.
-    /// Otherwise it shows which of the clocks' decisions are the program's own.
+    /// Repeats a failure that our delays may have caused, with the same seed but without them. If that control run has a
+    /// failure that counts, it replaces `best`. Otherwise `best` is judged again, now that the control has shown which
+    /// timeouts and other decisions of clocks the program has by itself.
     pub(crate) fn control(&mut self, best: &mut Trial) -> Result<(), Error> {
         let mut setup = best.setup.clone();
         // If only one of several tests has failed, only that one is repeated.
@@ -252,6 +261,7 @@ impl Attempts<'_> {
             setup.test = Some(only.name.clone());
         }
 
+        // The steps of a scenario are the test itself, so the control keeps them.
         let steps = best.steps();
         let mut baseline = Baseline::default();
         let is_replaced = self.replace(best, &setup, &steps, |control, _| {
@@ -265,7 +275,9 @@ impl Attempts<'_> {
         Ok(())
     }
 
-    /// Runs `setup` with `plan`. If it passes, its traces and its schedule stay beside those of the failure.
+    /// Runs `setup` with `plan` as the twin of a failure: the passing run with which a report compares it. Its traces and
+    /// its schedule stay beside those of the failure. Returns `None`, and leaves no files, if it does not pass or is
+    /// refused.
     pub(super) fn keep_twin(&self, setup: &Setup, plan: &[Injection]) -> Result<Option<Trial>, Error> {
         let folder = self.folder.join(PASSING);
         let _ = fs::remove_dir_all(&folder);
@@ -286,6 +298,7 @@ impl Attempts<'_> {
     /// Returns the schedule that repeats `trial` with `plan`, also after edits that move lines.
     pub(crate) fn schedule_of(&self, trial: &Trial, plan: &[Injection], census: Census) -> Result<Schedule, Error> {
         let sources = self.sources();
+        // Of the rules that the setup adds to every plan, only those that have made a choice are needed.
         let rules = [plan, &trial.used_base()].concat();
         let date = self.target.session().date(self.run);
         let schedule = Schedule::of(trial.setup.seed, self.is_simulated(), &rules, &sources).on(date);
@@ -306,7 +319,10 @@ impl Attempts<'_> {
         Ok(schedule.drawing_at(&lines, self.drawn_as, &sources))
     }
 
-    /// Repeats `trial` with a census, which also shows the arrivals that have no event, such as atomic operations.
+    /// Repeats `trial` with a census, a rule that records every arrival at a line, and returns those lines. They include
+    /// the ones that otherwise have no event, such as atomic operations.
+    ///
+    /// Returns no lines if `trial` has had a census itself, or if the target refuses the run.
     fn lines_of_census(&self, trial: &Trial) -> Result<BTreeSet<String>, Error> {
         if trial.setup.base.iter().any(Injection::is_census) {
             return Ok(BTreeSet::new());

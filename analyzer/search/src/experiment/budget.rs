@@ -60,6 +60,7 @@ impl<'a> Budget<'a> {
         if runs > MOST_RUNS {
             return true;
         }
+        // A failure that our delays may have caused gets far less time, which the search needs more.
         let time = if best.failure_counts() { self.limit } else { TIME_IN_DOUBT.min(self.limit / FRACTION_IN_DOUBT) };
         if runs > RUNS_DESPITE_TIME && self.is_late(time) {
             return true;
@@ -79,7 +80,7 @@ impl<'a> Budget<'a> {
     fn is_late(&self, time: Duration) -> bool {
         let mut deadline = self.begin + time;
         if let Some(end_of_search) = self.end_of_search {
-            // The twin and the replay need some time too.
+            // The passing run for the comparison and the replay of the failure still follow, and need some time too.
             let reserve = self.limit.min(effort::LONGEST) / 3;
             deadline = deadline.min(end_of_search.saturating_sub(reserve));
         }

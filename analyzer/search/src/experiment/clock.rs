@@ -13,13 +13,15 @@ pub(super) fn is_clock(injection: &Injection) -> bool {
     matches!(injection.effect, Effect::Choose { kind: Choice::Clock, .. })
 }
 
-/// Whether the pauses of `best` only break it at its phase of the wall clock.
+/// Whether the pauses of `best` only break its test at its phase of the wall clock, such as just before a second turns.
+/// Without pauses, the answer is no.
 pub(super) fn is_phase_needed(attempts: &Attempts<'_>, best: &Trial) -> Result<bool, Error> {
     if best.delays() == 0 {
         return Ok(false);
     }
     let setup = &best.setup;
     let plan = with_longer_pauses(best.rules_by_arrival(), attempts.judge.policy.pause_ns());
+    // The test must pass at each time that is well before the next second.
     for phase in choices::far_from_turn() {
         let mut at_other_time = setup.clone();
         at_other_time.base.insert(0, phase);
@@ -28,8 +30,9 @@ pub(super) fn is_phase_needed(attempts: &Attempts<'_>, best: &Trial) -> Result<b
         }
     }
 
-    // Another time also changes what the program derives from it, which can repair one seed by chance.
-    // Most runs at the failure's own time must therefore fail. Only a rule keeps that time under another seed.
+    // Those passes can be chance, because another time also changes what the program derives from it. Most runs at the
+    // failure's own time must therefore fail. They get other seeds only if a rule fixes the time, because otherwise the
+    // seed chooses it.
     let has_rule_for_time = setup.base.iter().any(is_clock);
     let mut failures = 0;
     for number in 1..=tuning::OTHER_SEEDS {
@@ -41,8 +44,8 @@ pub(super) fn is_phase_needed(attempts: &Attempts<'_>, best: &Trial) -> Result<b
     Ok(2 * failures > tuning::OTHER_SEEDS)
 }
 
-/// Doubles the pauses of `plan`, because at their margin, any change could let the test pass. None grows beyond
-/// `longest_ns`, where a failure would not count.
+/// Doubles the pauses of `plan`. They have been shortened until they barely break the test, so any change could let it
+/// pass. None grows beyond `longest_ns`, where a failure would not count.
 fn with_longer_pauses(mut plan: Vec<Injection>, longest_ns: u64) -> Vec<Injection> {
     for injection in &mut plan {
         let own_ns = injection.rule.duration_ns;
@@ -57,12 +60,13 @@ fn with_longer_pauses(mut plan: Vec<Injection>, longest_ns: u64) -> Vec<Injectio
 pub(super) fn avoid_midnight(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
     let own_plan = best.rules_by_arrival();
     let plan = Vec::from_iter(own_plan.iter().map(choices::without_midnight));
+    // The rule for the clock can be among the injections, or among the rules that the setup adds to every plan.
     let base = Vec::from_iter(best.setup.base.iter().map(choices::without_midnight));
     if base == best.setup.base && plan == own_plan {
         return Ok(());
     }
     let setup = Setup { base, ..best.setup.clone() };
-    // The injections must still be what decides.
+    // The test must pass at the new time without the injections, so that they are still what decides.
     if attempts.probe(best, &setup, &[])? == Probe::Passes {
         attempts.adopt(best, &setup, &plan)?;
     }

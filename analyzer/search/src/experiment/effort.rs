@@ -42,7 +42,8 @@ impl Effort {
         lock(&self.left).clamp(self.each / REDUCTION, self.each)
     }
 
-    /// Charges the time of one examination. `cause` is given if the failure counts.
+    /// Charges the `time` of one examination to the total. If a detector has proved the failure, it also notes that this
+    /// `test` has explained that bug. `cause` is given if the failure counts.
     pub fn add(&self, time: Duration, cause: Option<&Cause>, binary: Option<usize>, test: Option<&str>) {
         let mut left = lock(&self.left);
         *left = left.saturating_sub(time);
@@ -55,8 +56,8 @@ impl Effort {
         let mut proved = lock(&self.proved);
         let bug = bug(cause, binary);
         // A subtest takes the place of its parent, because a report leaves the failure to the subtest.
-        let is_first = proved.get(&bug).is_none_or(|earlier| is_part_of(test, earlier.as_deref()));
-        if is_first {
+        let stands_for_bug = proved.get(&bug).is_none_or(|earlier| is_part_of(test, earlier.as_deref()));
+        if stands_for_bug {
             proved.insert(bug, test.map(str::to_owned));
         }
     }

@@ -28,21 +28,26 @@ pub(crate) struct Leftovers {
 }
 
 impl Leftovers {
-    /// Whether the run of `best` passes on an unused date, and then fails when it is repeated on that date.
+    /// Whether the failure of `best` comes from the files of an earlier run. It does if the run passes on a date that no
+    /// run has used, and then fails when it is repeated on that date, where it finds its own files.
     pub(crate) fn explain(&self, attempts: &Attempts<'_>, best: &Trial) -> Result<bool, Error> {
         let Some(failed) = &best.failed else { return Ok(false) };
+        // Only simulated runs share a date, and only a test that writes leaves files. What a detector has proved stands
+        // anyway.
         let is_possible = best.outcome.has_written && attempts.is_simulated() && failed.cause.is_assertion();
         if !is_possible {
             return Ok(false);
         }
+        // A check leaves more files, so each message is checked only once.
         if lock(&self.messages).contains(&failed.title) {
             return Ok(true);
         }
-        // An earlier search with the same seed has left its files too.
+        // Each check gets another date. The process ID avoids those of an earlier search with the same seed.
         let unused_number = self.checks.fetch_add(1, Relaxed) + u64::from(std::process::id());
         for most_weeks in WEEKS {
             let weeks = 1 + unused_number % most_weeks;
             let first = repeat_later(attempts, best, weeks)?;
+            // This date may have been used after all, or may break the test by itself.
             if !first.is_some_and(|trial| trial.has_passed()) {
                 continue;
             }
@@ -57,7 +62,7 @@ impl Leftovers {
     }
 }
 
-/// Repeats the run of `best` on a date that is some `weeks` later. Returns `None` if no time is left for that.
+/// Repeats the run of `best` on a date that is some `weeks` later. Returns `None` if it is interrupted or refused.
 fn repeat_later(attempts: &Attempts<'_>, best: &Trial, weeks: u64) -> Result<Option<Trial>, Error> {
     let own_date = attempts.target.session().date(attempts.run);
     let date = Date::not_before(own_date.seconds() + weeks * WEEK);

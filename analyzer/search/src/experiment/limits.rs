@@ -24,9 +24,9 @@ struct Margin {
 }
 
 impl Margin {
-    /// Returns the next sum to try, or `None` once the margin is known to this fraction of itself.
+    /// Returns the next sum of pauses to try, or `None` once the shortest one that fails is known to one part in `precision`.
     fn next_ns(&self, longest_that_counts_ns: u64, precision: u64) -> Option<u64> {
-        // The first question is whether the failure counts.
+        // The longest sum that is no excuse comes first, because it decides whether the failure counts.
         if self.harmless_ns < longest_that_counts_ns && longest_that_counts_ns < self.failing_ns {
             return Some(longest_that_counts_ns);
         }
@@ -35,15 +35,17 @@ impl Margin {
             return None;
         }
         if self.harmless_ns == 0 {
-            // Short margins are the most common.
+            // Most tests break with a short pause, so the sum shrinks faster until one is harmless.
             return Some(self.failing_ns / 4);
         }
         Some(self.harmless_ns.midpoint(self.failing_ns))
     }
 }
 
-/// Shortens the delays and pauses of `best` as far as its failure allows. If it needs no time at all, preemptions
-/// replace them. Returns the last run that passed with shorter ones.
+/// Shortens the delays and pauses of `best` to their margin, the shortest sum with which the test fails. If the failure
+/// needs no time at all, preemptions replace them.
+///
+/// Returns the last run that passed with shorter pauses, or `None` if there was none or preemptions have replaced them.
 pub(super) fn find_margin(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Option<NearMiss>, Error> {
     let setup = best.setup.clone();
     let without_time = with_preemptions_for_delays(best.rules_by_arrival());
@@ -54,7 +56,7 @@ pub(super) fn find_margin(attempts: &Attempts<'_>, best: &mut Trial) -> Result<O
 
     let margin = bisect_margin(attempts, best)?;
 
-    // For a pause that is shorter than a timer's lateness, preemptions are also tried under other seeds.
+    // A pause that is shorter than a timer's lateness may only change an order, so other seeds get preemptions instead.
     let is_short = (1..tuning::SHORT_PAUSE_NS).contains(&margin.failing_ns);
     if is_short && preemptions::break_passing_seed(attempts, best, &setup, 1..=tuning::TRIES_WITHOUT_PAUSE)? {
         shrink::lines_and_arrivals(attempts, best)?;
@@ -85,6 +87,7 @@ fn bisect_margin(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Margin, Er
     let original_ns = best.paused_ns();
     let mut margin = Margin { harmless_ns: 0, failing_ns: original_ns, last_pass: None };
     while !attempts.budget.is_spent(best) {
+        // A failure that does not count is not worth as many runs.
         let precision = if best.failure_counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
         let Some(ns) = margin.next_ns(attempts.judge.policy.pause_ns(), precision) else { break };
         let plan = scaled(&original, original_ns, ns);
@@ -114,7 +117,9 @@ fn scaled(plan: &[Injection], from_ns: u64, to_ns: u64) -> Vec<Injection> {
 }
 
 /// Keeps only the `timers` that decide the failure of `best`: the test passes if they are a little longer. Returns the
-/// lines of those with which it still fails.
+/// lines of the innocent ones, with which it still fails. `near_miss` is the last run that passed with shorter pauses.
+///
+/// In a lab, where further runs can check nothing, all timers stay.
 pub(super) fn rule_out_timers(
     attempts: &Attempts<'_>,
     best: &Trial,
@@ -126,13 +131,15 @@ pub(super) fn rule_out_timers(
         return Ok(Vec::new());
     }
     let Some(trace) = best.outcome.traces.first() else { return Ok(Vec::new()) };
-    // A shorter pause passes, so a timer that decides must only gain the difference. Tokio rounds it to milliseconds.
+    // A timer that decides only has to gain what the failing pauses have over the passing ones. It gets twice that and a
+    // little more, because Tokio rounds timers to milliseconds.
     let difference_ns = near_miss.map_or(best.paused_ns(), |it| it.shorter_ns);
     let added_ns = 2 * difference_ns + tuning::BRIEF_PAUSE_NS;
 
     let mut innocent = Vec::new();
     let mut deciding = Vec::new();
     for (line, is_at_margin) in explain::suspected_timers(trace, &best.fired_in(trace), timers, limit) {
+        // Repeat the failing run with longer timers at this line.
         let lengthen = Watch { duration_ns: added_ns, timers_at: Some(line.clone()), ..Watch::default() };
         let Some(run) = watching::run(attempts, best, &best.setup, &best.rules_by_arrival(), lengthen)? else {
             continue;
@@ -144,7 +151,8 @@ pub(super) fn rule_out_timers(
         } else if run.result == Probe::FailsAlike && was_lengthened {
             innocent.push(line);
         } else if is_at_margin {
-            // The simulator cannot change every timer. A pause that ends before this one has passed instead.
+            // The simulator cannot lengthen every timer. This one is named anyway, because it is due just where
+            // the pause begins to break the test.
             deciding.push(line);
         }
     }
@@ -157,7 +165,8 @@ fn longest_timer_ns(timers: &[Timer], line: &str) -> Option<u64> {
     timers.iter().filter(|it| it.src == line).map(|it| it.length_ns).max()
 }
 
-/// Returns the limit of time that the delays of `best` exceed, such as a timeout or a sleep.
+/// Returns the limit of time that the delays of `best` exceed, such as a timeout or a sleep, or `None` if none is borne
+/// out. `near_miss` is the last run that passed with slightly shorter pauses.
 pub(super) fn find_limit(
     attempts: &Attempts<'_>,
     best: &Trial,
@@ -176,7 +185,7 @@ pub(super) fn find_limit(
             let is_limit = is_sleep_too_short(attempts, best, &line)?;
             Ok(is_limit.then_some(Doubt::Slept(line)))
         }
-        // The near miss has not borne it out.
+        // The comparison with that passing run would have shown this limit.
         _ if near_miss.is_some() => Ok(None),
         suspected => Ok(suspected),
     }
@@ -185,9 +194,11 @@ pub(super) fn find_limit(
 /// Whether the failure of `best` goes away if the sleep at `line` is longer. Nothing in a trace records that a sleep
 /// ended too early for the work after a delay.
 fn is_sleep_too_short(attempts: &Attempts<'_>, best: &Trial, line: &str) -> Result<bool, Error> {
+    // A sleep that other tasks repeat again and again stands for work or sets a pace, and is no limit.
     if best.outcome.traces.first().is_some_and(|trace| margin::is_routine_of_others(trace, line)) {
         return Ok(false);
     }
+    // A pause at that line, twice as long as the failure's own, has the effect of a longer sleep.
     let is_async = false;
     let is_stall = false;
     let mut pause = pauses::at(&(line.to_owned(), is_async), 1, is_stall, 2 * best.paused_ns());

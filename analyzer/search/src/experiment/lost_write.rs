@@ -30,14 +30,16 @@ pub(crate) struct Loss {
     pub unsynced: Unsynced,
 }
 
-/// Returns a line if keeping its changes prevents the failure of `best`, and repeatedly turns a failure of its steps
-/// into a pass. For the `proved` lines, an earlier failure has shown the latter.
+/// Returns a line whose unsynced changes have caused the failure of `best`, if there is one. Syncing them must prevent
+/// that failure, and turn a failure into a pass under several other seeds. For the `proved` lines, an earlier failure has
+/// already shown the latter.
 pub(crate) fn find(attempts: &Attempts<'_>, best: &Trial, proved: &[String]) -> Result<Option<Loss>, Error> {
     let mut lines = lost_lines(best);
     // The proved lines come first.
     lines.sort_by_key(|line| !proved.contains(&line.write.src));
     for line in lines {
-        // The pair of `best` was selected, so it is no evidence by itself.
+        // A pair is one seed's run with and without syncing. The seed of `best` was chosen because it fails, so a new
+        // line needs further pairs.
         let needed_pairs = if proved.contains(&line.write.src) { 1 } else { 1 + PAIRS };
         if let Some(loss) = try_line(attempts, best, line, needed_pairs)? {
             return Ok(Some(loss));
@@ -48,11 +50,13 @@ pub(crate) fn find(attempts: &Attempts<'_>, best: &Trial, proved: &[String]) -> 
 
 /// Runs the scenario of `best` with and without syncing the changes of `line`, until `needed_pairs` seeds show that
 /// this prevents its failure.
+///
+/// Returns `None` if a run contradicts that, or if such seeds are too rare.
 fn try_line(attempts: &Attempts<'_>, best: &Trial, line: Line, needed_pairs: u64) -> Result<Option<Loss>, Error> {
     let mut synced_plan = best.plan.clone();
     synced_plan.push(keep_writes(line.origin));
 
-    // The first pair is `best` itself and its twin.
+    // The first pair of runs is `best` itself and its twin, the same run with those changes synced.
     let Some(twin) = attempts.observe(&best.setup, &synced_plan)? else { return Ok(None) };
     if fails_alike(&twin, best) {
         return Ok(None);
@@ -69,7 +73,8 @@ fn try_line(attempts: &Attempts<'_>, best: &Trial, line: Line, needed_pairs: u64
     Ok(Some(Loss { write: LostWrite { prevented: needed_pairs, runs, ..write }, unsynced }))
 }
 
-/// Runs `synced_plan`, and then the plan of `best`, under the other seed with this `number`.
+/// Runs `synced_plan`, and then the plan of `best`, under the other seed with this `number`. Returns whether those two
+/// runs support the claim that syncing prevents the failure.
 fn run_pair(attempts: &Attempts<'_>, best: &Trial, synced_plan: &[Injection], number: u64) -> Result<Pair, Error> {
     let setup = reseeded(&best.setup, number);
     let Some(synced) = attempts.observe(&setup, synced_plan)? else { return Ok(Pair::Contradicts) };
@@ -83,6 +88,7 @@ fn run_pair(attempts: &Attempts<'_>, best: &Trial, synced_plan: &[Injection], nu
     } else if !fails_unsynced && !passes_synced {
         Ok(Pair::Contradicts)
     } else {
+        // Both runs have passed, or both have failed.
         Ok(Pair::SaysNothing)
     }
 }
@@ -112,6 +118,7 @@ enum Pair {
 fn collect(needed: u64, pair: impl Fn(u64) -> Result<Pair, Error>) -> Result<Option<u64>, Error> {
     let mut found = 0;
     let mut seeds = 0;
+    // Each pair that is found allows some more seeds, so a line without support is given up early.
     while found < needed && seeds <= SEEDS_PER_PAIR * found.max(1) {
         match pair(seeds)? {
             Pair::Supports => found += 1,
@@ -143,12 +150,13 @@ impl Line {
 /// Returns the first few lines that have lost a change in `trial`, each of them once.
 fn lost_lines(trial: &Trial) -> Vec<Line> {
     let changes = trial.outcome.traces.iter().flat_map(nodes::damaged_changes);
+    // A change with the fate `interrupted` is not lost: its node has only crashed just after it.
     let mut lost = Vec::from_iter(changes.filter(|it| it.field("fate") != Some("interrupted")));
     // Writes come first, because syncing one also keeps the name of its file.
     lost.sort_by_key(|it| it.field("change") != Some("write"));
     let mut lines = Vec::<Line>::new();
     for line in lost.into_iter().filter_map(Line::of) {
-        let is_new = lines.iter().all(|other| other.origin != line.origin);
+        let is_new = lines.iter().all(|earlier| earlier.origin != line.origin);
         if is_new && lines.len() < MOST_LINES {
             lines.push(line);
         }

@@ -22,13 +22,16 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
     best.setup.test = Some(victim);
     best.setup.others = others.clone();
     let is_at_once = are_at_once(attempts.target, best);
+    // Tests that run at once meet only by chance, so each change gets several seeds.
     let seeds = if is_at_once { tuning::SEEDS_AT_ONCE } else { 1 };
     let mut plan = best.plan.clone();
+    // The other tests are no cause if it fails alone too, or if no time is left to try that.
     if adopt_with_any_seed(attempts, best, &alone(&best.setup), &plan, seeds)? != Change::Rejected {
         return Ok(None);
     }
 
     // 2. Do without the shuffling, and without as many of the other tests as possible.
+    // The shuffling stays if the user's own command asks for it.
     if best.setup.shuffle.is_some() && attempts.target.meeting() != Meeting::Shuffled {
         let in_order = Setup { shuffle: None, ..best.setup.clone() };
         adopt_with_any_seed(attempts, best, &in_order, &plan, seeds)?;
@@ -38,6 +41,7 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
         // A few aimed preemptions break far more seeds than the random ones do, which makes each trial below cheaper.
         shrink::injections(attempts, best)?;
     }
+    // Continue with the plan of the run that has now replaced `best`, unless none of its injections has fired.
     if !best.fired.is_empty() {
         plan = best.plan.clone();
     }
@@ -56,12 +60,14 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
         if let Some(race) = claim.and_then(|claim| claim.cause.order) {
             return Ok(Some(explain::other_tests(&best.setup.others, is_at_once, Some(race))));
         }
+        // No race was found, so the passing run that those experiments have left explains nothing.
         let _ = fs::remove_dir_all(attempts.folder.join(PASSING));
     }
     shrink::base(attempts, best)?;
     if !needs_others {
         return Ok(None);
     }
+    // The cause stands only if the test passes alone. That run is kept for the report.
     let twin = attempts.keep_twin(&alone(&best.setup), &[])?;
     Ok(twin.map(|_| explain::other_tests(&best.setup.others, is_at_once, None)))
 }
@@ -108,19 +114,20 @@ fn adopt_with_any_seed(
     Ok(Change::Rejected)
 }
 
-/// Whether the other tests cause the failure of `best`. The test may instead be flaky by itself, and the others only
-/// shift its timing. It then passes under most seeds.
+/// Whether the other tests cause the failure of `best`. They do if the test cannot fail alone, or if it fails beside them
+/// again with a seed after the `used_seeds`. Otherwise it may be flaky by itself, and the others only shift its timing.
 fn needs_others(attempts: &mut Attempts<'_>, best: &Trial, plan: &[Injection], used_seeds: u64) -> Result<bool, Error> {
     attempts.budget.reserve_a_third();
+    // Shrinking may have used up the budget, and neither of these checks may be skipped.
     let always_passes_alone = attempts.is_simulated() && passes_without_choices(attempts, &alone(&best.setup))?;
-    let recurs = always_passes_alone || fails_with_new_seed(attempts, best, plan, used_seeds)?;
+    let depends_on_others = always_passes_alone || fails_with_new_seed(attempts, best, plan, used_seeds)?;
 
     attempts.budget.reserve_a_third();
-    if recurs && !attempts.is_simulated() {
+    if depends_on_others && !attempts.is_simulated() {
         // In real time, a rare failure beside other tests does not show that it needs them.
         return seeds::always_fail(attempts, best, &best.setup, plan);
     }
-    Ok(recurs)
+    Ok(depends_on_others)
 }
 
 /// Whether the failure of `best` recurs with `plan` under one of a few seeds that come after the `used_seeds`.

@@ -16,26 +16,29 @@ use crate::report::twin::Cause;
 const FIRST_TRIES: Tries = 1..=tuning::FIRST_TRIES;
 const LATER_TRIES: Tries = tuning::FIRST_TRIES + 1..=tuning::TRIES;
 
-/// Moves the failure of `best` to a setup in which it needs injections, and explains it by those. If that finds no
-/// cause, `best` returns to its own setup.
+/// Explains a failure that needs no injection. It finds a seed or values with which the test passes, and injections that
+/// break those, and then explains the failure by these injections. If that finds no cause, `best` returns to its own seed
+/// and values.
 pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Cause>, Error> {
-    let own = best.setup.clone();
+    let original_setup = best.setup.clone();
     if !move_failure(attempts, best)? {
         return Ok(None);
     }
     let cause = injections::explain(attempts, best)?;
     if cause.is_none() {
-        attempts.adopt(best, &own, &[])?;
+        attempts.adopt(best, &original_setup, &[])?;
     }
     Ok(cause)
 }
 
-/// Replaces a failure that needs no injection by one that does: values or preemptions that break a passing setup.
-/// Returns whether it has found one.
+/// Replaces a failure that needs no injection by one that does: a run that passes by itself, and fails with injected
+/// values or preemptions. Returns whether it has found one.
 pub(crate) fn move_failure(attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error> {
     let setup = best.setup.clone();
+    // These are the rules that have chosen its values, such as map orders and random draws.
     let values = best.used_base();
-    // If the same values pass in a calm run, the order of tasks is the likelier cause, and gets the first tries.
+    // If the same values pass when each task runs until it blocks, the order of tasks is the likelier cause, and gets the
+    // first tries.
     let prefers_order = !values.is_empty() && attempts.probe(best, &calm(&reseeded(&setup, 1)), &[])? == Probe::Passes;
     for tries in [FIRST_TRIES, LATER_TRIES] {
         let skips_values = prefers_order && tries == FIRST_TRIES;
@@ -54,8 +57,8 @@ pub(crate) fn move_failure(attempts: &Attempts<'_>, best: &mut Trial) -> Result<
     Ok(false)
 }
 
-/// Injects the `values` of a failing `setup` into a base with which it passes. Returns whether such a run has replaced
-/// `best`.
+/// Finds other values with which the failing `setup` passes, and injects as few of its own `values` as make it fail
+/// again. Returns whether such a run has replaced `best`.
 fn break_passing_values(
     attempts: &Attempts<'_>,
     best: &mut Trial,
@@ -81,7 +84,8 @@ fn break_passing_values(
     Ok(attempts.adopt(best, &passing, &needed)? == Change::Accepted)
 }
 
-/// Returns `setup` with another base, and so with other values, with which it passes.
+/// Returns `setup` with other rules for its values, such as map orders and random draws, with which it passes. Returns
+/// `None` if none of the `tries` passes.
 fn find_passing_values(
     attempts: &Attempts<'_>,
     best: &Trial,
@@ -107,9 +111,9 @@ fn values_decide(attempts: &Attempts<'_>, best: &Trial, passing: &Setup, values:
         return Ok(true);
     }
     // The seed chooses the time of day, so a few seeds may fail by themselves. Another set of seeds gets a chance.
-    let others = reseeded(passing, tuning::TRIES);
-    if !seeds::always_pass(attempts, best, &others, &[])? {
+    let with_later_seeds = reseeded(passing, tuning::TRIES);
+    if !seeds::always_pass(attempts, best, &with_later_seeds, &[])? {
         return Ok(false);
     }
-    seeds::always_fail(attempts, best, &others, values)
+    seeds::always_fail(attempts, best, &with_later_seeds, values)
 }

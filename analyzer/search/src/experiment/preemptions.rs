@@ -19,19 +19,21 @@ pub(super) fn break_passing_seed(
     tries: Tries,
 ) -> Result<bool, Error> {
     let last_try_without_pass = tries.start() + tuning::OTHER_SEEDS;
-    let mut has_passed = false;
+    let mut has_any_seed_passed = false;
     for number in tries {
         let Some(passing) = usual_or_calm(attempts, best, reseeded(setup, number))? else {
-            if !has_passed && number >= last_try_without_pass {
+            // If none of the first few seeds passes, further ones are not worth their time.
+            if !has_any_seed_passed && number >= last_try_without_pass {
                 break;
             }
             continue;
         };
-        // Only the first seed that passes gets the single holds.
-        if !has_passed && single::hold_at_one_line(attempts, best, &passing)? {
+        // Preempting at one line after another takes many runs, so only the first seed that passes gets that.
+        if !has_any_seed_passed && single::hold_at_one_line(attempts, best, &passing)? {
             return Ok(true);
         }
-        has_passed = true;
+        has_any_seed_passed = true;
+        // Every seed that passes gets one run with random preemptions.
         if attempts.adopt(best, &passing, &order::sample())? == Change::Accepted {
             return Ok(true);
         }
@@ -39,7 +41,8 @@ pub(super) fn break_passing_seed(
     Ok(false)
 }
 
-/// Returns the `usual` setup if it passes without injections, or else its calm variant if that does.
+/// Returns the `usual` setup if it passes without injections, or else its calm variant, in which each task runs until it
+/// blocks. Returns `None` if neither passes.
 fn usual_or_calm(attempts: &Attempts<'_>, best: &Trial, usual: Setup) -> Result<Option<Setup>, Error> {
     let calm = calm(&usual);
     for setup in [usual, calm] {

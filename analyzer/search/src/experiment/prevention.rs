@@ -14,8 +14,11 @@ use super::{reordering, shrink};
 use crate::report::twin::Cause;
 
 /// Explains a failure that happens with every seed, by the preemptions with which the test passes.
+///
+/// Returns `None` if there are no such preemptions, or if the run with them does not pass with exactly one trace.
 pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Cause>, Error> {
     let Some(plan) = preventing_plan(attempts, best)? else { return Ok(None) };
+    // The twin is the passing run with which the failure is compared. Here it is the one that has the injections.
     let Some(twin) = attempts.keep_twin(&best.setup, &plan)? else { return Ok(None) };
     let effects = reordering::find_effects(attempts, best, &plan)?;
     let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
@@ -24,7 +27,8 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
     Ok(deciding.cause_of_pass())
 }
 
-/// Returns a few preemptions with which the test always passes, and without which it always fails.
+/// Returns a few preemptions with which the test always passes, and without which it always fails. Returns `None` if the
+/// runs with other seeds do not bear out both, or if it takes too many preemptions.
 fn preventing_plan(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Option<Vec<Injection>>, Error> {
     if !seeds::always_fail(attempts, best, &best.setup, &[])? {
         return Ok(None);
@@ -43,10 +47,11 @@ fn preventing_plan(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Option<V
     if !seeds::always_pass(attempts, best, &setup, &plan)? {
         return Ok(None);
     }
-    // The failure moves to the seed of its twin, so that the two differ only in the preemptions.
+    // The failure moves to the seed of the passing run, so that the two differ only in the preemptions.
     if !attempts.replace(best, &setup, &[], fails_alike)? {
         return Ok(None);
     }
+    // Runs with other random values must not speak against the preemptions either.
     let tally = seeds::tally(attempts, best, Plans { passing: &plan, failing: &[] }, Values::Other)?;
     if tally.is_contradicted() {
         return Ok(None);
@@ -54,7 +59,8 @@ fn preventing_plan(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Option<V
     Ok(Some(plan))
 }
 
-/// Returns a setup that passes with random preemptions, and those preemptions.
+/// Returns the setup of `best` with a seed that passes with random preemptions, and those preemptions. Returns `None` if
+/// the tries or the budget run out first.
 fn find_passing_order(attempts: &Attempts<'_>, best: &Trial) -> Result<Option<(Setup, Vec<Injection>)>, Error> {
     for number in 1..=tuning::TRIES {
         if attempts.budget.is_spent(best) {

@@ -17,14 +17,17 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
         return Ok(None);
     }
     let delay = best.rules_by_line();
+    // Count the failures of further runs, with and without the delay.
     let tally = seeds::tally(attempts, best, Plans { passing: &[], failing: &delay }, Values::Same)?;
     if !tally.is_reliable() {
-        // A report should not list a delay if the test also fails without one.
+        // A report should not list a delay if the test also fails without one. Runs in real time vary, so shrinking gets
+        // several tries to remove it.
         for _ in 0..tuning::OTHER_SEEDS {
             shrink::injections(attempts, best)?;
         }
         return Ok(None);
     }
+    // The report needs a passing run without the delay to compare the failure with.
     if attempts.keep_twin(&best.setup, &[])?.is_none() {
         return Ok(None);
     }

@@ -20,7 +20,8 @@ use crate::report::twin::Order;
 /// The length of a hold that lets no time pass.
 const PREEMPTION_NS: u64 = 0;
 
-/// Compares the failure of `best` with its twin, which has `twin_plan`, to find the operations whose order decides.
+/// Compares the failure of `best` with its twin, the passing run with `twin_plan`, to find the operations whose order
+/// decides. The result is empty if either run ends differently when it is repeated.
 pub(super) fn find_effects(attempts: &Attempts<'_>, best: &Trial, twin_plan: &[Injection]) -> Result<Effects, Error> {
     // Both runs are repeated, so that they record their operations.
     let plan = best.rules_by_arrival();
@@ -35,6 +36,7 @@ pub(super) fn find_effects(attempts: &Attempts<'_>, best: &Trial, twin_plan: &[I
     let mut search =
         PairSearch { attempts, best, failing: &failing, twin: &twin, sources: &sources, found: Found::default() };
     search.try_other_result();
+    // Without injections in the failing run, any task may be the late one.
     if plan.is_empty() {
         search.try_each_task(twin_plan)?;
     }
@@ -88,7 +90,8 @@ impl<'s> PairSearch<'s> {
         runs.order(pair, trace, self.sources)
     }
 
-    /// Holds up `task` in the `passing` run for `hold_ns`, and returns the pair whose order then decides the result.
+    /// Holds up `task` in the `passing` run for `hold_ns`, and returns the pair of operations whose order then decides
+    /// the result, if there is one.
     fn bisect(
         &self,
         passing: Passing<'_>,
@@ -107,7 +110,8 @@ impl<'s> PairSearch<'s> {
         }
     }
 
-    /// Holds up one overtaken task of the twin after another. In a failure without injections, nothing says which is late.
+    /// Looks for the deciding pair of a failure without injections, where nothing says which task is late. Each task that
+    /// the failing run overtakes is held up in turn in the twin, the passing run with `twin_plan`.
     fn try_each_task(&mut self, twin_plan: &[Injection]) -> Result<(), Error> {
         let passing = Passing { run: self.twin, plan: twin_plan };
         for task in overtaken_tasks(self.runs()) {
@@ -127,38 +131,39 @@ impl<'s> PairSearch<'s> {
         if self.found.confirmed.is_some() {
             return Ok(());
         }
-        let hold = &plan[index];
+        let injection = &plan[index];
         let event = self.event_of_injection(index);
         let held_task = event.and_then(|event| self.failing.task_of(event));
 
-        // A watch rule cannot hold up an async task.
-        if matches!(hold.effect, Effect::PreemptTask { .. } | Effect::PauseTask) {
-            if hold.is_preemption() && self.found.likely.is_none() {
+        // The bisection cannot hold up an async task. The first conflict of a preempted one is the best guess instead.
+        if matches!(injection.effect, Effect::PreemptTask { .. } | Effect::PauseTask) {
+            if injection.is_preemption() && self.found.likely.is_none() {
                 self.found.likely = self.first_conflict(held_task);
             }
             return Ok(());
         }
 
         // The comparison needs a run that lacks only this injection, and passes.
-        let mut rest = plan.to_vec();
-        rest.remove(index);
+        let mut other_injections = plan.to_vec();
+        other_injections.remove(index);
         let own_twin;
-        let passing = if rest.is_empty() {
-            Passing { run: self.twin, plan: &rest }
+        let passing = if other_injections.is_empty() {
+            Passing { run: self.twin, plan: &other_injections }
         } else {
-            own_twin = watching::expecting(self.attempts, self.best, &rest, Watch::default(), Probe::Passes)?;
+            own_twin =
+                watching::expecting(self.attempts, self.best, &other_injections, Watch::default(), Probe::Passes)?;
             let Some(run) = &own_twin else { return Ok(()) };
-            Passing { run, plan: &rest }
+            Passing { run, plan: &other_injections }
         };
 
         let mut late_tasks = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
-        // The task that is held up may only have to wake the one that must not be late.
-        let may_be_indirect = hold.is_preemption() && self.best.profile.cross_checks;
+        // The preempted task may only have to wake the one that must not be late, so other tasks and objects are tried too.
+        let may_be_indirect = injection.is_preemption() && self.best.profile.cross_checks;
         if may_be_indirect {
             self.add_other_suspects(&mut late_tasks);
         }
         for task in late_tasks {
-            self.try_one_object(passing, task, hold.rule.duration_ns)?;
+            self.try_one_object(passing, task, injection.rule.duration_ns)?;
         }
         if may_be_indirect {
             self.try_any_objects(passing, held_task)?;
@@ -189,13 +194,14 @@ impl<'s> PairSearch<'s> {
         }
         let Some(swap) = self.bisect(passing, Conflicts::OnOneObject, task, hold_ns)? else { return Ok(()) };
         let can_cross_check = hold_ns == PREEMPTION_NS && self.best.profile.cross_checks;
-        // This hold can be a second way to break the test, which the failing run does not depend on. Or several tasks
-        // have overtaken the one that is held there, and each is enough.
+        // The pair is no cause if the failing run also fails with the two swapped. Holding up this task is then only a
+        // second way to break the test, or several tasks have overtaken it and each of them is enough.
         if can_cross_check && self.fails_in_other_order(swap.pair())? {
             return Ok(());
         }
         match swap {
             Swap::Necessary(pair) => {
+                // The report will say that the first task goes on beyond its operation, so the failing run must show that.
                 if self.found.necessary.is_none() && self.failing.goes_on(pair) {
                     // With both sides at one line, it would only say where the task is held up.
                     self.found.necessary = self.describe(self.runs(), pair).filter(Order::has_two_lines);
@@ -213,6 +219,8 @@ impl<'s> PairSearch<'s> {
     }
 
     /// Whether the failing run also fails if its `first` operation waits for the `second` one.
+    ///
+    /// The answer is no if that order cannot be forced.
     fn fails_in_other_order(&self, [first, second]: Pair) -> Result<bool, Error> {
         let PairSearch { attempts, best, failing, .. } = *self;
         let Some(held) = failing.get(first) else { return Ok(false) };
@@ -221,7 +229,7 @@ impl<'s> PairSearch<'s> {
         }
         let plan = best.rules_by_arrival();
 
-        // The longest possible hold shows which number the second operation then has.
+        // Holding up the first operation for as long as possible shows which number the second one then has.
         let longest_hold = Watch { hold: held.number, ..Watch::default() };
         let Some(longest) = watching::run(attempts, best, &best.setup, &plan, longest_hold)? else { return Ok(false) };
         let Some(awaited) = longest.watched.get(second) else {
@@ -252,8 +260,10 @@ impl<'s> PairSearch<'s> {
         }
         let swap = self.bisect(passing, Conflicts::Anywhere, task, PREEMPTION_NS)?;
         let Some(Swap::Sufficient(pair)) = swap else { return Ok(()) };
+        // The test has also failed although the task was released right after one operation.
         self.found.may_end_early = true;
-        // All other tasks go on too. An unrecorded operation of the one that fails is the likeliest to matter.
+        // While the task is held up, all others go on, so many pairs fit. One with the task that fails is the likeliest
+        // to matter, because that task may do something unrecorded next.
         let is_relevant = self.failing.failed_task.is_none() || self.failing.involves_failed_task(passing.run, pair);
         if is_relevant && self.failing.goes_on(pair) {
             self.found.indirect = self.describe(self.runs().with(Conflicts::Anywhere), pair);
@@ -261,7 +271,8 @@ impl<'s> PairSearch<'s> {
         Ok(())
     }
 
-    /// Describes the first operation of `task` that another one overtakes in the failing run, apart from bookkeeping.
+    /// Describes the first operation of `task` that another one overtakes in the failing run, together with that other
+    /// one. Operations that are mere bookkeeping are skipped. Returns `None` if there is no such pair.
     fn first_conflict(&self, task: Option<u64>) -> Option<Order> {
         let runs = self.runs();
         for second in overtaken(runs, task) {

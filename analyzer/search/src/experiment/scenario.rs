@@ -24,6 +24,7 @@ const LATE_RUNS_WITHIN_COURSE: u64 = 3;
 /// Describes injections that are too many for a list of their arrivals. `lines` has a rule for each source line.
 pub(crate) fn summary(lines: &[Injection]) -> Vec<String> {
     let mut texts = Vec::new();
+    // The words "at times" stand for the rate and the limit of each rule.
     for delay in lines.iter().filter(|it| !it.is_preemption()) {
         let without_rate = Rule { per_million: None, limit: None, ..delay.rule.clone() };
         let plain = Injection::from(without_rate).with_effect(delay.effect);
@@ -44,15 +45,18 @@ pub(crate) fn shrink(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Er
         if best.scenario_length() <= SHORT {
             break;
         }
+        // Removing anything changes the later random timeouts, so a shorter plan may fail only with another seed.
         setup.seed = setup.seed.wrapping_add(SEED_DISTANCE);
     }
+    // If it still needs delays or preemptions, they are removed one by one.
     if !best.lines_besides_steps().is_empty() {
         remove_arrivals(attempts, best)?;
     }
     Ok(())
 }
 
-/// Runs the scenario of `best` without the faults that the course's tester lacks, until it fails alike.
+/// Runs the scenario of `best` without the faults that the course's tester lacks, until it fails alike or has had a few
+/// seeds. Returns the count of those runs. There are none if the failure does not count, or if it has no such fault.
 pub(crate) fn try_within_course(attempts: &Attempts<'_>, best: &Trial) -> Result<Count, Error> {
     let mut count = Count::default();
     if !best.failure_counts() {
@@ -83,6 +87,7 @@ fn remove_delays(attempts: &Attempts<'_>, best: &mut Trial, setup: &Setup) -> Re
         return Ok(());
     }
     let needs_no_delay = shorten(attempts, best, setup, &steps)?;
+    // With only one line, the plans below would repeat the one that it already has.
     if needs_no_delay || lines.len() == 1 {
         return Ok(());
     }
@@ -112,8 +117,8 @@ fn remove_arrivals(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Erro
     let setup = best.setup.clone();
     let steps = best.steps();
     let arrivals = Vec::from_iter(best.before_failure().filter(|it| !it.is_step()));
-    minimize(arrivals, |some| {
-        let plan = [&steps, some].concat();
+    minimize(arrivals, |kept_arrivals| {
+        let plan = [&steps, kept_arrivals].concat();
         attempts.adopt(best, &setup, &plan)
     })?;
     Ok(())

@@ -77,12 +77,15 @@ fn always(
 
 /// Whether `plan` also decides the result under other seeds. Steps and timers have random delays, so any injection can
 /// break one seed merely by shifting all later events.
+///
+/// `backing` is the evidence that the caller already has. The less there is, the more seeds `plan` must break.
 pub(super) fn decides_elsewhere(
     attempts: &mut Attempts<'_>,
     best: &Trial,
     plan: &[Injection],
     backing: Backing,
 ) -> Result<bool, Error> {
+    // This check must not be skipped, even if the earlier experiments have used up the budget.
     attempts.budget.reserve_a_third();
     let plans = Plans { passing: &[], failing: plan };
     let breaks_enough_seeds = match backing {
@@ -93,6 +96,7 @@ pub(super) fn decides_elsewhere(
     if !breaks_enough_seeds {
         return Ok(false);
     }
+    // With other random values, the plan need not break the test, but the runs must not speak against it.
     let with_other_values = tally(attempts, best, plans, Values::Other)?;
     Ok(!with_other_values.is_contradicted())
 }
@@ -111,6 +115,7 @@ pub(super) fn tally(attempts: &Attempts<'_>, best: &Trial, plans: Plans<'_>, val
         let setup = other_setup(&best.setup, number, values);
         let passing = attempts.probe(best, &setup, plans.passing)?;
         let failing = attempts.probe(best, &setup, plans.failing)?;
+        // A seed says nothing if either of its runs has failed in another way, or had no time.
         if passing != Probe::Unknown && failing != Probe::Unknown {
             tally.add([passing == Probe::FailsAlike, failing == Probe::FailsAlike]);
         }
@@ -118,16 +123,17 @@ pub(super) fn tally(attempts: &Attempts<'_>, best: &Trial, plans: Plans<'_>, val
     Ok(tally)
 }
 
-/// Returns `setup` with the other seed of this `number`. A calm seed stays calm.
+/// Returns `setup` with the other seed of this `number`, and with other random draws if `values` asks for them. A calm
+/// seed, under which each task runs until it blocks, is replaced by another calm one.
 fn other_setup(setup: &Setup, number: u64, values: Values) -> Setup {
-    let mut other = reseeded(setup, number);
+    let mut varied = reseeded(setup, number);
     if values == Values::Other {
         // Without this rule, the seed makes the random draws.
-        other.base.retain(|it| !matches!(it.effect, Effect::Choose { kind: Choice::Random, .. }));
+        varied.base.retain(|it| !matches!(it.effect, Effect::Choose { kind: Choice::Random, .. }));
     }
     let is_calm = setup.seed == order::calm_seed(setup.seed);
     if is_calm {
-        other.seed = order::calm_seed(other.seed);
+        varied.seed = order::calm_seed(varied.seed);
     }
-    other
+    varied
 }

@@ -15,6 +15,7 @@ use super::trial::{Setup, Trial, fails_alike};
 /// Leaves out the other tests and their rules, if the failure of `best` remains.
 pub(super) fn to_failed_test(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
     let Some(failed) = best.named_test() else { return Ok(()) };
+    // There is something to leave out if the command selects all tests, each in its own process, or if another test has run.
     let runs_all_tests_apart = attempts.target.sharing() == Sharing::Never && attempts.run.test.is_none();
     let has_other_tests = best.outcome.tests.iter().any(|other| other.name != failed.name);
     if !runs_all_tests_apart && !has_other_tests {
@@ -33,14 +34,16 @@ pub(super) fn injections(attempts: &Attempts<'_>, best: &mut Trial) -> Result<()
         return Ok(());
     }
     let setup = best.setup.clone();
-    // A failure in doubt has had its control, which is the run without any.
+    // A failure that does not count has already been repeated without any injection, in its control run.
     if best.failure_counts() {
         let without_any = attempts.adopt(best, &setup, &[])?;
+        // Either the failure needs no injection, or no time is left.
         if without_any != Change::Rejected {
             return Ok(());
         }
     }
     let (preemptions, delays): (Vec<_>, Vec<_>) = best.rules_by_line().into_iter().partition(Injection::is_preemption);
+    // Preemptions are tried first, because they take no time, so a failure with only those is a real one.
     if !preemptions.is_empty() && !delays.is_empty() {
         let only_preemptions = attempts.adopt(best, &setup, &preemptions)?;
         if only_preemptions == Change::Rejected {
@@ -58,7 +61,7 @@ pub(super) fn lines_and_arrivals(attempts: &Attempts<'_>, best: &mut Trial) -> R
     if !attempts.is_simulated() {
         return Ok(());
     }
-    // In a stress test, any one of many arrivals will do, and each run is slow.
+    // The first injection is tried alone: in a stress test, any one of many will do, and each run of a bisection is slow.
     let arrivals = best.rules_by_arrival();
     if arrivals.len() > MAX_DECIDING {
         attempts.adopt(best, &setup, slice::from_ref(&arrivals[0]))?;
@@ -67,16 +70,18 @@ pub(super) fn lines_and_arrivals(attempts: &Attempts<'_>, best: &mut Trial) -> R
     Ok(())
 }
 
-/// Removes rules from the base of `best`, so that its schedule is small. The seed then makes those kinds of choice.
+/// Removes the rules that `best` does not need from its base, so that its schedule is small. Each rule of the base makes
+/// all choices of one kind, such as map orders. Without it, the seed makes them.
 pub(super) fn base(attempts: &Attempts<'_>, best: &mut Trial) -> Result<(), Error> {
     let setup = best.setup.clone();
     let plan = best.rules_by_arrival();
     let mut base = if plan.iter().any(Injection::is_choice) {
-        // The twin may make choices that the failing run does not.
+        // Without the injected values, the run may make choices that the failing one does not, so unused rules stay.
         Vec::from_iter(setup.base.iter().filter(|it| it.is_choice()).cloned())
     } else {
         best.used_base()
     };
+    // Only a failure that counts is worth further runs.
     if best.failure_counts() && !base.is_empty() {
         let mut try_base = |base: &[Injection]| {
             let setup = Setup { base: base.to_vec(), ..setup.clone() };

@@ -96,9 +96,11 @@ pub(crate) struct Trial {
 }
 
 impl Trial {
+    /// Takes the `outcome` of a run with `setup` and `plan`, which has not been judged yet.
     pub(crate) fn new(setup: Setup, place: Place, outcome: Outcome, plan: Vec<Injection>) -> Trial {
         let all = outcome.traces.iter().flat_map(plan::fired);
-        // The rules of the base are numbered after those of the plan.
+        // The base has the rules that `setup` adds to every plan. They are numbered after those of `plan`, and are no
+        // injections.
         let (fired, of_base): (Vec<_>, Vec<_>) = all.partition(|it| it.rule < plan.len());
         let chosen = of_base.iter().map(|it| it.exact.effect).collect();
         Trial {
@@ -115,7 +117,7 @@ impl Trial {
         }
     }
 
-    /// The rules of the base that have made a choice.
+    /// The rules that have made a choice in this run, among those that its setup adds to every plan.
     pub(crate) fn used_base(&self) -> Vec<Injection> {
         let mut used = self.setup.base.clone();
         used.retain(|rule| {
@@ -157,7 +159,8 @@ impl Trial {
         Some(with_findings.unwrap_or(first))
     }
 
-    /// Whether the rules of its base have made all its choices, so that it is the same run with any seed.
+    /// Whether rules of its setup have made all its choices, so that it is the same run with any seed. The answer is no
+    /// if the run has not reported its kinds of choice, or has made one of an unknown kind.
     pub(crate) fn ignores_seed(&self) -> bool {
         let Some(names) = self.outcome.choices() else { return false };
         names.iter().all(|name| match Choice::from_name(name) {
@@ -251,7 +254,8 @@ impl Trial {
         plan::fired(trace).into_iter().filter(|it| it.rule < self.plan.len()).collect()
     }
 
-    /// Returns the trace that shows its failure, and when. In Rust, each test of a run has its own trace.
+    /// Returns the trace that shows its failure, and the time of the last event that proves it. In Rust, each test of a
+    /// run has its own trace. Returns `None` if it has not failed, or has no trace.
     fn time_of_failure(&self) -> Option<(&Trace, u64)> {
         let (detector, src) = self.cause()?.finding();
         for (trace, report) in self.traces() {
@@ -278,11 +282,13 @@ impl Trial {
         if is_wanted(&current.cause) {
             return true;
         }
-        let may_replace = |other: &Failed| other.doubt.is_none() || current.doubt.is_some();
-        let Some(other) = self.beside.iter_mut().find(|other| is_wanted(&other.cause) && may_replace(other)) else {
+        let may_replace = |candidate: &Failed| candidate.doubt.is_none() || current.doubt.is_some();
+        let Some(candidate) =
+            self.beside.iter_mut().find(|candidate| is_wanted(&candidate.cause) && may_replace(candidate))
+        else {
             return false;
         };
-        std::mem::swap(current, other);
+        std::mem::swap(current, candidate);
         true
     }
 
@@ -307,7 +313,7 @@ impl Trial {
         self.fired.iter().map(|it| it.exact.clone()).collect()
     }
 
-    /// The first `count` of the injections that fired, in words. Preemptions come first.
+    /// The first `count` of the injections that fired, in words, apart from the steps of a scenario. Preemptions come first.
     pub(crate) fn describe(&self, count: usize) -> Vec<String> {
         let mut preemptions = Vec::new();
         let mut delays = Vec::new();

@@ -16,7 +16,8 @@ pub(super) struct WatchedRun {
     pub result: Probe,
 }
 
-/// Runs `setup` with `plan` under `watch`, and compares the result with the failure of `best`.
+/// Runs `setup` with `plan` under `watch`, a rule that records the operations on shared objects and can hold one up.
+/// Compares the result with the failure of `best`.
 ///
 /// Returns `None` unless the run finishes with exactly one trace.
 pub(super) fn run(

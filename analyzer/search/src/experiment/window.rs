@@ -30,11 +30,12 @@ enum Hold {
 }
 
 impl Hold {
-    /// Returns the plan with this hold at `arrival`.
+    /// Returns the plan that holds up the task of `arrival` in this way.
     fn at(self, arrival: &Arrival) -> Vec<Injection> {
         let is_stall = matches!(self, Hold::Stall { .. });
         let pause = |ns| pauses::at(&arrival.place, arrival.nth, is_stall, ns);
         match self {
+            // A preemption takes only the line and the arrival from a pause of no length.
             Hold::Preempt => order::at_every_point(&pause(0).rule, order::LAST),
             Hold::PreemptTask { with_test } => {
                 let effect = Effect::PreemptTask { rank: Some(order::LAST_RANK), with_test };
@@ -48,9 +49,10 @@ impl Hold {
 /// Moves the only injection of `best` to the last place at which it breaks the test. Returns whether it has found a
 /// place. A delay is then a little longer.
 pub(super) fn move_to_end(attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error> {
-    let [own] = &best.rules_by_arrival()[..] else { return Ok(false) };
-    let is_pause = own.rule.duration_ns > 0 && !matches!(own.effect, Effect::Network(_));
-    let is_movable = own.is_preemption() || is_pause;
+    let [injection] = &best.rules_by_arrival()[..] else { return Ok(false) };
+    let is_pause = injection.rule.duration_ns > 0 && !matches!(injection.effect, Effect::Network(_));
+    let is_movable = injection.is_preemption() || is_pause;
+    // In a lab, the same injection at another line would be a different fault.
     if !is_movable || !best.failure_counts() || !best.profile.moves_holds {
         return Ok(false);
     }
@@ -58,19 +60,21 @@ pub(super) fn move_to_end(attempts: &Attempts<'_>, best: &mut Trial) -> Result<b
     let mut attempts = attempts.clone();
     attempts.budget.limit /= 2;
 
-    // The failing run shows the window, and the passing one shows the arrivals that the hold has postponed.
-    let window = with_census(&attempts, best, slice::from_ref(own), Window::of)?;
+    // The failing run shows the window, the stretch in which the task is held up. The passing run, which has no
+    // injection, shows the arrivals that this has postponed. Those are the places to try.
+    let window = with_census(&attempts, best, slice::from_ref(injection), Window::of)?;
     let Some(window) = window.flatten() else { return Ok(false) };
-    let mut held = with_census(&attempts, best, &[], |passing| window.held(passing))?.unwrap_or_default();
+    let mut postponed = with_census(&attempts, best, &[], |passing| window.held(passing))?.unwrap_or_default();
 
-    if let Effect::PreemptTask { with_test, .. } = own.effect {
-        held.retain(is_async);
-        move_to_last(&attempts, best, &held, Hold::PreemptTask { with_test })
-    } else if own.is_preemption() {
-        held.retain(|it| !is_async(it));
-        move_to_last(&attempts, best, &held, Hold::Preempt)
+    // A preemption of an async task moves only to arrivals of async tasks, and that of a thread only to those of threads.
+    if let Effect::PreemptTask { with_test, .. } = injection.effect {
+        postponed.retain(is_async);
+        move_to_last(&attempts, best, &postponed, Hold::PreemptTask { with_test })
+    } else if injection.is_preemption() {
+        postponed.retain(|it| !is_async(it));
+        move_to_last(&attempts, best, &postponed, Hold::Preempt)
     } else {
-        move_pause(&attempts, best, &held, own)
+        move_pause(&attempts, best, &postponed, injection)
     }
 }
 
@@ -79,12 +83,14 @@ fn is_async(held: &Held) -> bool {
     *is_async
 }
 
-/// Moves `pause`, which is at its margin, to the last of the `held` arrivals at which it breaks the test.
+/// Moves `pause`, which is as short as the failure allows, to the last of the `held` arrivals at which it breaks the
+/// test. Returns whether there is one.
 fn move_pause(attempts: &Attempts<'_>, best: &mut Trial, held: &[Held], pause: &Injection) -> Result<bool, Error> {
     let margin_ns = pause.rule.duration_ns;
-    let longest_ns = attempts.judge.policy.pause_ns();
+    let longest_that_counts_ns = attempts.judge.policy.pause_ns();
     // A pause that is short enough to count must stay so.
-    let most_ns = if margin_ns <= longest_ns { longest_ns } else { u64::MAX };
+    let most_ns = if margin_ns <= longest_that_counts_ns { longest_that_counts_ns } else { u64::MAX };
+    // That shortest length is known only roughly, so the pause grows by the tolerance of its measurement.
     let beyond_margin_ns = margin_ns + margin_ns / tuning::PRECISION + tuning::MIN_PRECISION_NS;
     let ns = beyond_margin_ns.min(most_ns);
     if pause.effect != Effect::Stall {
@@ -111,6 +117,7 @@ fn move_to_last(attempts: &Attempts<'_>, best: &mut Trial, held: &[Held], hold: 
         }
         attempts.replace(best, &setup, &hold.at(arrival), fails_with_one_hold)
     };
+    // A few samples look for any arrival that fails. A bisection then finds the last one from there.
     for sample in window::samples(held).take(tuning::PLACES_OF_HOLD) {
         if fails_at(&held[sample].arrival)? {
             advance_to_end(&held[sample..], fails_at)?;
@@ -120,9 +127,10 @@ fn move_to_last(attempts: &Attempts<'_>, best: &mut Trial, held: &[Held], hold: 
     Ok(false)
 }
 
-/// Bisects for the last of the `held` arrivals at which a hold breaks the test, given that it does at the first.
+/// Bisects for the last of the `held` arrivals at which holding up a task breaks the test, given that it does at the
+/// first. It returns no result, because `fails_at` keeps each run that fails.
 fn advance_to_end(held: &[Held], mut fails_at: impl FnMut(&Arrival) -> Result<bool, Error>) -> Result<(), Error> {
-    // The window can end in the middle of a loop, or in another task.
+    // The arrivals that fail can end in the middle of a loop, or in another task. `end` is the index of the last of them.
     let untried = &held[1..];
     let end = leading(untried.len(), |index| fails_at(&untried[index].arrival))?;
 
@@ -139,7 +147,8 @@ fn advance_to_end(held: &[Held], mut fails_at: impl FnMut(&Arrival) -> Result<bo
     Ok(())
 }
 
-/// Runs `plan` in the setup of `best` so that it records every arrival, and reads its trace.
+/// Runs `plan` in the setup of `best` so that it records every arrival, and reads its trace. Returns `None` if the budget
+/// is spent, or if the run does not finish or has no trace.
 fn with_census<T>(
     attempts: &Attempts<'_>,
     best: &Trial,

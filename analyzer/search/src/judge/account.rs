@@ -34,14 +34,16 @@ impl Weight {
 pub struct Account(BTreeMap<String, Weight>);
 
 impl Account {
-    /// A gap that is added twice keeps the greater weight.
+    /// Adds the gap with this `text`. A gap that is added twice keeps the greater weight.
     pub fn add(&mut self, weight: Weight, text: impl Into<String>) {
         let mut text = text.into();
+        // A program can record a new gap in each run, so beyond a limit, all lesser ones share one entry.
         let is_full = self.0.len() >= MAX_LESSER && !self.0.contains_key(&text);
         if is_full && weight == Weight::Lesser {
             text = format!("further gaps after the first {MAX_LESSER}; search fewer tests at a time");
         }
         let known = self.0.entry(text).or_insert(Weight::NotAsked);
+        // The greater weight sorts first.
         if weight < *known {
             *known = weight;
         }

@@ -42,6 +42,7 @@ pub fn of(evidence: &Evidence) -> Option<FixDoubt<'_>> {
         let about_one = evidence.known.iter().find_map(|known| about(known, evidence));
         return about_one.or(evidence.is_suite_unfinished.then_some(FixDoubt::UnfinishedSuite));
     }
+    // The old version has shown no failure, so there is nothing to fix. This is the likeliest explanation for that.
     Some(match (&evidence.unbuilt_tests, &evidence.unrecorded) {
         _ if evidence.are_versions_equal => FixDoubt::EqualVersions,
         (Some(error), _) => FixDoubt::UnbuiltTests(error),
@@ -55,6 +56,7 @@ pub fn of(evidence: &Evidence) -> Option<FixDoubt<'_>> {
 /// Each reason rests on a detector or on a record of the runs.
 pub fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> {
     let seen = &known.observed;
+    // A failure that has recurred is plainly not fixed, so there is nothing to doubt.
     if known.has_recurred {
         return None;
     }
@@ -67,17 +69,21 @@ pub fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> 
     if let Some(took) = known.new.endless {
         return Some(FixDoubt::EndlessRun(took));
     }
+    // A run is lost if it cannot be simulated.
     if known.new.loses_more_than(&known.old) {
         return Some(FixDoubt::LostRuns);
     }
     if let Some(gap) = &seen.unchecked {
         return Some(FixDoubt::Unchecked(gap));
     }
+    // A change to the tests alone cannot fix a bug that the runs have placed in the program.
     let program_still_has_it = evidence.has_same_program || seen.fails_with_old_tests;
     if known.is_in_program && program_still_has_it {
         return Some(FixDoubt::StillInProgram);
     }
-    // A flaky test may be right to relax an assertion that assumed too much. A `but:` line then shows the edit.
+    // An edited assertion speaks against a fix if it is gone, if the bug is in the program, or if the test always failed.
+    // Otherwise a flaky test may be right to relax an assertion that assumed too much, and the report only mentions the
+    // edit.
     let needs_its_assertion = seen.removes_assertion || known.is_in_program || known.is_unconditional();
     if needs_its_assertion && let Some(at) = &seen.edited_assertion {
         return Some(FixDoubt::EditedAssertion(at));

@@ -17,7 +17,8 @@ pub(crate) enum Ruling {
     Excused(Doubt),
 }
 
-/// Decides from the control runs in `history` whether `suspect` has caused the failures that had it.
+/// Decides whether `suspect`, a circumstance of our own making, has caused the failures that had it. The control runs in
+/// `history` show how the test does with and without it.
 pub(crate) fn ruling(history: &History, suspect: Suspect) -> Ruling {
     let has = |control| history.controls.contains(&(suspect, control));
     // A directory that breaks a test does so each time, while two tests meet only by chance.
@@ -25,8 +26,9 @@ pub(crate) fn ruling(history: &History, suspect: Suspect) -> Ruling {
         Suspect::Neighbors => (1, Doubt::Neighbors),
         Suspect::Tmpdir => (2, Doubt::Tmpdir),
     };
+    // The circumstance is not to blame if the test also fails without it, also passes with it, or never had it.
     let is_cleared = [Control::FailsWithout, Control::PassesWith, Control::WasAbsent].into_iter().any(has);
-    let failures = history.suspected.iter().filter(|(own, _, _)| *own == suspect).count();
+    let failures = history.suspected.iter().filter(|(suspected, _, _)| *suspected == suspect).count();
     if is_cleared {
         Ruling::Count
     } else if failures < failures_needed {

@@ -30,6 +30,7 @@ pub fn status<'e>(known: &'e Known, evidence: &Evidence) -> Status<'e> {
     if let Some(doubt) = doubt::about(known, evidence) {
         return Status::NotKnown(doubt);
     }
+    // Another failure that has recurred may come from the same bug.
     let is_symptom = |other: &Known| other.has_recurred && !known.is_other_bug_than(other);
     // Other failures have ended more than half of the runs too early to count for this one.
     let is_hidden = 2 * known.new.same.runs < known.new.any.runs;
@@ -67,6 +68,7 @@ pub fn verdict(evidence: &Evidence, remaining: Remaining, is_interrupted: bool) 
         Remaining::Nothing => {}
     }
     let doubt = if is_interrupted { Some(FixDoubt::Interrupted) } else { doubt::of(evidence) };
+    // A fix needs a failure that is gone. Among several, the one with the lowest number in the list of bugs is named.
     match (doubt, gone(evidence).min_by_key(|known| known.bug)) {
         (None, Some(gone)) => FixVerdict::Fixed(gone),
         (doubt, _) => FixVerdict::NotShown(doubt.unwrap_or(FixDoubt::TooFewRuns)),

@@ -69,19 +69,23 @@ pub(crate) fn pause_for_old(needed: Duration, limit: Duration) -> Duration {
 pub(crate) fn verdict(seen: Observations) -> GateVerdict {
     let Rates { old, new } = seen.rates;
     let rate = |count: Count| count.failed as f64 / count.runs.max(1) as f64;
+    // A test that no longer passes at all has got worse, even if the runs are too few for statistics.
     let is_certain = seen.always_fails && new.runs > 0 && new.failed == new.runs;
     let has_become_certain = is_certain && old.failed < old.runs;
     let is_more_frequent = has_become_certain || new.chance_of_excess_over(old) <= SIGNIFICANCE;
+    // The sighting says whether the old version has shown the failure at all.
     match seen.sighting {
         Sighting::NoTest | Sighting::NotShown => GateVerdict::New,
         _ if is_more_frequent => GateVerdict::MoreFrequent(seen.rates),
         Sighting::TooFewRuns(runs) => GateVerdict::Unknown(Obstacle::TooFewRuns(runs)),
         Sighting::NotRun(why) => GateVerdict::Unknown(Obstacle::NotRun(why)),
         Sighting::Shown if new.runs == 0 => GateVerdict::Unknown(Obstacle::TooFewRuns(0)),
+        // The rates are too far apart to be called equal, but the runs are too few to prove a difference.
         Sighting::Shown if rate(new) - rate(old) >= LARGE_DIFFERENCE => {
             GateVerdict::Unknown(Obstacle::TooFewRuns(old.runs))
         }
         Sighting::Shown => {
+            // With a file from the working tree, the old version may have failed only because of the change.
             seen.borrowed.map_or(GateVerdict::Old, |file| GateVerdict::Unknown(Obstacle::Borrowed(file)))
         }
     }

@@ -115,7 +115,7 @@ impl History {
         self.count(|_, shown| shown == Shown::Unjudged) > self.repeated_alone
     }
 
-    /// Returns a copy in which the failures with these suspects are excused.
+    /// Returns a copy in which each failure whose suspect `is_guilty` is counted as excused, and no longer as a failure.
     pub(crate) fn excusing(&self, is_guilty: impl Fn(Suspect) -> bool) -> History {
         let mut copy = self.clone();
         for (_, purpose, shown) in self.suspected.iter().filter(|it| is_guilty(it.0)) {

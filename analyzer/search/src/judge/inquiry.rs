@@ -35,7 +35,8 @@ impl Situation {
     }
 }
 
-/// Returns the opinions that can still change the verdict, in the order in which to ask for them.
+/// Returns the second opinions that can still change the verdict on a test that has only failed, in the order in which to
+/// ask for them. Each is a further run that undoes one way in which our runs differ from the user's.
 pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
     let verdict = verdict(history);
     if !matches!(verdict.result, TestResult::Fails | TestResult::Undecided) {
@@ -43,31 +44,37 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
     }
     let is_too_slow =
         !situation.profile.has_short_tests || history.has(Purpose::Opinion(Opinion::Plain), Shown::Nothing);
+    // A run in real time can only confirm a failure or cast doubt on it, so a confirmed one needs none.
     let needs_real_time = situation.can_run_in_real_time && !verdict.is_confirmed && !is_too_slow;
+    // A test that ran by itself may depend on the tests that the user's command runs before it.
     let may_need_group = situation.is_isolated && situation.profile.may_share_state;
+    // A lab's confirmed failure is explanation enough, so it gets no calm runs, in which each task runs until it blocks.
     let needs_no_calm_runs = situation.profile.relies_on_detectors && verdict.is_confirmed;
     // Each opinion, with the number of runs that it should have.
     let wanted = [
         (Opinion::Alone, u64::from(situation.may_be_disturbed)),
+        // Its first run may have left a file that later ones need. A second failure has already ruled that out.
         (Opinion::Again, u64::from(may_need_group && verdict.failed < 2)),
         (Opinion::InGroup, u64::from(may_need_group)),
         (Opinion::Calm, if needs_no_calm_runs { 0 } else { tuning::CALM_RUNS }),
         (Opinion::Plain, u64::from(needs_real_time && situation.has_plain_build)),
+        // Other seeds must fail too, before a pass in real time can put the blame on the simulator.
         (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
         (Opinion::InRealTime, u64::from(needs_real_time)),
     ];
     wanted.into_iter().filter(|(opinion, runs)| opinion.asked(history) < *runs).map(|(opinion, _)| opinion).collect()
 }
 
-/// Returns the opinion in real time that is worth asking for again. One pass there says little, if the bug is rare.
+/// Returns the run in real time that is worth repeating for a test that has only failed under Peerscope. One pass there
+/// says little, if the bug is rare. Returns `None` if the test has had enough of them, or there is no time.
 pub(crate) fn repeated(history: &History, situation: Situation) -> Option<Opinion> {
     let verdict = verdict(history);
     let opinion = situation.plain_opinion();
-    let is_open = matches!(verdict.blame, Some(Blame::Simulator | Blame::Recorder));
+    let is_blamed_on_us = matches!(verdict.blame, Some(Blame::Simulator | Blame::Recorder));
     let is_too_slow = history.has(Purpose::Opinion(opinion), Shown::Nothing);
-    let wanted = tuning::REPEATS_PER_RUN * verdict.runs;
+    let wanted_runs = tuning::REPEATS_PER_RUN * verdict.runs;
     let has_time = situation.repeats_in_real_time && !is_too_slow;
-    let needs_more = is_open && opinion.asked(history) < wanted;
+    let needs_more = is_blamed_on_us && opinion.asked(history) < wanted_runs;
     (has_time && needs_more).then_some(opinion)
 }
 
@@ -82,17 +89,21 @@ impl Opinion {
 
     /// Returns the run that gives this opinion on the `failed` one. The caller selects the tests.
     pub fn run<'r>(self, failed: &Run<'r>, history: &History) -> Run<'r> {
-        let other = failed.seed.map(|seed| seed.wrapping_add(1 + self.asked(history)));
+        // Each repetition of an opinion gets the next seed.
+        let new_seed = failed.seed.map(|seed| seed.wrapping_add(1 + self.asked(history)));
         let seed = match self {
             Opinion::Alone | Opinion::Again | Opinion::InGroup => return *failed,
-            Opinion::Calm => other.map(calm_seed),
-            Opinion::OtherSeed => other,
+            Opinion::Calm => new_seed.map(calm_seed),
+            Opinion::OtherSeed => new_seed,
             Opinion::Plain | Opinion::InRealTime => None,
         };
+        // The variables, which carry the injections, are dropped. A run in real time keeps the user's `TMPDIR`, because a
+        // test can depend on that.
         Run { seed, variables: &[], is_plain: self == Opinion::Plain, keeps_tmpdir: seed.is_none(), ..*failed }
     }
 
-    /// Returns what the `outcome` of that run shows about `test`.
+    /// Returns what the `outcome` of the run for this opinion shows about `test`. It shows nothing if it did not finish,
+    /// or if it is the run of a group that did not reach that test.
     pub fn shown(self, outcome: &Outcome, test: Option<&str>, options: &Options) -> Shown {
         if matches!(outcome.end, End::Interrupted | End::TookTooLong(_)) {
             return Shown::Nothing;
@@ -100,7 +111,7 @@ impl Opinion {
         let has_failed = if self == Opinion::InGroup {
             // The other tests of the group do not matter.
             let parent = test.and_then(|name| name.split('/').next());
-            let is_own = |other: &Test| Some(other.name.as_str()) == parent;
+            let is_own = |ran: &Test| Some(ran.name.as_str()) == parent;
             if !outcome.tests.iter().any(is_own) {
                 return Shown::Nothing;
             }

@@ -68,13 +68,14 @@ impl Judge {
         self.expected.is_empty() || self.expects(cause)
     }
 
-    /// Sets whether `trial` has failed, and whether that counts. `twin` is what clocks decided without its injections.
+    /// Sets whether `trial` has failed, and whether that counts. A run can have several independent bugs, which are
+    /// judged one by one. `twin` is what clocks decided in the same run without its injections.
     pub(crate) fn assess(&self, trial: &mut Trial, context: &Context<'_>, twin: &Baseline) {
-        let (parts, all) = Parts::of(&trial.outcome, context.checks);
+        let (parts, bugs) = Parts::of(&trial.outcome, context.checks);
         let mut failures = Vec::new();
-        for part in &all {
+        for part in &bugs {
             // A run with one bug keeps all its findings.
-            let select = |report: &Report| if all.len() == 1 { report.clone() } else { parts.select(part, report) };
+            let select = |report: &Report| if bugs.len() == 1 { report.clone() } else { parts.select(part, report) };
             let Some(failed) = self.failure(trial, &select, context, twin) else { continue };
             if !self.ignores_others || self.expects(&failed.cause) {
                 failures.push(Failed { doubt: self.doubt(trial, &failed, context), ..failed });
@@ -87,18 +88,23 @@ impl Judge {
         trial.beside = failures.collect();
     }
 
-    /// Returns why a failure does not count.
+    /// Returns the way in which our own doing may have caused a failure, which then does not count. Returns `None` if it
+    /// counts.
     fn doubt(&self, trial: &Trial, failed: &Failed, context: &Context<'_>) -> Option<Doubt> {
         let traces = || trial.outcome.traces.iter();
         if trial.comes_from_leftovers {
             Some(Doubt::Leftovers)
         } else if trial.setup.shuffle.is_some() && !context.shuffles_tests {
+            // The user's own command never runs the tests in this order.
             Some(Doubt::Shuffled)
         } else if failed.cause.is_assertion() && traces().any(fairness::fails_on_killed_peer) {
+            // A lab's tester has received an entry from a peer that it had killed, which no solution can prevent.
             Some(Doubt::KilledPeer)
         } else if traces().any(fairness::has_reordered_test) {
+            // We have run async tasks in an order that a test on one thread may assume never happens.
             Some(Doubt::OneThread)
         } else {
+            // Otherwise only a limit of time that our delays have exceeded can excuse it.
             let limit = failed.limit.as_ref()?;
             if self.must_survive(trial, failed, limit, context.sources) { None } else { Some(limit.clone()) }
         }
@@ -113,6 +119,7 @@ impl Judge {
         let is_virtual = simulated_ns > 0 && !matches!(end, End::TookTooLong(_)) && trial.profile.has_short_tests;
         let is_hang = *limit == Doubt::TimeLimit && is_virtual;
 
+        // Only a hang, or a limit that assumes a fast machine, can be the test's own fault.
         if !limit.is_about_speed() && !is_hang {
             return false;
         }
@@ -135,8 +142,9 @@ impl Judge {
         is_short && !trial.fired.iter().any(lacks_duration)
     }
 
-    /// How `trial` has failed, by the findings that `select` keeps of a report. A failure that no limit of time decided is
-    /// preferred to one that a limit did.
+    /// Returns how `trial` has failed, judging only by the findings that `select` keeps of a report, or `None` if it has
+    /// not. A failure that no limit of time decided is preferred to one that a limit did. `twin` is what clocks decided
+    /// in the same run without its injections.
     fn failure(
         &self,
         trial: &Trial,
@@ -176,6 +184,9 @@ impl Judge {
 
     /// Returns the limit of time through which the delays of `trial` may have caused a `finding` that fails it.
     /// That finding is in the `report` on `trace`.
+    ///
+    /// Returns `None` if the run had no delays, or if the finding holds whatever the timing. `twin` is what clocks
+    /// decided in the same run without the delays.
     fn limit_of_finding(
         &self,
         trial: &Trial,
@@ -188,12 +199,15 @@ impl Judge {
         if trial.delays() == 0 || !causes::fails(finding, context.checks) {
             return None;
         }
+        // A test that goes on after a failed assertion often waits for what has just failed to happen. That earlier
+        // failure is then the one to judge.
         let deciding = match fairness::failure_before(trace, finding, &report.findings) {
             Some(earlier) => earlier,
             // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
             None if matches!(trial.outcome.end, End::Hung(_)) => return None,
             None => finding,
         };
+        // A rule of the project says itself how it depends on time. For the others, a search and `--provoke` differ.
         if let Some(rule) = context.checks.thresholds.find_custom(deciding.detector) {
             fairness::doubt_of_rule(trace, rule.timing())
         } else if self.policy.measures_margins() {
@@ -207,7 +221,8 @@ impl Judge {
     fn limit_of_end(&self, trial: &Trial, context: &Context<'_>) -> Option<Doubt> {
         let has_delays = trial.delays() > 0;
         match trial.outcome.end {
-            // Injections also cost real time. A limit of the search's own allows for that, but not for delays.
+            // Any injection costs real time, which may have exceeded a limit that the user has set. The search's own
+            // limit allows for that cost, but not for delays.
             End::TookTooLong(_) => {
                 let has_strained_users_limit = context.has_time_limit && !trial.fired.is_empty();
                 (has_delays || has_strained_users_limit).then_some(Doubt::TimeLimit)
@@ -223,8 +238,8 @@ impl Judge {
     }
 }
 
-/// Whether the delays of `trial` are in proportion to a wait that the change has added, and leave the test its own time.
-/// That wait has then only narrowed the failure of `aim`.
+/// Whether the delays of `trial` are just long enough to outlast a wait that the change has added, without outlasting the
+/// test's own timers. That wait has then only made the known failure `aim` rarer, and has not fixed it.
 fn only_outlasts_added_wait(trial: &Trial, aim: &Aim, sources: Sources<'_>) -> bool {
     let mut seen = Seen::default();
     for (trace, _) in trial.traces() {

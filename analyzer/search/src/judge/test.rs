@@ -109,8 +109,10 @@ impl TestVerdict {
 
 /// Decides from all runs of a test whether it passes, is flaky or fails, and whether Peerscope may be to blame.
 pub fn verdict(history: &History) -> TestVerdict {
+    // Failures that a control run has put down to our way of running the test are left out.
     let history = &*excuse::apply(history);
     let passed = |purpose| history.has(purpose, Shown::Pass);
+    // An opinion is a further run of a test that has only failed, which undoes one difference from the user's own command.
     let passed_in = |opinion| passed(Purpose::Opinion(opinion));
     let failed_in = |opinion| history.has_failed(Purpose::Opinion(opinion));
     let has_shown =
@@ -120,6 +122,7 @@ pub fn verdict(history: &History) -> TestVerdict {
     let fails_in_real_time = history.has_failed(Purpose::RealTime) || history.has_failed(Purpose::Plain);
     // A recorded run in real time says nothing against the test if the user's own command passes.
     let fails_in_opinion = failed_in(Opinion::Plain) || (failed_in(Opinion::InRealTime) && !passed_in(Opinion::Plain));
+    // A failure is confirmed if more than a simulated assertion shows it.
     let is_confirmed =
         has_shown(Shown::Proof) || history.has_failed(Purpose::Saved) || fails_in_real_time || fails_in_opinion;
     let passes_simulated = [Purpose::Sample, Purpose::Saved, Purpose::Experiment].into_iter().any(passed)
@@ -130,16 +133,19 @@ pub fn verdict(history: &History) -> TestVerdict {
 
     // The first row that applies decides.
     let (result, blame) = match has_failed {
-        // Plain runs are no search.
+        // A pass in a plain run, which only accompanies the simulated ones, does not show that the test was searched.
         false if passes_simulated || passed(Purpose::RealTime) || passed(Purpose::Batch) => (TestResult::Passed, None),
         false if has_shown(Shown::Skip) => (TestResult::Skipped, None),
         false => (TestResult::Unfinished, None),
+        // A pass in real time makes a test flaky only if its failure cannot be the simulator's doing.
         true if passes_simulated || passes_in_real_time && is_confirmed => (TestResult::Flaky, None),
         true if is_cleared_by(Opinion::Alone) => (TestResult::Passed, Some(Blame::Neighbors)),
         true if is_cleared_by(Opinion::InGroup) => (TestResult::Passed, Some(Blame::Isolation)),
         true if is_confirmed => (TestResult::Fails, None),
+        // This failure has not confirmed anything, so the user's own command, without the recorder, has passed.
         true if failed_in(Opinion::InRealTime) => (TestResult::Undecided, Some(Blame::Recorder)),
         true if passes_in_real_time => (TestResult::Undecided, Some(Blame::Simulator)),
+        // It has failed only in runs that the simulator has slowed down.
         true if !has_shown(Shown::Failure) => (TestResult::Undecided, Some(Blame::Slowdown)),
         true => (TestResult::Fails, None),
     };

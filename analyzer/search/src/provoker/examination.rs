@@ -34,9 +34,11 @@ pub(super) fn examine(
     trial: &mut Trial,
     kind: &FailureKind,
 ) -> Result<Examination, Error> {
+    // The runs so far are not charged to the examination.
     attempts.budget = attempts.budget.restarted();
     let claim = if trial.is_scenario() {
-        // Scenarios often find several bugs, and a shorter run of each.
+        // Each scenario gets half of the time, because a search of them often finds several bugs, and later a shorter run
+        // of each.
         attempts.budget.limit /= 2;
         scenario::shrink(attempts, trial)?;
         provoker.examined.note_scenario(kind, trial);
@@ -53,7 +55,8 @@ pub(super) fn examine(
     Ok(Examination { claim, loss, lacked_time, within_course })
 }
 
-/// Shrinks the `failure` of a test that is no scenario, and looks for its deciding choice if the policy wants that.
+/// Shrinks the `failure` of a test that is no scenario, and looks for the choice that decides it if the policy wants
+/// that. Notes whether a later run with this failure is worth another examination.
 fn shrink_and_explain(
     provoker: &Provoker,
     attempts: &mut Attempts<'_>,
@@ -69,13 +72,14 @@ fn shrink_and_explain(
 
     let is_alone = trial.setup.others.is_empty();
     if is_alone && !wants_cause {
-        // Neither an injection nor a detector says where the bug lies.
+        // If neither an injection nor a detector says where the bug lies, preemptions that bring it about can do that.
         let is_unlocated = trial.fired.is_empty() && failure.is_assertion() && attempts.is_simulated();
         if provoker.needs_schedule && is_unlocated && attempts.can_pass() {
             passing_setup::move_failure(attempts, trial)?;
         }
         return Ok(None);
     }
+    // The choice's own advice is dropped if the detector has better advice.
     if let Some(claim) = &mut claim
         && is_alone
         && detector_knows_fix(failure, &claim.cause, trial)
@@ -105,7 +109,8 @@ fn detector_knows_fix(failure: &Cause, deciding: &twin::Cause, trial: &Trial) ->
     if failure.is_assertion() {
         return false;
     }
-    // It does, unless a task merely waits for what a short sleep has missed.
+    // A detector's advice is better, unless it has only found a task that waits for what a too short sleep has missed. In
+    // a lab, it is always better.
     let (detector, _) = failure.finding();
     let is_wait = matches!(detector, Some("stuck-task" | "channel-without-partner"));
     if !is_wait || trial.profile.relies_on_detectors {

@@ -69,10 +69,11 @@ impl Examined {
         let mut entries = lock(&self.entries);
         let entry = entries.entry(kind.clone()).or_default();
         let is_first = entry.times == 0;
-        // A cause needs a run that passes.
+        // An unknown or inexact cause is worth another try, once there is a passing run to compare the failure with.
         let may_find_cause = entry.is_open && attempts.can_pass();
         let is_due = is_first || entry.is_improved_by(trial) || may_find_cause;
         if is_due {
+            // Clearing the reasons for another examination keeps parallel runs from starting one too.
             *entry = Entry { times: entry.times + 1, ..Entry::default() };
         }
         is_due
@@ -89,7 +90,8 @@ impl Examined {
         lock(&self.entries).entry(kind.clone()).or_default().scenario_length = length;
     }
 
-    /// Notes what the examination of `trial`, which has found the `deciding` choice or none, leaves to a later one.
+    /// Notes which later failures of this `kind` are worth another examination. That of `trial` has found the `deciding`
+    /// choice, or none.
     pub(super) fn note_result(
         &self,
         kind: FailureKind,
@@ -99,23 +101,29 @@ impl Examined {
     ) {
         let mut entries = lock(&self.entries);
         let entry = entries.entry(kind).or_default();
+        // The entry is new if the experiments have changed whether the failure counts.
         entry.times = entry.times.max(1);
+        // A failure that does not count is examined only once, and any other only a few times.
         if !trial.failure_counts() || entry.times >= tuning::EXAMINATIONS {
             return;
         }
 
+        // Whether the cause is unknown or inexact. In a lab, the detectors make up for an inexact one.
         let is_rough = match deciding {
             Some(cause) => cause.precision > Precision::Exact && !trial.profile.relies_on_detectors,
             None => true,
         };
         if !trial.setup.others.is_empty() {
-            // Tests that run one after another fail in the same way each time.
+            // Only a simulated race between tests can go differently. Tests that run one after another fail in the same
+            // way each time.
             entry.is_open = is_rough && attempts.is_simulated() && other_tests::are_at_once(attempts.target, trial);
         } else if attempts.budget.is_spent(trial) || !attempts.is_simulated() {
-            // In real time, only a run with a delay can have a cause.
+            // Wait for a run with only a few injections. It needs less time, and in real time only a run with a delay can
+            // have a cause.
             entry.was_too_large = deciding.is_none();
         } else {
             entry.is_open = is_rough;
+            // If the cause is a pause, a run that fails with a clearly shorter one would improve on it.
             let has_margin = deciding.is_some_and(|cause| cause.margin_ms.is_some());
             entry.shorter_ns = has_margin.then(|| tuning::shorter_pause_ns(trial.paused_ns()));
         }

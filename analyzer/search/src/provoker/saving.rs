@@ -52,7 +52,7 @@ pub(super) fn save(
         save_loss(attempts, trial, &mut note, loss)?;
     }
     note.endless_wait = endless_wait(attempts, trial);
-    // If the same choices can also pass, the experiments have shown nothing.
+    // If the replay has passed with the same choices, the experiments have shown nothing.
     let mut claim = if replay.has_passed { None } else { claim };
     if let Some(Claim { cause, .. }) = &mut claim {
         if let Some(wait) = &note.endless_wait {
@@ -80,6 +80,7 @@ fn save_replay(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, c
     let setup = Setup { base: trial.used_base(), ..trial.setup.clone() };
     let run = attempts.run_of(&setup);
 
+    // A run that has neither injections nor rules for its values is repeated by its seed alone, and needs no schedule file.
     let mut options = Vec::<OsString>::new();
     let needs_schedule = !plan.is_empty() || !setup.base.is_empty();
     if needs_schedule {
@@ -91,11 +92,12 @@ fn save_replay(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, c
             note.reproduced = repeat_in_real_time(attempts, trial, &plan)?;
         }
     } else if note.shrunk {
-        // The other runs with a known cause are not reported.
+        // Only the run that stands for this failure is remembered. The other runs with a known cause are not reported.
         earlier::remember(attempts.target.session(), &run, attempts.folder, &trial.outcome, trial.failed_test());
     }
 
-    // The search of a suite can have many failures that do not count, and needs the time.
+    // Try the replay once. The search of a suite skips that for a failure that does not count: it can have many of those,
+    // and needs the time.
     let is_worth_replay = trial.failure_counts() || !attempts.judge.policy.measures_margins();
     if check == Check::Allowed && attempts.is_simulated() && is_worth_replay {
         return attempts.with_plan(attempts.folder, &setup, &plan, |run| {
@@ -115,13 +117,15 @@ fn describe(attempts: &Attempts<'_>, trial: &Trial, plan: &[Injection], note: &m
     let injected = Vec::from_iter(plan.iter().filter(|it| !it.is_step()));
     note.outline = trial.scenario();
     note.has_faults = trial.delays() > 0;
+    // A scenario with too many injections to list gets a summary for each line.
     if trial.is_scenario() && injected.len() > SHOWN {
         note.delays = scenario::summary(&trial.lines_besides_steps());
         note.needed = note.delays.len();
         return;
     }
 
-    // A search names an order only if it has compared two runs. In a lab that is seldom possible.
+    // `trial.describe` names the order of tasks that a preemption has caused. A search leaves that to its comparison of
+    // two runs, and only lists the rules here. In a lab, such a comparison is seldom possible.
     let compares_runs = attempts.judge.policy.measures_margins() && !trial.profile.relies_on_detectors;
     note.delays = if has_exact_schedule(attempts, trial) && !compares_runs {
         trial.describe(SHOWN)
@@ -152,9 +156,9 @@ fn repeat_in_real_time(
     // The repetitions get as much time as the examination had.
     let budget = attempts.budget.restarted();
     let mut failed = 0;
-    let mut all = 0;
-    while all < REPETITIONS {
-        let is_late = all >= LATE_REPETITIONS && budget.is_out_of_time();
+    let mut runs = 0;
+    while runs < REPETITIONS {
+        let is_late = runs >= LATE_REPETITIONS && budget.is_out_of_time();
         if is_late || session.is_interrupted() {
             break;
         }
@@ -162,15 +166,17 @@ fn repeat_in_real_time(
         if repetition.is_some_and(|it| it.cause() == trial.cause()) {
             failed += 1;
         }
+        // A run that the user has interrupted is not counted.
         if !session.is_interrupted() {
-            all += 1;
+            runs += 1;
         }
     }
-    Ok((all > 0).then_some((failed, all)))
+    Ok((runs > 0).then_some((failed, runs)))
 }
 
 /// Names a lost write as the cause of the failure of `trial`: in its reports, in a file, and in `note`.
 fn save_loss(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, loss: Loss) -> Result<(), Error> {
+    // The advice for a failure of unknown cause no longer applies.
     for report in &mut trial.outcome.reports {
         twin::remove_unknown_cause(report);
     }

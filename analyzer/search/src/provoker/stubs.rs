@@ -21,7 +21,7 @@ pub(super) enum Stubs {
 }
 
 impl Stubs {
-    /// Adds a run that has ended.
+    /// Adds a run that has ended. After one run without a stub, stubs count as failures for good.
     pub(super) fn add(&mut self, trial: &Trial) {
         if matches!(self, Stubs::Count) {
             return;
@@ -38,13 +38,14 @@ impl Stubs {
     }
 }
 
-/// Returns the line of the first stub that any thread of a failed run has reached, unless the run had failed before.
+/// Returns the line of the first stub, such as `todo!()`, that any thread of `trial` has reached. Returns `None` if the
+/// run has not failed, or if a detector has found an error before the stub.
 fn reached(trial: &Trial) -> Option<String> {
     trial.failed.as_ref()?;
     trial.traces().find_map(|(trace, report)| {
         let stub = trace.events_of(&[Kind::Log]).find(|event| is_stub(*event))?;
         let has_failed_before = report.findings.iter().any(|finding| is_error_before(finding, stub));
-        // The other tests of a lab show such a bug as well.
+        // An earlier error is a bug that the stub must not hide. In a lab, the other tests show that bug as well.
         if has_failed_before && !trial.outcome.is_lab {
             return None;
         }

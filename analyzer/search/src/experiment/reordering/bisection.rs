@@ -53,19 +53,21 @@ pub(super) struct Passing<'p> {
 /// It tries index 0, or the first few of a long list, and then bisects.
 pub(crate) fn leading(count: usize, mut test: impl FnMut(usize) -> Result<bool, Error>) -> Result<usize, Error> {
     let tried_in_order = if count >= LONG_LIST { FIRST_ROUND } else { 1 };
-    let mut open = 0..count;
-    while !open.is_empty() {
-        let index = if open.start < tried_in_order { open.start } else { open.start.midpoint(open.end) };
+    let mut undecided = 0..count;
+    while !undecided.is_empty() {
+        let index =
+            if undecided.start < tried_in_order { undecided.start } else { undecided.start.midpoint(undecided.end) };
         if test(index)? {
-            open.start = index + 1;
+            undecided.start = index + 1;
         } else {
-            open.end = index;
+            undecided.end = index;
         }
     }
-    Ok(open.start)
+    Ok(undecided.start)
 }
 
-/// Returns the operations of `task` that are overtaken in the failing run. By default it is the first task with one.
+/// Returns the operations of `task` that another task overtakes in the failing run, from where the two `runs` differ.
+/// Without a `task`, it takes the first one that has such an operation.
 pub(super) fn overtaken<'w>(runs: Runs<'w>, task: Option<u64>) -> Vec<&'w Access> {
     let all = runs.after_parting();
     let first_overtaken_task = || {
@@ -102,11 +104,13 @@ pub(super) struct Bisection<'b> {
 
 impl Bisection<'_> {
     /// Holds up `task` in the passing run. Returns the pair of operations whose order decides the result.
+    ///
+    /// Returns `None` if no pair stands up to the checks, or if the budget runs out.
     pub(super) fn find_swap(&self, task: Option<u64>) -> Result<Option<Swap>, Error> {
         // Hold the task later and later, while the test still fails.
         let candidates = overtaken(self.compared_with(self.failing), task);
         let mut latest_failure = None;
-        let count = leading(candidates.len(), |index| {
+        let breaking_count = leading(candidates.len(), |index| {
             let Some(run) = self.failure_with_hold(candidates[index], UNTIL_ALL)? else { return Ok(false) };
             latest_failure = Some(run);
             Ok(true)
@@ -114,7 +118,8 @@ impl Bisection<'_> {
 
         // Then find out what must not overtake the operation at which that has ended.
         let mut swap = None;
-        for second in self.latest_operations(&candidates[..count]) {
+        for second in self.latest_operations(&candidates[..breaking_count]) {
+            // The bisection has already made the failing run for the latest operation. The earlier ones need their own.
             let failure = match latest_failure.take() {
                 Some(run) => Some(run),
                 None => self.failure_with_hold(second, UNTIL_ALL)?,
@@ -122,11 +127,13 @@ impl Bisection<'_> {
             let Some(failure) = failure else { break };
             let overtakers = self.compared_with(&failure).overtakers(second);
             if self.is_preemption() {
+                // A preemption can end right after any overtaker. The earliest one that is enough completes the pair.
                 if let Some(first) = self.earliest_that_breaks(&overtakers, second)? {
                     let is_chance = self.fails_with_earlier_release(first, second)?;
                     swap = if is_chance { None } else { Some(Swap::Sufficient([first.key, second.key])) };
                     break;
                 }
+                // No single overtaker is enough. One weaker pair is kept instead, if further runs can check it.
                 let wants_necessary_pair = self.can_cross_check() && swap.is_none();
                 if !wants_necessary_pair {
                     continue;
@@ -166,8 +173,9 @@ impl Bisection<'_> {
         watching::expecting(self.attempts, self.best, self.passing.plan, watch, Probe::FailsAlike)
     }
 
-    /// Returns the last of the operations at which a hold breaks the test, and the cases of a `select` right before it.
-    /// The last one may be another case of the `select` that matters.
+    /// Returns the last of the `breaking` operations, at which holding up a task breaks the test, and the cases of a
+    /// `select` right before it, latest first. A `select` has an operation for each case, and the last need not be the
+    /// one that matters.
     fn latest_operations<'w>(&self, breaking: &[&'w Access]) -> Vec<&'w Access> {
         let Some(last) = breaking.last() else { return Vec::new() };
         let most = if self.is_preemption() && self.scope == Conflicts::OnOneObject { MAX_CASES } else { 1 };
@@ -199,9 +207,10 @@ impl Bisection<'_> {
         Ok(failure.is_some_and(|run| run.has_before(second.key, first.key)))
     }
 
-    /// Pairs `second` with the last of its `overtakers`, for a hold that cannot end right after one of them.
+    /// Pairs `second` with the last of its `overtakers`. This is for a pause, and for a preemption that does not break
+    /// the test if it ends right after one of them. Returns `None` if there is no overtaker, or the pair does not matter.
     fn swap_with_last_overtaker(&self, overtakers: &[&Access], second: &Access) -> Result<Option<Swap>, Error> {
-        // If the hold also works later, this operation does not matter.
+        // If holding up the task at its next operation breaks the test too, this operation does not matter.
         let is_later_in_task = |it: &&Access| it.task == second.task && it.number > second.number;
         if let Some(next) = self.passing.run.accesses.iter().find(is_later_in_task)
             && self.failure_with_hold(next, UNTIL_ALL)?.is_some()
@@ -213,8 +222,8 @@ impl Bisection<'_> {
         if self.is_preemption() {
             return Ok(Some(Swap::Necessary(pair)));
         }
-        // The pause is already at its margin. An operation early in it also goes first in a run that passes.
-        // A lab's margins are seldom measured.
+        // The pause is already as short as the failure allows, so an operation in its first half also goes first in a run
+        // that passes. That does not hold in a lab, whose pauses are seldom shortened.
         let is_early_in_pause = first.ts < second.ts + self.hold_ns / 2;
         if is_early_in_pause && self.best.profile.cross_checks {
             return Ok(None);
