@@ -108,6 +108,7 @@ impl<'t> Campaign<'t> {
         // Nothing is sent. The channel closes when the workers have ended.
         let (working, ended) = mpsc::channel::<()>();
         let work = || {
+            // The closure owns the sender, and drops it when all workers have returned.
             let _working = working;
             let threads = self.workers + self.spare_threads;
             let results = parallel::repeat(threads, || self.work(strategy, &shared));
@@ -119,6 +120,7 @@ impl<'t> Campaign<'t> {
 
     /// Waits until the workers have `ended`, or calls `on_overdue` once they are too late.
     fn watch(&self, ended: &Receiver<()>, on_overdue: &dyn Fn()) {
+        // The time since a signal has arrived, or since all processes were to stop.
         let mut late = Duration::ZERO;
         while ended.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
             let is_interrupted = self.target.session().is_interrupted();
@@ -152,6 +154,7 @@ impl<'t> Campaign<'t> {
                 Next::Run(key, job) => {
                     progress.turns += 1;
                     progress.running += 1;
+                    // The other threads can start their runs while this one executes.
                     drop(progress);
 
                     let done = self.execute(strategy, shared, turn, &key, *job);
@@ -229,6 +232,7 @@ impl Slice for Sliced<'_> {
         let begin = self.target.now();
         let mut progress = lock(&self.shared.progress);
         let is_kept = (self.suspend)(self.end());
+        // The strategy prefers to stop the run.
         if !is_kept {
             return false;
         }

@@ -161,7 +161,8 @@ struct Searched {
     unfinished: Vec<TestId>,
 }
 
-/// Locates a `failure` in the version of `session`, to which `change` has led.
+/// Finds the lines of a `failure` in the version of `session`, to which `change` has led, so that runs can be directed at
+/// them. `origin` is the plan that found the failure, before it was shrunk.
 fn locate(failure: &Schedule, origin: Option<&Schedule>, session: &Session, change: &Change) -> Aim {
     let sources = schedules::sources(session.source_root());
     let follow = |schedule: &Schedule| {
@@ -172,7 +173,7 @@ fn locate(failure: &Schedule, origin: Option<&Schedule>, session: &Session, chan
     Aim::new(&follow(failure), &sources, change).found_by(origin.map(follow).as_ref(), &sources)
 }
 
-/// The end of a step that may use this share of the time before `end`.
+/// Returns the end of a step that begins now, and may use this `share` of the time before `end`.
 fn share(target: &dyn Target, end: Duration, share: f64) -> Duration {
     let now = target.now();
     now + end.saturating_sub(now).mul_f64(share)
@@ -208,7 +209,8 @@ impl Comparison {
         Comparison { directory: self.directory.join(name), ..self.clone() }
     }
 
-    /// Returns a provoker for runs of `target`, in which the failures of `aims` are expected.
+    /// Returns a provoker, which plans and judges the runs of `target`. `aims` are the failures that this version is meant to
+    /// fix.
     fn provoker(&self, target: &dyn Target, aims: &[Aim]) -> Provoker {
         let provoker = Provoker::new(
             target.session(),
@@ -248,7 +250,8 @@ impl Comparison {
             directory: self.directory.join(search.name),
             ..suite::Options::default()
         };
-        let suite = Suite::new(target, search.tests, &[], options);
+        let no_saved_failures: &[Saved] = &[];
+        let suite = Suite::new(target, search.tests, no_saved_failures, options);
         suite.search(&|| {})?;
 
         let runs = suite.state().tests.iter().map(|test| test.runs()).sum();
@@ -259,11 +262,13 @@ impl Comparison {
         Ok(Searched { failures, runs, unfinished: unfinished.map(|test| test.id.clone()).collect() })
     }
 
-    /// Estimates how much more time would show that these failures are gone.
+    /// Estimates how much more time would show that one of the `known` failures is gone, for the one that needs least.
+    /// Returns `None` if there is no estimate.
     pub(crate) fn time_still_needed(&self, known: &[Known]) -> Option<Duration> {
         let time_for = |known: &Known| {
             let runs = known.old.same.runs_still_needed(known.new.same)?;
             let time_per_run = known.new.time_per_run.max(known.old.time_per_run);
+            // Runs in real time do not overlap.
             let workers = if known.saved.is_simulated { self.workers } else { 1 };
             Some(time_per_run.mul_f64(runs as f64 / workers as f64))
         };

@@ -62,8 +62,9 @@ impl<'a> Try<'a> {
     }
 }
 
-/// Returns the finding of `aim` in a failed run. A detector's finding counts wherever it is in the report, but any
-/// error can lead to an assertion.
+/// Returns the finding with which a detector has proved the known failure `aim` in a failed run, if there is one.
+///
+/// It need not be the run's root cause. A failed assertion is no proof, because any other error can lead to it.
 fn proof<'d>(done: &'d Done, aim: &Aim) -> Option<&'d FindingNote> {
     let failure = aim.failure.as_ref()?;
     if !done.verdict.may_have(failure) || !done.verdict.has_failed() {
@@ -143,7 +144,7 @@ impl<'t> Series<'t> {
         self.ledger().failures.iter().any(|done| done.verdict.is(aim))
     }
 
-    /// Returns this known failure in words if a run has had it, even beside another root cause.
+    /// Returns the known failure `aim` in words if a run has had it, even beside another root cause.
     pub(crate) fn cause_of(&self, aim: &Aim) -> Option<String> {
         for done in &self.ledger().failures {
             if done.verdict.is(aim) {
@@ -182,6 +183,7 @@ impl<'t> Series<'t> {
         };
         let injections = self.injections(next, seed);
 
+        // A run for a known failure has the same tests, in the same order, as the run that had it.
         let aim = next.aim();
         let failure = aim.and_then(|aim| aim.failure.as_ref());
         let sought = aim.map(|aim| Sought::Known(aim.clone().into()));
@@ -216,8 +218,9 @@ impl<'t> Series<'t> {
             Try::Exact(aim) => aim.exact(),
             Try::Fresh(_, plan) => plan.to_vec(),
             Try::Around(aim, recipe) => {
+                // The recipe is a number that decides where tasks are held up. Without one, the seed is used for that.
                 let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(seed), seed);
-                // These also show which lines the test reaches.
+                // Vary the values too, and let a census report which lines the test reaches.
                 plan.extend(choices::all(seed));
                 plan.push(Injection::census());
                 plan
@@ -261,6 +264,7 @@ impl<'t> Series<'t> {
         let plan = Plan::new(self.provoker.clone(), seed, done.origin.clone());
         let job = Job {
             folder: self.folder_of(index),
+            // A run in real time has no seed, and its repetition gets none either.
             run: Run { seed: done.run.seed.and(Some(seed)), echo: false, ..done.run },
             test: done.test.clone(),
             others: done.others.clone(),

@@ -77,6 +77,8 @@ impl<'t> Suite<'t> {
     }
 
     /// Searches until the time is over, or no test needs another run.
+    ///
+    /// Calls `on_overdue` if the check of a trace goes on long after all processes were stopped.
     pub fn search(&self, on_overdue: &dyn Fn()) -> Result<(), Error> {
         let Context { options, clock, .. } = &self.context;
 
@@ -87,6 +89,7 @@ impl<'t> Suite<'t> {
 
         self.state().shares.only_first = false;
         clock.begin_phase(options.time);
+        // The search itself lasts until `stop`, which is after its end, so that a late failure can still be repeated.
         self.campaign().until(clock.stop()).stopped_at(clock.stop()).run(self, on_overdue)
     }
 
@@ -95,7 +98,7 @@ impl<'t> Suite<'t> {
         Campaign::new(self.context.target).workers(workers).suspending(workers + tuning::SUSPENDED)
     }
 
-    /// Adds this search to the memory, so that the next one continues there. Call it once.
+    /// Stores how far the search of each test has come, so that the next search continues there. Call it once.
     pub fn remember(&self) {
         let state = self.state();
         let mut searched = Vec::new();
@@ -105,6 +108,7 @@ impl<'t> Suite<'t> {
             }
             let remembered = Remembered {
                 runs: test.verdict().runs,
+                // If no run has finished, the time that one has had without finishing is the best estimate.
                 cost: share.usual().or(share.too_short).unwrap_or_default(),
                 position: test.position,
                 tried: test.provoker.search().tried(),
@@ -136,7 +140,8 @@ impl<'t> Suite<'t> {
         state
     }
 
-    /// Takes the first run of each failure that counts out of the results.
+    /// Concludes the search, and takes the first run of each failure that counts out of the results. Each comes with what a
+    /// comparison can reuse about it.
     pub(crate) fn take_failures(&self) -> Vec<(Done, Examination)> {
         let mut state = self.conclude();
         let mut all = Vec::new();
@@ -156,6 +161,8 @@ impl<'t> Suite<'t> {
 impl Strategy for Suite<'_> {
     type Key = Begun;
 
+    /// Returns a new run or a suspended one for a free worker, or tells it to wait. With `until_failure`, the first certain
+    /// failure ends the search.
     fn next(&self, _: usize) -> Result<Next<Begun>, Error> {
         let context = &self.context;
         loop {
@@ -189,7 +196,8 @@ impl Strategy for Suite<'_> {
         if begun.kind == RunKind::Survey { None } else { begun.turn.slice }
     }
 
-    /// Keeps a long first run for later, unless it should give way to the runs of its subtests.
+    /// Returns whether to keep a long first run for later. It is stopped instead if its subtests can be searched one by one.
+    /// That does not apply in the phase that has only first runs.
     fn suspend(&self, begun: &Begun, number: usize, used: Duration) -> bool {
         let mut state = self.state();
         let index = begun.turn.test;
@@ -199,11 +207,12 @@ impl Strategy for Suite<'_> {
             return false;
         }
         state.shares.suspend(index, number, used);
-        // The test may be slow only in a simulation.
+        // The test may be slow only in a simulation, so try it in real time too.
         plain::add_entry(&self.context, &mut state, index);
         true
     }
 
+    /// Adds the `result` of a run to the state, and plans what follows from it. Returns an error that ends the search.
     fn finished(&self, begun: Begun, result: Result<Done, Error>) -> Result<(), Error> {
         let context = &self.context;
         let mut state = self.state();

@@ -11,7 +11,7 @@ const MAX_EDITS: usize = 12;
 const MAX_WARNINGS: usize = 5;
 
 impl Known {
-    /// What the change may cost or hide, even if the runs show a fix.
+    /// Describes what the change may cost or hide, even if the runs show a fix. Each text is a `but:` line of the answer.
     pub(crate) fn costs(&self, change: &Change) -> Vec<String> {
         let mut costs = self.unobserved_code(change);
         costs.extend(self.left_in_program(change));
@@ -36,7 +36,8 @@ impl Known {
         {
             costs.push(format!("the operation at {at} took part in the race, and no run reaches it now"));
         }
-        // A function that the change has edited may run without recording anything.
+        // This is reliable only if the program is unchanged. A function that the change has edited may run without recording
+        // anything.
         if let Some(name) = &self.observed.unreached_function
             && change.has_same_program()
         {
@@ -64,6 +65,8 @@ impl Known {
     }
 
     /// Shows how `change` edits the assertion that has failed, or the test around it.
+    ///
+    /// Returns `None` if it edits neither, or if the failure has no line.
     fn edited_test(&self, change: &Change) -> Option<String> {
         let at = self.saved.failure()?.at.as_deref()?;
         let edits = change.edits_around(at);
@@ -107,7 +110,7 @@ impl Known {
 /// Describes the parts of `change` whose effect no run shows.
 fn invisible_to_runs(change: &Change) -> Vec<String> {
     let mut costs = Vec::new();
-    // A simulation has one memory ordering.
+    // A simulation has only one memory ordering, so no run shows the effect of a weaker one in Rust.
     if let Some(at) = change.adds_word(&["Relaxed", "Acquire", "Release", "AcqRel"])
         && at.contains(".rs:")
     {

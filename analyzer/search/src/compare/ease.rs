@@ -23,8 +23,9 @@ use crate::series::{Series, Tally, Try};
 use crate::{identity, schedules};
 
 impl Comparison {
-    /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads. Too few
-    /// runs give no answer.
+    /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
+    ///
+    /// Returns `None`, and tells the user why, if the test cannot run there or has had too few runs.
     pub(crate) fn has_failure(
         &self,
         other: &dyn Target,
@@ -33,7 +34,7 @@ impl Comparison {
     ) -> Result<Option<bool>, Error> {
         let sighting = self.look_for(other, failure, change)?;
         let observer = other.session().options.observer;
-        let test = failure.failure().and_then(|it| it.test.as_deref()).unwrap_or("the tests");
+        let test = failure.failure().and_then(|failed| failed.test.as_deref()).unwrap_or("the tests");
         match &sighting {
             Sighting::NotRun(cause) => observer.note(&format!("cannot try a failure in the other version: {cause}")),
             Sighting::TooFewRuns(runs) => observer.note(&format!(
@@ -58,7 +59,7 @@ impl Comparison {
     /// Counts how often the `old` version has a `failure` without delays or preemptions. If it never does, looks for the
     /// failure there with them. `back` is the change that leads to that version.
     ///
-    /// The new version has had the failure in `new` runs by itself, and has `needed` this pause in the search.
+    /// `new` is the same count for the new version, and `needed` is the pause with which the search has made that fail.
     pub(crate) fn ease_in_old(
         &self,
         old: &dyn Target,
@@ -66,12 +67,13 @@ impl Comparison {
         new: Count,
         needed: Duration,
     ) -> Result<(Count, Sighting), Error> {
-        // No rate is lower than zero.
+        // If the new version never fails by itself, the old one cannot fail less often, so its rate is not needed.
         let runs = if new.failed > 0 { new.runs } else { 0 };
         let count = self.rate(old, failure, back, runs, tuning::RECHECK_SHARE)?;
         if count.failed > 0 {
             return Ok((count, Sighting::Shown));
         }
+        // The old version must fail as easily as the new one, so limit its pauses accordingly.
         let limited = Comparison { pause: gate::pause_for_old(needed, self.pause), ..self.clone() };
         Ok((count, limited.look_for(old, failure, back)?))
     }
@@ -94,6 +96,7 @@ impl Comparison {
         let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
         let detector = failure.failure().and_then(|failure| failure.detector.as_deref());
         let is_proved = detector.is_some_and(|detector| !causes::is_assertion(detector));
+        // A detector's finding identifies the failure without shrinking or explaining it.
         if is_proved {
             series.provoker.stop_examining();
         }
@@ -129,6 +132,7 @@ impl Comparison {
         if tally.same.failed > 0 {
             return Ok(tally);
         }
+        // Nearly all runs were set aside, so the failure cannot be tried in this version.
         if tally.is_hopeless()
             && let Some(why) = series.ledger().set_aside.first.clone()
         {
@@ -188,7 +192,8 @@ impl Comparison {
     }
 }
 
-/// Returns the test of `aim` for a general search. Returns none if `series` has already shown that failure.
+/// Returns the test of the known failure `aim`, for a general search. Returns none if the failure names no test, or if
+/// `series` has already shown it.
 fn tests_to_search(series: &Series<'_>, aim: &Aim) -> Result<Vec<TestId>, Error> {
     let mut tests = series.target.tests()?;
     let Some(name) = aim.test() else { return Ok(Vec::new()) };
@@ -214,6 +219,7 @@ fn run_undisturbed(series: &Series<'_>, aim: &Aim) -> Result<Option<Done>, Error
     plan.extend(choices::all(series.next_seed()));
     let mut job = series.job(Try::Fresh(aim, &plan));
     if !aim.is_simulated {
+        // A failure in real time would otherwise get its delays again.
         job.plan = None;
     }
     let folder = job.folder.clone();

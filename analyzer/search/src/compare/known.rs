@@ -64,6 +64,7 @@ fn is_bug_of_program(done: &Done, deciding: Option<&twin::Cause>, session: &Sess
     let sources = schedules::sources(session.source_root());
     let is_program_line = |at: &str| !is_test_code(at, &sources);
 
+    // A detector has proved the failure at a line of the program.
     if let Some((cause, _)) = &done.verdict.failure {
         let (_, line) = cause.finding();
         if !cause.is_assertion() && line.is_some_and(is_program_line) {
@@ -73,13 +74,14 @@ fn is_bug_of_program(done: &Done, deciding: Option<&twin::Cause>, session: &Sess
 
     // A hang or an assertion can follow the panic of another task. Without a cause, that is the best evidence.
     let mut findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
-    let has_crashed = findings.any(|it| it.detector == "task-panicked" && it.src().is_some_and(is_program_line));
+    let has_crashed =
+        findings.any(|finding| finding.detector == "task-panicked" && finding.src().is_some_and(is_program_line));
     let Some(deciding) = deciding else { return has_crashed };
     if !deciding.is_race_in_program {
         return false;
     }
 
-    // The program need not promise when its own tasks run.
+    // An order counts only between tasks that the test has started. The program need not promise when its own tasks run.
     let is_race_of_calls = deciding.kind == CauseKind::Order && !starts(&deciding.text).any(is_program_line);
     has_crashed || deciding.kind == CauseKind::Pause || is_race_of_calls
 }
@@ -97,7 +99,8 @@ fn lines_of_rule(done: &Done, session: &Session) -> Vec<String> {
 }
 
 impl Known {
-    /// Returns `None` if the run did not fail. With the `earlier` examination of a search, it is only a replay.
+    /// Returns the failure of `done`, or `None` if that run did not fail. If a search has examined the failure `earlier`, the
+    /// run is only a replay, and the choice that decides the failure comes from that examination.
     pub(super) fn new(done: &Done, earlier: Option<&Examination>, session: &Session) -> Result<Option<Known>, Error> {
         let Some(saved) = done.to_any_saved(session)? else { return Ok(None) };
         let deciding = match earlier {
@@ -130,6 +133,7 @@ impl Known {
         }
         match &self.deciding {
             Some(deciding) => deciding.is_race_in_program,
+            // Without a known cause, suspect the program, unless the test is flaky without any injection.
             None => !self.is_outside_points(),
         }
     }
@@ -158,7 +162,8 @@ impl Known {
         self.deciding.is_none() && !self.is_in_program && self.provocation.needed == 0 && is_flaky
     }
 
-    /// Whether it was simulated, and may come from the order of tasks, unlike a test that is merely short of time.
+    /// Whether it may come from the order of tasks, unlike the failure of a test that is merely short of time. That is not so
+    /// if it was in real time, if every run has had it, or if a lab has had it without injections.
     pub(crate) fn is_race(&self) -> bool {
         let is_lab_without_injections = self.profile.relies_on_detectors && self.provocation.needed == 0;
         let needs_no_order = self.is_unconditional() || is_lab_without_injections;
@@ -170,7 +175,7 @@ impl Known {
     }
 
     pub(crate) fn is_order(&self) -> bool {
-        self.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::Order)
+        self.deciding.as_ref().is_some_and(|cause| cause.kind == CauseKind::Order)
     }
 
     /// Whether every run of the old version has had it, and no choice decides it.
@@ -217,8 +222,9 @@ impl Known {
     /// Notes which of its code the change edits, or the runs of the new version have not `seen`.
     pub(super) fn observe_code(&mut self, aim: &Aim, change: &Change, seen: &Seen) {
         let edited = self.edited_assertion(change);
-        // Any other assertion would be a call. `_ = got` only keeps Go's compiler quiet.
-        let gains_call = |at: &String| change.edits_around(at).iter().any(|it| it.starts_with('+') && it.contains('('));
+        // A new assertion would be a call, so look for an added line with one. `_ = got` only keeps Go's compiler quiet.
+        let gains_call =
+            |at: &String| change.edits_around(at).iter().any(|line| line.starts_with('+') && line.contains('('));
         self.observed.removes_assertion = edited.as_ref().is_some_and(|at| !gains_call(at));
         self.observed.edited_assertion = edited;
         self.observed.unreached_function = aim.not_reached(seen).map(str::to_owned);

@@ -91,6 +91,7 @@ impl<'a> Runs<'a> {
         let mut symptoms = Vec::new();
         for known in &evidence.known {
             let mut aim = comparison.aim(known, target.session(), change);
+            // With the waits of the old version, the runs can tell which ones the change has added.
             if let Some(old_waits) = &evidence.old_waits {
                 let has_passed = known.old.any.failed < known.old.any.runs;
                 aim = aim.after_waits(old_waits, has_passed, &sources);
@@ -99,10 +100,10 @@ impl<'a> Runs<'a> {
             symptoms.push(saved_aims_where(&|failure| known.bug.is_some() && failure.bug == known.bug));
         }
 
-        // Only what the user has saved counts beyond the usual pause.
+        // A failure with a name is one that the user has saved. Only those count with delays beyond the usual pause.
         let named = saved_aims_where(&|failure| !failure.name.is_empty());
         let provoker = comparison.provoker(target, &aims).knowing(named);
-        // These have their report from the replay.
+        // The failures that have recurred in the replay already have their report, so they need no explanation here.
         let recurred = Vec::from_iter(evidence.recurred.iter().map(|recurred| recurred.saved.clone()));
         let provoker = provoker.sparing(comparison.aims(&recurred, target, change)).assuming_flaky();
         let series = comparison.series(target, "new", provoker);
@@ -137,6 +138,7 @@ impl<'a> Runs<'a> {
         if evidence.known.iter().any(|known| !known.saved.is_simulated) {
             evidence.notes.push("this test cannot be simulated, so its runs were in real time and not directed".into());
         }
+        // Add each bug that has recurred only once.
         let mut shown = recurrence::shown_in(series, &evidence.saved, &self.saved);
         shown.retain(|recurred| !evidence.has_recurred(&recurred.saved));
         evidence.recurred.extend(shown);
@@ -178,6 +180,7 @@ impl<'a> Runs<'a> {
             }
             // A script, such as that of the MapReduce lab, is one test without a name. It is never missing.
             known.observed.missing_test = if is_missing { aim.test().map(str::to_owned) } else { None };
+            // The new version repeats the directed runs that have made the old one fail, so that it faces no weaker search.
             known.new = known.old.for_other_version(known.new.counts());
         }
         Ok(())
@@ -212,7 +215,8 @@ impl<'a> Runs<'a> {
 
         // Another failure has ended most runs before this one could happen.
         let is_hidden = new.any.runs >= HIDDEN_FACTOR * (new.same.runs + 1);
-        // The time belongs to the first failure, unless a later one has been measured too.
+        // Without a rate in the old version, there is nothing to compare with. A rough rate is enough only for the first
+        // failure.
         let lacks_measure = old.same.failed == 0 || (index > 0 && !old.same.is_measured());
         if is_hidden || lacks_measure {
             return !may_have_extras;
@@ -237,15 +241,17 @@ impl<'a> Runs<'a> {
             evidence.added_waits.retain(|wait| wait.is_edited || wait.before_ns.is_some());
         }
 
-        let mut open = Vec::new();
+        // Only a failure that seems gone can have been hidden by a wait. Runs in real time are not directed, so they are left
+        // out.
+        let mut seemingly_gone = Vec::new();
         for (known, aim) in evidence.known.iter().zip(&self.aims) {
             let seems_gone = !known.has_recurred && known.observed.missing_test.is_none();
             if seems_gone && aim.is_simulated {
-                open.push(aim);
+                seemingly_gone.push(aim);
             }
         }
-        let time_for_each = self.comparison.time.mul_f64(tuning::PAUSES_SHARE) / open.len().max(1) as u32;
-        for aim in open {
+        let time_for_each = self.comparison.time.mul_f64(tuning::PAUSES_SHARE) / seemingly_gone.len().max(1) as u32;
+        for aim in seemingly_gone {
             let lengths = aim.lengths_of_pauses(&evidence.added_waits);
             if lengths.is_empty() {
                 continue;

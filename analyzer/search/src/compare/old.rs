@@ -47,7 +47,7 @@ impl Comparison {
             series = self.find(old, old.now() + search_time, change, &mut evidence)?;
         }
 
-        // 2. Measure each failure. What those runs show of other failures is looked at in the next round.
+        // 2. Measure each failure. Those runs can show further failures, which join the list while the loop goes through it.
         series.provoker.stop_examining();
         for index in 0.. {
             let lacks_failure = may_search && evidence.known.is_empty();
@@ -94,7 +94,7 @@ impl Comparison {
         let mut order = Vec::from_iter(saved.iter().zip(&aims));
         order.sort_by_key(|(_, aim)| !aim.is_touched());
 
-        // What a search has examined needs no second examination.
+        // A failure that a search has already shrunk and explained needs no second examination.
         let examined = order.iter().filter(|(saved, _)| saved.examination.is_some());
         let examined = examined.map(|(_, aim)| Aim::clone(aim)).collect();
         let provoker = self.provoker(old, &[]).knowing(aims.clone()).sparing(examined).assuming_flaky();
@@ -105,6 +105,8 @@ impl Comparison {
                 // Each bug is measured by the first of its failures that happens.
                 Some(bug) => evidence.known.iter().any(|known| known.bug == Some(bug)),
                 None => {
+                    // A failure without a bug number is skipped if it has already happened, if there are enough, or if the
+                    // change is about other failures and one is already known.
                     let has_enough = evidence.known.len() >= tuning::MAX_FAILURES;
                     let is_beside_change = touches_any && !aim.is_touched() && !evidence.known.is_empty();
                     series.has_shown(aim) || has_enough || is_beside_change
@@ -117,7 +119,8 @@ impl Comparison {
         Ok(series)
     }
 
-    /// Repeats one `saved` failure. It becomes a known failure in `evidence`, or else a note there says why not.
+    /// Repeats one `saved` failure, which `aim` locates in the old version. If it happens, it becomes a known failure in
+    /// `evidence`. Otherwise `evidence` gets the reason, if one is known and the failure has a bug number or a name.
     fn retry_one(&self, series: &Series<'_>, saved: &Saved, aim: &Aim, evidence: &mut Evidence) -> Result<(), Error> {
         let lines = series.showing("repeating a failure in the old version", || self.repeat(series, saved, aim))?;
         let ledger = series.ledger();
@@ -134,7 +137,8 @@ impl Comparison {
         Ok(())
     }
 
-    /// Makes one `saved` failure happen again, if it can. Returns lines on what happened.
+    /// Makes one `saved` failure happen again, if it can. Returns lines on what happened, and none for a failure in real
+    /// time.
     fn repeat(&self, series: &Series<'_>, saved: &Saved, aim: &Aim) -> Result<Vec<String>, Error> {
         if aim.is_simulated {
             return match retry::saved(series, saved) {
@@ -150,7 +154,8 @@ impl Comparison {
         Ok(Vec::new())
     }
 
-    /// Searches the old version until `end`, and repeats what has failed.
+    /// Searches the old version until `end`, and repeats what has failed, so that it becomes a known failure in `evidence`.
+    /// Returns the series of those repetitions.
     fn find<'t>(
         &self,
         old: &'t dyn Target,
@@ -181,7 +186,7 @@ impl Comparison {
         }
         evidence.saved = found;
 
-        // If the search has not finished each test, one run of all would take longer than the search may.
+        // The tests may fail only together. But if the search has not finished each test, one run of all would take too long.
         let is_short = searched.unfinished.is_empty() || searched.runs == 0;
         let has_failed = !series.ledger().failures.is_empty();
         if !has_failed && is_short && !session.is_interrupted() {
@@ -210,6 +215,7 @@ impl Comparison {
         let search = GeneralSearch {
             tests: old.tests()?,
             name: "search",
+            // Continue after the seeds that the first search has used.
             seed: self.seed.wrapping_add(tuning::SURVEY_RUNS),
             end,
             runs_per_test: tuning::MOST_OLD_RUNS,
@@ -219,7 +225,8 @@ impl Comparison {
         Ok(Searched { runs: surveyed.runs + searched.runs, ..searched })
     }
 
-    /// Adds the further failures of `series` to the known ones, if there is none yet or the change touches them.
+    /// Adds further failures of `series` to the known ones, up to a limit. The first may be any failure. A later one must
+    /// have been proved by a detector, and the change must touch it.
     fn follow_others(&self, series: &Series<'_>, change: &Change, evidence: &mut Evidence) -> Result<(), Error> {
         let session = series.target.session();
         for done in &series.ledger().failures {
@@ -241,10 +248,12 @@ impl Comparison {
 }
 
 /// Returns the failure of a simulated run of a search as one to repeat, with what its `examination` has shown.
+///
+/// Returns `None` if the run has no failure that can be saved.
 fn as_saved(done: &Done, examination: Examination, session: &Session) -> Result<Option<Saved>, Error> {
     let Some(schedule) = done.to_saved(session)? else { return Ok(None) };
     let mut saved = Saved::new(String::new(), schedule, Some(done.origin(session)));
-    // If the search had no time to find the cause, the repetition examines the failure again.
+    // If the search had no time to find the cause, the repetition examines the failure again. A lab needs no cause.
     let lacks_cause = done.verdict.provocation.lacked_time && done.verdict.deciding.is_none() && !done.outcome.is_lab;
     if !lacks_cause {
         saved.examination = Some(examination);
@@ -253,9 +262,12 @@ fn as_saved(done: &Done, examination: Examination, session: &Session) -> Result<
 }
 
 /// Turns a run that has repeated a `saved` failure into a known one, with the runs that earlier commands have counted.
+///
+/// Returns `None` if the run has not failed.
 fn as_known(done: &Done, saved: &Saved, aim: &Aim, session: &Session) -> Result<Option<Known>, Error> {
     let Some(mut known) = Known::new(done, saved.examination.as_ref(), session)? else { return Ok(None) };
     known.bug = saved.bug;
+    // If all runs of a search have had the failure, they stand for the directed runs of the old version.
     if let Some(examination) = &saved.examination
         && examination.certain_runs >= CERTAIN_RUNS
     {
@@ -291,6 +303,8 @@ fn try_all_together(series: &Series<'_>, evidence: &mut Evidence) -> Result<(), 
 }
 
 /// Directs runs of the old version at a `known` failure, until its rate is measured or the time is `until`.
+///
+/// Does nothing if it has happened in every run of a search, because those runs are its measure.
 fn measure(series: &Series<'_>, known: &mut Known, aim: &Aim, until: Duration) -> Result<(), Error> {
     if known.is_counted_by_search {
         return Ok(());
@@ -326,6 +340,7 @@ fn take_results(series: &Series<'_>, evidence: &mut Evidence) -> Result<(), Erro
         }
     }
     evidence.set_aside[Evidence::OLD].merge(mem::take(&mut series.ledger().set_aside));
+    // The failures that our delays may have caused are kept only if the old version has none that counts.
     if evidence.known.is_empty() {
         evidence.excused = mem::take(&mut series.ledger().excused);
     }

@@ -19,7 +19,8 @@ use crate::parallel::lock;
 use crate::series::{Series, Try};
 
 impl Comparison {
-    /// Adds the failure of `aim` to `series` if a pause of one of these `lengths` in ns brings it back.
+    /// Pauses one task in each run, for one of these `lengths` in ns, until the time is `until`. Adds the known failure `aim`
+    /// to `series` if that brings it back, and returns the counts of the other runs.
     pub(super) fn try_pauses(
         &self,
         series: &Series<'_>,
@@ -32,7 +33,8 @@ impl Comparison {
         // A test that polls during a long pause could take all the time, and fill the disk.
         let each = until.saturating_sub(series.target.now()).min(tuning::LONGEST_PAUSED_RUN);
         let paused = self.series(series.target, &name, provoker).allowing(Allowance { each, until: Duration::MAX });
-        // These runs get no second opinion, so they must not overlap if earlier ones have disturbed each other.
+        // If tests have had to be run differently before, they may disturb each other. No later run would check a failure
+        // here for that, so the runs must not overlap.
         let have_disturbed = lock(&series.target.session().examined).adaptations > 0;
         let workers = if have_disturbed { 1 } else { self.workers };
 
@@ -43,6 +45,7 @@ impl Comparison {
         let results = *lock(&pauses.results);
         drop(search);
 
+        // Only the runs with the known failure are of use to the report.
         let ledger = mem::take(&mut *paused.ledger());
         for done in ledger.excused {
             let _ = fs::remove_dir_all(done.folder);
@@ -82,6 +85,8 @@ impl Strategy for Pauses<'_> {
         Ok(Next::Run(ns, job.into()))
     }
 
+    /// Counts a run with a pause of `ns`. A pass counts only if the pause has taken place, and a failure that the pause
+    /// itself excuses is counted apart.
     fn finished(&self, ns: u64, done: Result<Done, Error>) -> Result<(), Error> {
         let done = match done {
             // The pause has led the test to something that cannot be simulated.

@@ -32,6 +32,7 @@ impl Comparison {
         let series = series.allowing(Allowance { each: time_for_each, until: Duration::MAX });
 
         let end = new.now() + self.time.mul_f64(tuning::EXTRA_SHARE);
+        // Only a run that gets to its end can show that there is no race.
         let mut result = Races::Unchecked("no run with `-race` has finished");
         for _ in 0..MOST_RUNS.min(self.most_runs) {
             if new.now() >= end || new.session().is_interrupted() {

@@ -53,7 +53,7 @@ impl Progress {
             let failure = Saved::new(name, schedule, Schedule::parse(&origin).ok());
             earlier.push(Saved { bug, examination: Some(examination), counted: Some(counted), ..failure });
         }
-        // Each bug is measured by the first of its failures that happens.
+        // Each bug is measured by the first of its failures that happens, so those with earlier runs go first.
         saved.splice(..0, earlier);
     }
 

@@ -24,7 +24,7 @@ pub(crate) struct Recurred {
     pub cause: String,
 }
 
-/// Returns those of the `saved` failures that `series` has shown, each bug once.
+/// Returns those of the `saved` failures that `series` has shown, each bug once. `aims` locates each of them in this version.
 pub(super) fn shown_in(series: &Series<'_>, saved: &[Saved], aims: &[Aim]) -> Vec<Recurred> {
     let mut all = Vec::<Recurred>::new();
     for (saved, aim) in saved.iter().zip(aims) {
@@ -57,6 +57,7 @@ impl Comparison {
         let aims = self.aims(saved, new, change);
         let provoker = self.provoker(new, &aims).knowing(aims.clone()).assuming_flaky();
         let series = self.series(new, "replays", provoker);
+        // The question is only whether they recur, so no failure is shrunk or explained.
         series.provoker.stop_examining();
 
         // 1. Run the exact schedules, and then directed runs for the failures that no later step measures.
@@ -71,6 +72,7 @@ impl Comparison {
         // 2. Collect what they have shown.
         evidence.recurred = shown_in(&series, saved, &aims);
         evidence.set_aside[Evidence::NEW] = mem::take(&mut series.ledger().set_aside);
+        // Every aim knows the change, so any of them can tell which waits it has added.
         if let Some(any_aim) = aims.first() {
             let sources = schedules::sources(new.session().source_root());
             evidence.added_waits = any_aim.waits_of_change(series.provoker.search().seen(), &sources);
@@ -92,7 +94,8 @@ struct Replays<'a> {
 }
 
 impl Replays<'_> {
-    /// Returns the failures that this command can replay. Those that the change touches come first.
+    /// Returns the failures that this command can replay: those that were simulated, and whose test it selects. Those that
+    /// the change touches come first.
     fn order(&self) -> Vec<usize> {
         let mut order = Vec::new();
         for (index, aim) in self.aims.iter().enumerate() {
@@ -107,7 +110,8 @@ impl Replays<'_> {
         order
     }
 
-    /// Runs the schedule of each failure in `order`, unless its bug has had its answer. Returns those that have run.
+    /// Runs the schedule of each failure in `order`, unless its bug has recurred or an earlier failure stands for it. Returns
+    /// those that have run.
     fn run_schedules(&self, order: Vec<usize>) -> Result<Vec<usize>, Error> {
         let mut tried = Vec::new();
         for index in order {
@@ -124,7 +128,8 @@ impl Replays<'_> {
 
     /// Whether one of the failures that were `tried` stands for the one with this `index`.
     ///
-    /// A shared assertion or rule can fail for another reason in each test. For a line of a Raft, one test is enough.
+    /// That needs the same bug and the same root cause, which must be a line that breaks a rule of Raft. Such a line is wrong
+    /// whichever test shows it, while a shared assertion or rule can fail for another reason in each test.
     fn is_covered_by(&self, index: usize, tried: &[usize]) -> bool {
         let root_cause = |index: usize| {
             let failure = self.aims[index].failure.as_ref()?;

@@ -12,6 +12,8 @@ use crate::identity::Owner;
 use crate::series::{Series, Try};
 
 /// Runs the command once without injections. That is in real time if none of its tests can be simulated.
+///
+/// It must be the first run of the general search in `series`, because only that one has no injections.
 pub(super) fn run_whole(series: &Series<'_>) -> Result<Done, Error> {
     match series.run(Try::Search) {
         Err(Error::Refused(_)) => series.run(Try::InRealTime),
@@ -20,6 +22,8 @@ pub(super) fn run_whole(series: &Series<'_>) -> Result<Done, Error> {
 }
 
 /// Runs all tests once without injections, including those that cannot be simulated.
+///
+/// Adds to `notes` which tests have run in real time, and which were not checked.
 pub(super) fn run_suite(series: &Series<'_>, notes: &mut Vec<String>) -> Result<Done, Error> {
     let mut done = run_whole(series)?;
     let was_simulated = done.run.seed.is_some();

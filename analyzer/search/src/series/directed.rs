@@ -17,9 +17,10 @@ use crate::parallel::lock;
 type IsEnough<'a> = &'a (dyn Fn(usize, &Tally) -> bool + Sync);
 
 impl Series<'_> {
-    /// Directs runs at `aims` in turn, until `is_enough` holds for each one's index and tally.
+    /// Directs runs at the known failures `aims` in turn, until `is_enough` holds for each one's index and tally, or the time
+    /// is `until`. Returns a tally for each, which continues from the one `so_far`, if there is any.
     ///
-    /// Every other run repeats a recipe that has led to a failure. The tallies continue from those `so_far`, if there are any.
+    /// Every second run repeats a recipe, a choice of where to hold up tasks, that has led to a failure.
     pub(crate) fn direct(
         &self,
         until: Duration,
@@ -56,8 +57,8 @@ struct Attempt {
 impl Strategy for Directing<'_> {
     type Key = Attempt;
 
-    /// Returns the run for this `turn`. Each aim that still needs runs gets two turns in a row: the first repeats a
-    /// recipe that has failed, if there is one, and the second tries a new one.
+    /// Returns the run for this `turn`. Each known failure that still needs runs gets two turns in a row. The first repeats a
+    /// recipe (a choice of where to hold up tasks) that has failed, if there is one, and the second tries a new one.
     fn next(&self, turn: usize) -> Result<Next<Attempt>, Error> {
         let tallies = lock(&self.tallies);
         let pair = turn / 2;
@@ -74,14 +75,16 @@ impl Strategy for Directing<'_> {
         let round = pair / aim_count;
         let recipe = if turn.is_multiple_of(2) { tally.failed_recipe(round) } else { None };
         let mut job = self.series.job(Try::Around(&self.aims[index], recipe));
-        // It can take long to find out that a run cannot finish. And without an allowance, one such run would stand for all.
+        // Once a run could not finish, limit the time of the others. It can take long to find out that a run cannot finish,
+        // and one such run could use up the time of all.
         if self.series.ledger().set_aside.runs > 0 {
             job.run.allowance = Some(Allowance { each: tally.patience(), until: Duration::MAX });
         }
         Ok(Next::Run(Attempt { index, recipe }, job.into()))
     }
 
-    /// Counts a run in the tally of its aim, and enters it in the series.
+    /// Counts a run in the tally of its known failure, and enters it in the series. A run that was refused or stopped is
+    /// counted apart, and one without a trace is not counted.
     fn finished(&self, attempt: Attempt, done: Result<Done, Error>) -> Result<(), Error> {
         let Attempt { index, recipe } = attempt;
         let Some(done) = self.series.unless_set_aside(done)? else {
@@ -103,12 +106,13 @@ impl Directing<'_> {
     fn count_stopped(&self, index: usize, done: &Done) {
         let mut tallies = lock(&self.tallies);
         let tally = &mut tallies[index];
-        // An allowance that is not that of the whole series is the patience of this tally.
+        // If the series has no limit of its own, the run's limit is the one that `next` sets once a run could not finish.
         let was_limited_by_patience = done.run.allowance.is_some() && self.series.first.allowance.is_none();
         if was_limited_by_patience {
             tally.set_aside += 1;
             self.series.ledger().set_aside.runs += 1;
         } else if tally.may_be_endless(done.took) {
+            // The time of the step has ended it, but it had lasted so long that it may hang.
             tally.endless = Some(done.took);
         }
     }

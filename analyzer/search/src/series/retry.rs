@@ -19,8 +19,10 @@ use crate::{identity, schedules};
 const MAX_RUNS: u64 = 60;
 const MAX_EVENTS: usize = 500_000;
 
-/// Tries one saved failure. A run that fails joins the failures of `series`. Returns lines on what happened, unless
-/// the command does not concern that failure.
+/// Tries one saved failure. A run that fails joins the failures of `series`.
+///
+/// Returns lines on what happened. There are none if the command leaves out the test, if the failure was in real time and so
+/// has no replay, if the test did not run, or after a signal.
 pub fn saved(series: &Series<'_>, saved: &Saved) -> Result<Vec<String>, Error> {
     let Saved { name, schedule, origin, .. } = saved;
     let sources = schedules::sources(series.target.session().source_root());
@@ -52,6 +54,8 @@ struct Retried {
 }
 
 /// Returns lines on what has become of the saved failure with this `name`, after its runs.
+///
+/// There are none if a signal has ended the runs before any failed.
 fn describe(series: &Series<'_>, name: &str, aim: &Aim, retried: Retried) -> Vec<String> {
     if series.has_shown(aim) {
         return vec![format!("{name} happened again")];
@@ -65,6 +69,7 @@ fn describe(series: &Series<'_>, name: &str, aim: &Aim, retried: Retried) -> Vec
     if let Some(function) = aim.not_reached(series.provoker.search().seen()) {
         return vec![format!("{name} no longer applies: the test does not run `{function}`")];
     }
+    // The failure has happened, but only with delays that are too long to count.
     if series.has_excused(aim) {
         return vec![format!("{name} now needs a longer delay than a test must survive")];
     }
@@ -100,6 +105,7 @@ fn run(series: &Series<'_>, aim: &Aim, schedule: &Schedule) -> Result<Option<Ret
         has_failed || is_at_limit
     };
     let mut tally = series.direct(Duration::MAX, slice::from_ref(aim), &[], &is_enough)?.swap_remove(0);
+    // The tally has only the directed runs, and the caller must see this failure too.
     if has_exact_failed {
         tally.any.add(true);
     }

@@ -54,7 +54,7 @@ impl Tally {
     /// The tally of this many `runs`, which all had the failure of `done`.
     pub(crate) fn of_certain(runs: u64, done: &Done, aim: &Aim) -> Tally {
         let count = Count { failed: runs, runs };
-        Tally { any: count, same: count, proved_by_ns: proof(done, aim).map(|it| it.ts), ..Tally::default() }
+        Tally { any: count, same: count, proved_by_ns: proof(done, aim).map(|finding| finding.ts), ..Tally::default() }
     }
 
     /// Continues from the counts of an earlier command.
@@ -118,7 +118,10 @@ impl Tally {
         Some(self.recipes[round % self.recipes.len()])
     }
 
-    /// Counts a finished run that was directed at `aim`. It has repeated `recipe`, or else its seed was its recipe.
+    /// Counts a finished run that was directed at the known failure `aim`.
+    ///
+    /// Its recipe, the number that decides where tasks are held up, was `recipe` or else its seed. That is kept if the run
+    /// has failed, so that later runs can repeat it.
     pub(super) fn add_run(&mut self, done: &Done, aim: &Aim, recipe: Option<u64>) {
         let has_failed = done.verdict.has_failed();
         self.any.add(has_failed);
@@ -127,7 +130,7 @@ impl Tally {
         if has_failed && let Some(recipe) = recipe.or(done.run.seed) {
             self.recipes.push(recipe);
         }
-        // Another subtest may always skip itself.
+        // Only a skip of the failure's own test counts, because another subtest may always skip itself.
         let mut own_tests = done.outcome.tests.iter().filter(|test| aim.test().is_none_or(|name| name == test.name));
         if own_tests.any(|test| test.verdict == verdicts::Verdict::Skipped) {
             self.skipped += 1;
@@ -142,6 +145,7 @@ impl Tally {
         self.proved_by_ns = self.proved_by_ns.max(proof.map(|finding| finding.ts));
         let is_same = done.verdict.is(aim) || proof.is_some();
         let is_complete = !done.verdict.has_failed() || done.outcome.end == End::Status(0);
+        // The run has got beyond the latest time at which a detector has proved this failure in other runs.
         let was_long_enough = self.proved_by_ns.is_some_and(|ns| done.outcome.simulated_ns > ns);
         if is_same || is_complete || was_long_enough {
             self.same.add(is_same);

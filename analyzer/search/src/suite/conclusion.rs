@@ -54,6 +54,7 @@ fn enter_gaps_of_faults(state: &mut State) {
     // An entry with the race detector only repeats some runs of its test.
     for test in state.tests.iter().filter(|test| test.role == Role::Test) {
         test.lost.enter_lost_faults(&test.id, test.has_nodes(), &mut state.gaps);
+        // A failure already answers the search, but a pass must say which faults it has not faced.
         if test.has_nodes() && test.result() == TestResult::Passed {
             test.lost.enter_untried_faults(&test.id, &mut state.gaps);
         }

@@ -48,10 +48,12 @@ impl<'t> Context<'t> {
         self.target.session().options.simulate
     }
 
-    /// Returns a new provoker for the runs of `test`, which knows its saved and its accepted failures.
+    /// Returns a new provoker, which plans and judges the runs of `test`. It knows the test's saved failures, and the
+    /// accepted ones, which need no explanation.
     pub(super) fn provoker(&self, test: &TestId) -> Arc<Provoker> {
         let saved = self.failures_of(test, &self.saved);
         let accepted = self.failures_of(test, &self.options.accepted);
+        // A single test that only reaches a stub, such as `todo!()`, is not examined, unless it has a saved failure.
         let spares_stubs = self.options.leaves_out_stubs && test.name.is_some() && saved.is_empty();
         let mut provoker = self.basic_provoker().knowing(saved).sharing(self.effort.clone(), accepted);
         if spares_stubs {

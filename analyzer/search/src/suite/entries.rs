@@ -22,7 +22,7 @@ use crate::judge::inquiry::Situation;
 
 /// Puts `tests` in the order of their first runs.
 pub(super) fn sort_for_first_runs(tests: &mut [TestId], target: &dyn Target, saved: &[Aim], memory: &Memory) {
-    // The second sort is stable, so this one breaks its ties.
+    // Among equals, those with the fewest and shortest runs in earlier searches go first. The second sort keeps this order.
     tests.sort_by_cached_key(|id| match memory.of(id) {
         Some(earlier) => (earlier.runs, earlier.cost),
         None => (0, Duration::ZERO),
@@ -53,7 +53,8 @@ pub(super) fn add_test(context: &Context<'_>, state: &mut State, id: TestId, wei
     test.situation = situation(context, &id);
     let index = state.add(test, weight * relation.weight(), guess);
 
-    // Only the MapReduce lab is searched without the simulator.
+    // Only the MapReduce lab is searched without the simulator. Treat it as a test that the simulator has refused, which runs
+    // in real time and beside no other such test.
     if !context.simulates() {
         agenda::note_refusal(&mut state.tests[index], RunKind::First, map_reduce::REASON.into());
         state.shares.tests[index].is_exclusive = true;
@@ -74,13 +75,15 @@ fn first_runs(context: &Context<'_>, id: &TestId) -> VecDeque<RunKind> {
     planned
 }
 
-/// Returns what decides which second opinions suit a test, before it has run.
+/// Returns the facts about a test that decide which second opinions suit it, as far as they are known before it has run.
+///
+/// A second opinion runs a failing test in another way, to see whether our way of running it is what breaks it.
 fn situation(context: &Context<'_>, id: &TestId) -> Situation {
     // The search itself tries other seeds, and keeps apart the tests that use files.
     Situation {
         is_isolated: id.name.is_some() && context.target.sharing() != Sharing::Never,
         has_plain_build: context.target.session().is_go(),
-        // Such a run would lack the steps of a scenario.
+        // A run in real time would lack the steps of a scenario.
         can_run_in_real_time: !id.is_scenario(),
         repeats_in_real_time: context.options.has_plain_runs,
         ..Situation::default()
@@ -100,6 +103,8 @@ fn resume(state: &mut State, index: usize, earlier: &Remembered) {
 }
 
 /// Searches the parts of the entry at `index` by themselves: the subtests of a test, or the tests of a whole command.
+///
+/// Does nothing if there are too few or too many `names`, or if the command cannot run one of them alone.
 pub(super) fn split(context: &Context<'_>, state: &mut State, index: usize, names: Vec<String>) {
     let names = without_repeats(names);
     let whole = &mut state.tests[index];
@@ -116,6 +121,7 @@ pub(super) fn split(context: &Context<'_>, state: &mut State, index: usize, name
     let count = names.len() as u32;
     let time_of_whole = state.shares.tests[index].usual().unwrap_or_default();
     let guess = if whole.is_replaced { None } else { Some(time_of_whole / count) };
+    // Together, the subtests of a test weigh the square root of their number.
     let weight = if is_command { 1.0 } else { f64::from(count).sqrt().recip() };
     for name in names {
         add_test(context, state, TestId { name: Some(name), ..id.clone() }, weight, guess);

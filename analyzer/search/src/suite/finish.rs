@@ -39,7 +39,8 @@ pub(super) fn measure(clock: &Clock<'_>, state: &State, begun: &Begun, done: Opt
         Some(done) => Times { took: done.took, used: since_begin.saturating_sub(done.suspended) },
         None => Times { took: since_begin, used: since_begin },
     };
-    // The clock stands still during the first run of doc tests, but not during the next.
+    // The clock stands still while the first run of doc tests compiles them, but not in later runs. Add that time, so that
+    // the estimate for those is right.
     let test = &state.tests[begun.turn.test];
     if test.id.is_doc_tests() && test.runs() == 0 {
         times.took += clock.time_of_later_builds();
@@ -81,6 +82,9 @@ pub(super) fn learn(
 }
 
 /// Notes that the target has refused a run with these `faults`, usually because it cannot be simulated.
+///
+/// A refused plain run, or a later run of doc tests, ends the runs of its entry and leaves a gap in the report. Any other
+/// test moves to real time if it cannot be simulated at all, and otherwise loses just this run.
 fn note_refusal(context: &Context<'_>, state: &mut State, begun: &Begun, cause: String, faults: &BTreeSet<FaultKind>) {
     let index = begun.turn.test;
     let test = &mut state.tests[index];
@@ -101,6 +105,7 @@ fn note_refusal(context: &Context<'_>, state: &mut State, begun: &Begun, cause: 
         if may_have_subtests {
             agenda::list_subtests(test);
         }
+        // The times of its simulated runs say nothing about those in real time.
         state.shares.restart(index);
     } else if test.obstacle.is_none() && begun.kind.tests_alone() {
         test.lost.add(Loss::Refused(cause), faults);
@@ -121,6 +126,7 @@ pub(super) fn follow_up(context: &Context<'_>, state: &mut State, begun: &Begun,
     // After its first result, a test can join the runs of several tests.
     let is_first_result = match begun.kind {
         RunKind::First | RunKind::Survey => true,
+        // A test that cannot be simulated gets its first result in real time.
         RunKind::Repeat => state.tests[index].runs() == 1,
         _ => false,
     };
@@ -130,7 +136,10 @@ pub(super) fn follow_up(context: &Context<'_>, state: &mut State, begun: &Begun,
     }
 }
 
-/// Plans a directed run if a run that `took` so long has missed a saved failure. An edit moves its exact schedule.
+/// If a run that `took` so long has missed a saved failure, plans a directed run: one with a new seed that holds up tasks at
+/// the lines of that failure. The exact schedule often misses after an edit.
+///
+/// Each saved failure gets only a limited number of such runs, and an equal part of their time.
 fn follow_saved(context: &Context<'_>, state: &mut State, begun: &Begun, took: Duration) {
     let (saved, next_number) = match begun.kind {
         RunKind::Saved(saved) => (saved, 1),
@@ -156,6 +165,7 @@ fn announce_failures(options: &Options, state: &State) {
         if test.ledger.failures.is_empty() || !test.has_counting_failure() {
             continue;
         }
+        // A control run or a second opinion may still show that the search itself has broken the test.
         let may_be_excused = test.awaits_control() || test.next_opinion().is_some();
         if may_be_excused {
             continue;

@@ -21,11 +21,12 @@ pub(super) fn enter_recorded(outcome: &Outcome, asks_for_scenarios: bool, accoun
     enter_lesser(outcome, account);
 }
 
-/// Enters the gaps that our instrumentation has recorded in a run, except those about a whole part of what was asked for.
+/// Enters what our instrumentation could check only in part in a run. A gap that leaves a whole request unchecked is in
+/// `outcome.unchecked`, and is left to [`enter_recorded`].
 pub(super) fn enter_lesser(outcome: &Outcome, account: &mut Account) {
     let gaps = outcome.reports.iter().flat_map(|report| &report.gaps);
     for gap in gaps.filter(|gap| gap.detector == INSTRUMENTATION) {
-        // Each run words the failure of the mapping in its own way.
+        // Each run words a wrong state mapping in its own way, so only the first such gap is kept.
         let is_mapping = |text: &str| text.starts_with(WRONG_MAPPING);
         let is_repeated = is_mapping(&gap.why) && account.texts().any(is_mapping);
         let is_whole = outcome.unchecked.iter().any(|whole| whole.text == gap.why);
@@ -33,7 +34,7 @@ pub(super) fn enter_lesser(outcome: &Outcome, account: &mut Account) {
         if is_repeated || is_whole || is_checked_by_other_runs {
             continue;
         }
-        // Only the locks of our crate ask for a check of their order.
+        // The user asks for a check of the order of locks only by using the locks of our crate.
         let weight = if gap.why == inferred::WHY { Weight::NotAsked } else { Weight::Lesser };
         account.add(weight, &gap.why);
     }
@@ -68,11 +69,12 @@ impl DetectorGaps {
         for detector in &report.clean {
             self.0.entry(detector).or_default().clean += 1;
         }
+        // Each detector counts once for each run. The gap about inferred locks concerns a check that was not asked for.
         let mut first_gaps = BTreeMap::new();
         for gap in report.gaps.iter().filter(|gap| gap.why != inferred::WHY) {
             first_gaps.entry(gap.detector).or_insert(gap);
         }
-        // The project's own rules have an account of their own.
+        // Keep only our own detectors. `RuleGaps` counts the gaps of the project's rules.
         first_gaps.retain(|detector, _| registry::find(detector).is_some());
         for (detector, gap) in first_gaps {
             let tally = self.0.entry(detector).or_default();
@@ -85,6 +87,7 @@ impl DetectorGaps {
 
     /// Enters the detectors that have had a gap in most of the runs to which they applied.
     pub(super) fn enter(&self, account: &mut Account) {
+        // Detectors with the same gap share one line.
         let mut by_gap = BTreeMap::<&str, Vec<&str>>::new();
         for (detector, tally) in &self.0 {
             if tally.with_gap > tally.clean {

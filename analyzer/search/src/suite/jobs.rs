@@ -25,6 +25,7 @@ const SPREAD_OF_SEEDS: u64 = 1_000_000;
 pub(super) fn job(context: &Context<'_>, test: &mut Searched, kind: RunKind, limit: Duration, number: usize) -> Job {
     let recipe = take_recipe(context, test, kind, number);
     let mut run = Run {
+        // A run without a seed is in real time.
         seed: if kind == RunKind::Repeat { None } else { Some(recipe.seed) },
         date: date(context, test, kind),
         binary: test.id.binary,
@@ -49,6 +50,7 @@ pub(super) fn job(context: &Context<'_>, test: &mut Searched, kind: RunKind, lim
         run = opinion.run(&run, &test.history);
     }
 
+    // This second opinion runs the test among the others: by its parent's name, or by none for the whole package.
     let name = match kind {
         RunKind::Opinion(Opinion::InGroup) => test.id.parent().and_then(|parent| parent.name),
         _ => test.id.name.clone(),
@@ -70,12 +72,14 @@ fn take_recipe(context: &Context<'_>, test: &mut Searched, kind: RunKind, number
             let aim = &context.saved[index];
             Recipe { seed: aim.seed, injections: aim.exact() }
         }
+        // A directed run has a new seed, and holds up tasks at the lines of the saved failure.
         RunKind::Near(index, _) => {
             let seed = first_seed.wrapping_add(number as u64);
             let mut injections = test.provoker.search().plan_around(&context.saved[index], seed, seed);
             injections.extend(choices::all(seed));
             Recipe { seed, injections }
         }
+        // The remaining kinds with a recipe of their own repeat an earlier run.
         RunKind::Again(index) => match test.ledger.failures.get(index) {
             Some(done) => Recipe { seed: done.run.seed.unwrap_or(first_seed), injections: done.origin.clone() },
             None => undisturbed,
@@ -159,17 +163,18 @@ fn allowance(context: &Context<'_>, test: &Searched, kind: RunKind, limit: Durat
 fn plan(context: &Context<'_>, test: &Searched, kind: RunKind, recipe: Recipe) -> Option<Plan> {
     let Recipe { seed, injections } = recipe;
     match kind {
-        // These must differ from the first run in nothing but the other tests.
+        // These second opinions repeat the first run, alone or among the other tests, so they need the same choices.
         RunKind::Opinion(Opinion::Again | Opinion::InGroup) => {
             Some(Plan::new(context.screening_provoker(), seed, choices::all(context.options.seed)))
         }
+        // The other second opinions, a listing of subtests and doc tests get no injections.
         RunKind::Opinion(_) | RunKind::List => None,
         _ if test.id.is_doc_tests() => None,
         _ => Some(Plan { provoker: test.provoker.clone(), seed, injections, sought: sought(context, test, kind) }),
     }
 }
 
-/// Returns the failure that a run of this kind looks for, or `None` if any failure will do.
+/// Returns the failure that a run of this kind is meant to repeat, or `None` if any failure will do.
 fn sought(context: &Context<'_>, test: &Searched, kind: RunKind) -> Option<Sought> {
     match kind {
         RunKind::Saved(index) | RunKind::Near(index, _) => Some(Sought::Known(context.saved[index].clone().into())),

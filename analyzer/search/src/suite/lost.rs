@@ -58,7 +58,7 @@ pub struct LostRuns {
 }
 
 impl LostRuns {
-    /// Counts a run with these `faults` that has no result.
+    /// Counts a run that has no result: once by the kind of `loss`, and once for each kind of fault that it had.
     pub(super) fn add(&mut self, loss: Loss, faults: &BTreeSet<FaultKind>) {
         let none_yet = || Lost { runs: 0, first: loss.clone() };
         for kind in faults {
@@ -86,7 +86,7 @@ impl LostRuns {
         self.too_long + self.count_unusable()
     }
 
-    /// Enters each kind of fault that `test` has had only in lost runs.
+    /// Enters a gap in `account` for each kind of fault that `test` has had only in runs without a result.
     pub(super) fn enter_lost_faults(&self, test: &TestId, has_nodes: bool, account: &mut Account) {
         for (kind, Lost { runs, first }) in &self.by_fault {
             if self.checked.contains(kind) {
@@ -95,13 +95,14 @@ impl LostRuns {
             let asked = format!("{} in {test}", kind.name());
             let which = if *runs == 1 { "the only run".to_owned() } else { format!("all {runs} runs") };
             let text = format!("{asked}, because {which} with them {}{}", first.describe(), first.remedy(has_nodes));
+            // A busy machine can make a few runs slow, whatever their faults are.
             let may_be_chance = *first == Loss::TookTooLong && *runs < MIN_SLOW_RUNS;
             let weight = if may_be_chance { Weight::Lesser } else { Weight::Unchecked(asked) };
             account.add(weight, text);
         }
     }
 
-    /// Enters the kinds of fault that the scenarios on the nodes of `test` have not got to.
+    /// Enters a gap in `account` for the kinds of fault that no scenario of `test`, a test with simulated nodes, has had.
     pub(super) fn enter_untried_faults(&self, test: &TestId, account: &mut Account) {
         let is_untried = |kind: &FaultKind| !self.checked.contains(kind) && !self.by_fault.contains_key(kind);
         let untried = Vec::from_iter(FaultKind::OF_NODES.into_iter().filter(is_untried).map(FaultKind::name));

@@ -54,7 +54,8 @@ fn can_share_process(test: &Searched) -> bool {
     is_top_level_test && !test.is_scenario() && test.obstacle.is_none()
 }
 
-/// Whether `test` passes in the search. A failure that a control run may excuse, or one in a plain run, is ignored.
+/// Whether `test` passes in the search. Two kinds of failure are ignored: one that the search itself may have caused, until a
+/// control run has decided that, and one in a plain run, which is in real time and has no replay.
 fn passes(test: &Searched) -> bool {
     if test.ledger.failures.is_empty() {
         test.result() == TestResult::Passed || test.awaits_control()

@@ -47,6 +47,8 @@ pub(crate) struct Memory(BTreeMap<usize, (PathBuf, Tests)>);
 
 impl Memory {
     /// Reads what is remembered of the binaries of these `tests`. `rules` is whatever else decides which failures count.
+    ///
+    /// A binary has nothing remembered if its build has no key, or if its file cannot be read.
     pub(crate) fn load(target: &dyn Target, tests: &[TestId], rules: impl Hash) -> Memory {
         let Ok(directory) = cache::directory("searches") else { return Memory::default() };
         remove_old(&directory);

@@ -21,14 +21,15 @@ pub(super) fn update(context: &Context<'_>, state: &mut State, index: usize) {
     }
 }
 
-/// Updates the shares of all tests that have only reached the stub at `line`, as the one at `index` has.
+/// Updates the shares of all tests that have only failed by reaching the stub at `line`, such as a `todo!()`, as the one at
+/// `index` has. They need no more runs once it is clear that the code is not written yet.
 fn update_stub(context: &Context<'_>, state: &mut State, index: usize, line: &str) {
-    let has_same_stub = |other: &usize| state.tests[*other].stub().as_deref() == Some(line);
+    let has_same_stub = |test_index: &usize| state.tests[*test_index].stub().as_deref() == Some(line);
     let with_same_stub = Vec::from_iter((0..state.tests.len()).filter(has_same_stub));
-    // A single test may have reached that line by chance.
+    // A single test may have reached that line by chance, so it needs some more runs first.
     let is_settled = with_same_stub.len() > 1 || state.tests[index].is_settled(context.options.runs_before_opinion());
-    for other in with_same_stub {
-        state.shares.tests[other].is_settled = is_settled;
+    for test_index in with_same_stub {
+        state.shares.tests[test_index].is_settled = is_settled;
     }
 }
 
@@ -38,6 +39,7 @@ fn update_test(context: &Context<'_>, state: &mut State, index: usize) {
     let test = &mut state.tests[index];
     let share = &mut state.shares.tests[index];
 
+    // A test that has only failed gets a second opinion: a run in another way, which shows whether we are what breaks it.
     let has_enough_runs = test.runs() >= context.options.runs_before_opinion() || !test.has_choices;
     let has_enough_time = share.spent > context.part_of_time(tuning::SHARE_BEFORE_OPINION);
     let is_opinion_due = has_enough_runs || has_enough_time;
@@ -52,6 +54,7 @@ fn update_test(context: &Context<'_>, state: &mut State, index: usize) {
     let has_follow_up = test.runs() > 0 && !test.planned.is_empty();
     share.is_urgent = has_follow_up || test.next_opinion().is_some();
 
+    // Runs in real time could meet on a port or a file, so they must not overlap.
     let is_next_in_real_time = test.planned.front().is_some_and(|kind| kind.is_in_real_time());
     share.is_exclusive |= test.real_time.is_some() || is_next_in_real_time;
 
@@ -61,6 +64,8 @@ fn update_test(context: &Context<'_>, state: &mut State, index: usize) {
         most_runs = most_runs.min(tuning::FEW_RUNS);
     }
     share.is_settled = test.is_settled(most_runs);
+    // A failed test gets less time. One that has failed only in real time keeps its share, because that failure has no replay
+    // yet.
     share.has_failed = !test.ledger.failures.is_empty() && !test.fails_only_in_plain_runs();
 }
 
@@ -78,7 +83,8 @@ fn update_group(context: &Context<'_>, state: &mut State, index: usize) {
         most_runs = u64::MAX;
     }
     let share = &mut state.shares.tests[index];
-    // In real time, tests meet only by chance, and a run together tries all that one alone does.
+    // In real time, parallel tests meet only by chance, so they need many runs. Those can take the time of the tests' own
+    // runs, because a run together tries all that a run alone does.
     if is_at_once && in_real_time > 0 {
         share.weight = share.weight.max(in_real_time as f64 * tuning::REAL_GROUP_WEIGHT);
         share.is_always_new = true;

@@ -10,7 +10,8 @@ use crate::judge::history::{Control, Suspect};
 
 /// Counts a first run of the test at `index`. Nothing was known of its files, so these `neighbors` ran beside it.
 ///
-/// Returns the run unless its files are to be kept.
+/// If it has failed and their files may have collided, the failure is held back until a control run, the same run without
+/// such neighbors, has decided that. Returns the run unless its files are to be kept.
 pub(super) fn count_first_run(
     context: &Context<'_>,
     state: &mut State,
@@ -18,7 +19,7 @@ pub(super) fn count_first_run(
     done: Done,
     neighbors: Vec<usize>,
 ) -> Option<Done> {
-    let may_be_disturbed = done.outcome.has_written && neighbors.iter().any(|other| may_write(state, *other));
+    let may_be_disturbed = done.outcome.has_written && neighbors.iter().any(|neighbor| may_write(state, *neighbor));
     let test = &mut state.tests[index];
     let is_control_run = ruling(&test.history, Suspect::Neighbors) == Ruling::NeedsControl;
     if is_control_run {
@@ -26,6 +27,7 @@ pub(super) fn count_first_run(
     } else if done.verdict.has_failed() && may_be_disturbed {
         // The test starts again, and its next first run is the control.
         test.neighbors = neighbors;
+        // A new provoker has learned nothing from the run that may have been disturbed.
         test.provoker = context.provoker(&test.id);
         test.planned.retain(|kind| *kind != RunKind::First);
         test.planned.push_front(RunKind::First);
@@ -43,7 +45,8 @@ fn may_write(state: &State, index: usize) -> bool {
 /// At the end of a search, lists each failure that still waits for a control run, according to its ruling so far.
 pub(super) fn release_held(state: &mut State) {
     for test in &mut state.tests {
-        let has_writing_neighbor = test.neighbors.iter().any(|other| state.shares.tests[*other].is_exclusive);
+        let has_writing_neighbor = test.neighbors.iter().any(|neighbor| state.shares.tests[*neighbor].is_exclusive);
+        // No neighbor has turned out to write files, so none can have caused the failure.
         if !has_writing_neighbor {
             test.history.controls.insert((Suspect::Neighbors, Control::WasAbsent));
         }

@@ -60,7 +60,8 @@ impl Options {
         tuning::RUNS_BEFORE_OPINION.min(self.most_runs)
     }
 
-    /// Returns the time for explaining failures. The fewer the tests, the more each failure gets.
+    /// Returns the time for explaining failures: for each one, and for all together. The fewer the tests, the more each
+    /// failure gets, except in a search with scenarios.
     pub(super) fn effort(&self, tests: &[TestId]) -> Effort {
         let usual_each = self.time.mul_f64(tuning::SHRINK_SHARE);
         let usual_total = self.time.mul_f64(tuning::EXPLAINING_SHARE).saturating_mul(self.workers as u32);

@@ -14,6 +14,9 @@ use super::state::State;
 use super::test::{Role, Searched, failures};
 
 /// Adds the entry with the race detector for the test at `index`, which has just had its first run.
+///
+/// Does nothing unless this search keeps the race detector out of its usual runs, and the test has finished a run but has no
+/// such entry yet.
 pub(super) fn add_entry(context: &Context<'_>, state: &mut State, index: usize) {
     let test = &mut state.tests[index];
     let lacks_entry = test.role == Role::Test && test.race_entry.is_none();
@@ -23,8 +26,9 @@ pub(super) fn add_entry(context: &Context<'_>, state: &mut State, index: usize) 
 
     // The new entry takes over the saved data races.
     let planned = mem::take(&mut test.planned);
-    let (saved_races, others): (VecDeque<_>, _) = planned.into_iter().partition(|kind| is_saved_race(context, *kind));
-    test.planned = others;
+    let (saved_races, other_runs): (VecDeque<_>, _) =
+        planned.into_iter().partition(|kind| is_saved_race(context, *kind));
+    test.planned = other_runs;
     let has_saved_race = !saved_races.is_empty();
     let mut entry = Searched::new(test.id.clone(), saved_races, test.provoker.clone());
     entry.role = Role::Race;
@@ -39,7 +43,7 @@ pub(super) fn add_entry(context: &Context<'_>, state: &mut State, index: usize) 
 
     let race_index = state.add(entry, weight, guess);
     state.tests[index].race_entry = Some(race_index);
-    // Its few runs do not entitle it to more time.
+    // A test with few runs gets extra time. This entry should not, so it starts as if it had had enough.
     state.shares.tests[race_index].earlier_runs = tuning::FEW_RUNS;
 }
 
@@ -50,8 +54,10 @@ fn is_saved_race(context: &Context<'_>, kind: RunKind) -> bool {
     failure.detector.as_deref() == Some("data-race")
 }
 
-/// Leaves one entry for each test to the report. Returns the gap for the tests that the race detector has not seen.
+/// Merges each entry with the race detector and the usual entry of its test, so that the report has the test once. Returns a
+/// "not checked" line for the tests that have had no run with the detector, if there are any.
 pub(super) fn merge(tests: &mut [Searched]) -> Option<String> {
+    // A test that cannot be simulated has run without the detector.
     let in_real_time = tests.iter().filter(|test| test.real_time.is_some() && !test.is_replaced);
     let mut unchecked = Vec::from_iter(in_real_time.map(|test| test.id.to_string()));
     for index in 0..tests.len() {
@@ -60,7 +66,7 @@ pub(super) fn merge(tests: &mut [Searched]) -> Option<String> {
         if race.runs() == 0 {
             unchecked.push(test.id.to_string());
         }
-        // The counts of a data race are those of the runs that could show it.
+        // The entry that is kept provides the counts of runs. For a data race, those must be the runs that could show it.
         let fails_only_with_detector = race.result().is_failure() && !test.result().is_failure();
         if fails_only_with_detector {
             absorb(race, test);

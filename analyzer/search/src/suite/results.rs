@@ -44,10 +44,10 @@ pub(super) fn learn(
     done: Done,
     mut neighbors: Vec<usize>,
 ) -> Learned {
-    // The runs that write files must not overlap.
+    // An entry that writes files becomes exclusive: it no longer runs beside another such entry.
     let share = &mut state.shares.tests[index];
     if share.is_exclusive {
-        // None of the neighbors was known to write files.
+        // This run was already kept apart from those that are known to write files, so its neighbors are not suspected.
         neighbors.clear();
     }
     share.is_exclusive |= done.outcome.has_written;
@@ -61,6 +61,7 @@ pub(super) fn learn(
         _ => {}
     }
 
+    // A run that was stopped has no result, unless it had already failed.
     let is_cut_off = done.outcome.end == End::Interrupted && !done.verdict.has_failed();
     if is_cut_off {
         let ending = stopped::set_aside(context, state, index, kind, &done);
@@ -91,6 +92,7 @@ pub(super) fn learn(
 
 /// Enters the gaps of the project's rules in a run of the entry at `index`, and the lesser ones of a shared process.
 fn enter_gaps(context: &Context<'_>, state: &mut State, index: usize, kind: RunKind, done: &Done) {
+    // A run that only lists subtests has left them out, so it says nothing about the rules.
     if kind != RunKind::List {
         for report in &done.outcome.reports {
             state.rules.add(index, report, context.checks());
@@ -113,7 +115,7 @@ fn learn_from_one_test(
 ) -> Learned {
     // 1. Learn what its traces show. They are not needed afterwards.
     let mut ending = observe(context, state, index, kind, &done);
-    // Such a run says nothing about how long the test usually takes.
+    // The repetition of an unusually long run says nothing about how long the test usually takes.
     if kind == RunKind::Overlong {
         ending = Ending::Other;
     }
@@ -137,6 +139,7 @@ fn learn_from_one_test(
 
 /// Learns what the traces of a run of the test at `index` show. Returns whether they have anything new.
 fn observe(context: &Context<'_>, state: &mut State, index: usize, kind: RunKind, done: &Done) -> Ending {
+    // These runs are of the test alone, so they answer any failure that it has had in a batch.
     if matches!(kind, RunKind::First | RunKind::Suspected | RunKind::Repeat) {
         state.tests[index].history.add_repeat_alone();
     }
@@ -161,6 +164,7 @@ fn relate_to_change(context: &Context<'_>, state: &mut State, index: usize, done
     let test = &mut state.tests[index];
     if test.relation == Relation::Unknown {
         test.relation = focus.of_run(&done.outcome.traces);
+        // Replace the factor that the test had while its relation was unknown.
         state.shares.tests[index].weight *= test.relation.weight() / Relation::Unknown.weight();
     }
 }
@@ -171,29 +175,32 @@ fn observe_in_binary(state: &mut State, index: usize, done: &Done) {
     let tests_in_binary = state.entries_of(binary).filter(|entry| entry.role == Role::Test).count();
     let has_group = tests_in_binary > 1;
     let test = &mut state.tests[index];
-    // The runs of its group vary what `init` chooses.
+    // The test's only choices are those of the code before it, such as `init`. The runs of all tests together vary those.
     if has_group && observations::is_sequential(&done.outcome, &test.id.to_string()) {
         test.has_choices = false;
     }
+    // The shortest first run bounds the time to start a process, which decides whether tests should share their first run.
     if test.situation.profile.has_short_tests {
         state.surveys.entry(binary).or_default().add_first_run(done.took);
     }
 }
 
-/// Notes the tests that have failed in a run of their whole package, which was for the one at `index`.
+/// Keeps out of batches the other tests that have failed in a run of their whole package, which was a second opinion on the
+/// test at `index`. The second opinion on a subtest runs only its parent, and says nothing about other tests.
 fn note_other_failures(context: &Context<'_>, state: &mut State, index: usize, done: &Done) {
     if state.tests[index].is_subtest() {
         return;
     }
     for failed in done.outcome.failed_tests(context.checks()) {
-        let Some(other) = state.position(done.run.binary, &failed.name) else { continue };
-        if other != index {
-            state.tests[other].needs_own_process = true;
+        let Some(failed_index) = state.position(done.run.binary, &failed.name) else { continue };
+        if failed_index != index {
+            state.tests[failed_index].needs_own_process = true;
         }
     }
 }
 
-/// Adds a second opinion to the history of the test at `index`.
+/// Adds a second opinion, a run of a failing test in another way, to the history of the test at `index`. A subtest that turns
+/// out to fail only alone is left to its parent.
 fn count_opinion(context: &Context<'_>, state: &mut State, index: usize, opinion: Opinion, done: &Done) {
     let test = &mut state.tests[index];
     let shown = opinion.shown(&done.outcome, test.id.name.as_deref(), context.checks());

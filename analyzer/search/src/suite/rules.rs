@@ -35,6 +35,7 @@ impl RuleGaps {
             self.first.entry((name, shortfall)).or_insert_with(|| with_advice(gap));
         }
         let has_no_events = shortfalls.iter().any(|shortfall| shortfall.matches_nothing());
+        // Most tests do not concern a given rule, so such a run counts neither for it nor against it.
         if has_no_events {
             return;
         }
@@ -55,9 +56,11 @@ impl RuleGaps {
         Shortfall::of(gap).is_some_and(Shortfall::matches_nothing) && self.used.contains(gap.detector)
     }
 
-    /// Returns the lesser gaps, which are not those of [`Self::unchecked`].
+    /// Returns the texts for the rules that were checked only in part, or that have had no events in any run. The more
+    /// serious gaps are in [`Self::unchecked`].
     pub(super) fn gaps(&self) -> impl Iterator<Item = String> {
         let is_lesser = |name, shortfall| match shortfall {
+            // One run could check nothing, but other runs of each such test could.
             Shortfall::Total => self.is_checked(name),
             Shortfall::Partial => true,
             // Such a rule is unchecked, or has had events in another run.

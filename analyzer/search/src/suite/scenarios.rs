@@ -58,8 +58,9 @@ pub(super) fn update(context: &Context<'_>, state: &mut State) {
         let entries_in_package = state.entries_of(test.id.binary).filter(|entry| entry.role != Role::Race).count();
         let share = &mut state.shares.tests[index];
         share.weight = entries_in_package as f64;
+        // Each scenario is like a new test, so no number of runs or failures lowers the share.
         share.is_always_new = true;
-        // The others are the user's own tests with nodes, which wait for no other test.
+        // Only our scenarios for a lab wait for other tests. The user's own tests with nodes do not.
         if test.id.is_scenario() {
             update_in_lab(context, state, index);
         }
@@ -71,6 +72,7 @@ fn update_in_lab(context: &Context<'_>, state: &mut State, index: usize) {
     state.shares.tests[index].guess(LIKELY_TIME);
     let is_too_early = finished_part(&state.tests, &state.tests[index].id).is_none();
     let scenario = &mut state.tests[index];
+    // An entry that is marked as replaced gets no runs, and is not in the report.
     scenario.is_replaced = is_too_early && scenario.runs() == 0;
     needs::update(context, state, index);
     if is_rust(&state.tests[index].id) {
@@ -78,7 +80,8 @@ fn update_in_lab(context: &Context<'_>, state: &mut State, index: usize) {
     }
 }
 
-/// Returns what the scenarios of `test` have left out, because some of the lab's `tests` have not passed.
+/// Returns a "not checked" line on what the scenarios of `test` have left out, because some of the lab's `tests` have not
+/// passed. Returns `None` if nothing was left out, or if the reason is code that is not implemented.
 pub(super) fn gap(tests: &[Searched], test: &Searched) -> Option<String> {
     let scenario = &test.id;
     let blocking = blocking_tests(tests, scenario);
@@ -97,7 +100,7 @@ pub(super) fn gap(tests: &[Searched], test: &Searched) -> Option<String> {
         Some(Part::Persistence) => ("scenarios with snapshots", "the tests of snapshots"),
         Some(Part::Snapshots) => return None,
     };
-    // A saved failure may have used that part, or a scenario before one of its tests failed.
+    // The blocked part may have had some runs: from a saved failure, or from a scenario before one of its tests failed.
     let has_begun = test.used_part > finished;
     let what = if !has_begun {
         left_out.to_owned()

@@ -17,9 +17,10 @@ use super::state::State;
 use super::test::{Role, Searched};
 use super::{members, needs};
 
-/// Adds the entries for the group and the batches of a binary, once two of its tests have passed.
+/// Adds the entries that run several tests in one process, for the binary of the test at `index`: its group, which runs them
+/// as the user's command does, and its batches, which screen the short ones.
 ///
-/// The binary is that of the test at `index`.
+/// Does nothing if the command gives each test its own process, if the group exists, or until two tests have passed.
 pub(super) fn add_group(context: &Context<'_>, state: &mut State, index: usize) {
     let id = TestId { name: None, ..state.tests[index].id.clone() };
     if context.target.meeting() == Meeting::Never || id.binary.is_none() {
@@ -30,6 +31,7 @@ pub(super) fn add_group(context: &Context<'_>, state: &mut State, index: usize) 
         return;
     }
     let [first, second, ..] = members::passing(state, id.binary)[..] else { return };
+    // The smallest run of a group has two tests.
     let guess = first.time + second.time;
     let weight = (state.entries_of(id.binary).count() as f64).sqrt();
     let group = Searched::of_binary(id.clone(), Role::Group, context.provoker(&id));

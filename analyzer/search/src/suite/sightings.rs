@@ -35,11 +35,14 @@ pub(crate) struct Sighted {
 
 impl Sightings {
     /// Counts a finished run, and each root cause that it has had.
+    ///
+    /// A run is independent if it does not repeat another, as a replay or an experiment does. Only such runs add to the
+    /// counts.
     pub(super) fn add(&mut self, purpose: Purpose, done: &Done) {
         let Verdict { failure, provocation, beside, .. } = &done.verdict;
         let is_independent = matches!(purpose, Purpose::Sample | Purpose::RealTime);
         let is_unfaulted = is_independent && provocation.injected == 0;
-        // The outcome is that of the shrunk run.
+        // `done.outcome` is that of the shrunk run, so ask whether the command itself had failed before shrinking.
         let has_failed = failure.is_some() && provocation.failed_at_first;
         self.runs += u64::from(is_independent);
         if is_unfaulted {
@@ -52,19 +55,21 @@ impl Sightings {
         let Some((cause, _)) = failure else { return };
         let sighted = self.sighted(cause);
         sighted.runs += u64::from(is_independent);
+        // Note whether the failure needs only such faults as the course's own tester has.
         let is_scenario_within_course =
             provocation.outline.as_ref().is_some_and(|outline| outline.beyond_course.is_empty());
         if is_scenario_within_course || provocation.within_course.failed > 0 {
             sighted.is_within_course = true;
         }
 
-        // The rest is about what happens without faults. If only the shrunk run has none, it adds no run to a count.
+        // The rest counts what happens without faults, so it needs either the original run or the shrunk one to have none.
         if provocation.has_faults && !is_unfaulted {
             return;
         }
         if is_unfaulted && has_failed {
             add_runs(&mut sighted.failed_runs, 1);
         } else if !provocation.has_faults && causes::is_failure(done.outcome.end) {
+            // The shrunk run shows that the test can fail without faults, but it is not an independent run.
             add_runs(&mut sighted.failed_runs, 0);
         }
         self.add_findings(cause, done, u64::from(is_unfaulted));
@@ -73,6 +78,7 @@ impl Sightings {
     /// Adds this many `runs` without faults to the `root` cause of a failed run, and to its other errors.
     fn add_findings(&mut self, root: &Cause, done: &Done, runs: u64) {
         let mut found = BTreeSet::new();
+        // The findings are those of the shrunk run, so they count only if that has no faults.
         if !done.verdict.provocation.has_faults {
             found.extend(errors(done));
         }
@@ -96,16 +102,16 @@ impl Sightings {
         self.runs += other.runs;
         self.unfaulted.runs += other.unfaulted.runs;
         self.unfaulted.failed += other.unfaulted.failed;
-        for (cause, more) in other.causes {
+        for (cause, added) in other.causes {
             let own = self.causes.entry(cause).or_default();
-            own.runs += more.runs;
-            if let Some(runs) = more.failed_runs {
+            own.runs += added.runs;
+            if let Some(runs) = added.failed_runs {
                 add_runs(&mut own.failed_runs, runs);
             }
-            if let Some(runs) = more.reported_runs {
+            if let Some(runs) = added.reported_runs {
                 add_runs(&mut own.reported_runs, runs);
             }
-            own.is_within_course |= more.is_within_course;
+            own.is_within_course |= added.is_within_course;
         }
     }
 

@@ -15,6 +15,8 @@ use super::{jobs, scenarios};
 use crate::campaign::Job;
 
 /// Returns which entry may run `now`, if any may. After the end of the search, only a failure can still get a run.
+///
+/// Such a run repeats a failure from a batch, or a run that has had a second bug.
 pub(super) fn grant(clock: &Clock<'_>, state: &mut State, now: Duration) -> Option<Grant> {
     if now < clock.end()
         && let Some(grant) = state.shares.next(clock.end() - now)
@@ -30,6 +32,8 @@ pub(super) fn grant(clock: &Clock<'_>, state: &mut State, now: Duration) -> Opti
 }
 
 /// Plans the run of the entry whose `turn` it is. Returns `None` if that is a run of several tests, and has too few.
+///
+/// A survey, which gives many tests their first run in one process, may take the place of a test's own first run.
 pub(super) fn plan_run(context: &Context<'_>, state: &mut State, turn: Turn) -> Option<(RunKind, Job)> {
     let index = turn.test;
     state.begun += 1;
@@ -56,6 +60,8 @@ pub(super) fn plan_run(context: &Context<'_>, state: &mut State, turn: Turn) -> 
 }
 
 /// Lets a run that can show a hang fail after a long time, once the usual time of the test at `index` is known.
+///
+/// Those are a run in real time, and the repetition of a simulated run that took too long.
 fn fail_if_it_hangs(state: &State, index: usize, kind: RunKind, job: &mut Job) {
     let can_show_hang = matches!(kind, RunKind::Repeat | RunKind::Overlong);
     if !can_show_hang || state.tests[index].runs() == 0 {

@@ -120,10 +120,10 @@ impl State {
     /// Notes that `job` begins for the entry at index `test`. It becomes a neighbor of the other entries that are running.
     pub(super) fn open_run(&mut self, test: usize, job: &Job) {
         let mut neighbors = BTreeSet::new();
-        for other in self.open.values_mut() {
-            if other.test != test {
-                other.neighbors.insert(test);
-                neighbors.insert(other.test);
+        for running in self.open.values_mut() {
+            if running.test != test {
+                running.neighbors.insert(test);
+                neighbors.insert(running.test);
             }
         }
         let faults = match &job.plan {

@@ -191,7 +191,8 @@ impl Searched {
         self.history.count(|purpose, shown| purpose == Purpose::Batch && shown == Shown::Pass)
     }
 
-    /// Returns the number of its plain runs in real time, and how many of them have failed.
+    /// Returns how many plain runs (in real time, without injections) it has finished, and how many of them have a failure
+    /// that is not excused. A second opinion that ran in the same way counts as one.
     pub(crate) fn plain_runs(&self) -> (u64, u64) {
         let purposes = [Purpose::Plain, Purpose::Opinion(self.situation.plain_opinion())];
         let all = self.history.count(|purpose, shown| purposes.contains(&purpose) && shown != Shown::Nothing);
@@ -245,9 +246,11 @@ impl Searched {
         matches!(self.result(), TestResult::Fails | TestResult::Undecided)
     }
 
-    /// Whether a report lists it. A subtest that has not run by itself is covered by its parent, if that is listed.
+    /// Whether a report lists it. An entry with a failure or an open question always is listed. Otherwise it is left out if
+    /// other entries stand for it, or if it is a subtest that has run only as a part of its parent.
     pub(crate) fn is_listed(&self, all: &[Searched]) -> bool {
         let verdict = self.verdict();
+        // The results up to `Undecided` are those with a failed run: `Fails`, `Flaky` and `Undecided`.
         let has_own_failure = !self.ledger.failures.is_empty() && verdict.result <= TestResult::Undecided;
         if has_own_failure || verdict.question.is_some() {
             return true;
@@ -266,6 +269,7 @@ impl Searched {
 
     /// Whether it needs no more runs, in a search that gives each test `most_runs`.
     pub(super) fn is_settled(&self, most_runs: u64) -> bool {
+        // Other entries stand for it, or it cannot be searched.
         if self.is_replaced || self.obstacle.is_some() {
             return true;
         }
@@ -280,6 +284,7 @@ impl Searched {
         let has_enough_runs = self.runs() >= most_runs;
         // Lost runs do not count towards the limit, so it alone would not end a search that loses all of them.
         let has_lost_too_many = self.lost.count() >= most_runs.max(tuning::FEW_RUNS);
+        // Without choices, every seed gives the same run.
         !self.has_choices || has_enough_runs || has_lost_too_many || self.would_only_fail_again()
     }
 
@@ -303,7 +308,10 @@ impl Searched {
     }
 
     /// Whether it has a failure that no second opinion will take back, and that further runs are unlikely to explain.
+    ///
+    /// A second opinion runs the test in another way, to see whether our way of running it is what breaks it.
     pub(super) fn has_certain_failure(&self) -> bool {
+        // A planned run or a control run may still change the result, and a test that only reaches a stub is left out.
         if !self.planned.is_empty() || self.awaits_control() || self.stub().is_some() {
             return false;
         }
@@ -314,6 +322,7 @@ impl Searched {
                 let is_explained = has_cause || is_in_real_time || self.is_scenario();
                 is_explained || self.runs() >= tuning::RUNS_TO_EXPLAIN
             }
+            // A test in real time gets no second opinion, so it must have failed in enough runs.
             TestResult::Fails if is_in_real_time => self.runs() >= tuning::RUNS_BEFORE_OPINION,
             TestResult::Fails => self.next_opinion().is_none(),
             _ => false,
@@ -349,7 +358,7 @@ impl Searched {
     }
 }
 
-/// Returns what a finished run shows about its test, for the history.
+/// Returns what a finished run shows about its test: a failure that counts, one that our injections excuse, a skip or a pass.
 pub(super) fn shown_in(done: &Done) -> Shown {
     if let Some((cause, _)) = &done.verdict.failure {
         return shown_by(cause, &done.outcome);

@@ -17,6 +17,8 @@ use crate::suite::state::State;
 use crate::suite::test::{Recipe, Role, Searched, agenda};
 
 /// Adds a run of the entry at `index` that was cut off to the history, and plans what follows from it.
+///
+/// Returns how the run counts in the shares of time.
 pub(super) fn set_aside(context: &Context<'_>, state: &mut State, index: usize, kind: RunKind, done: &Done) -> Ending {
     let is_search_over = context.clock.is_over();
     // The tests of this binary do not all fit in the time of a plain run.
@@ -27,6 +29,7 @@ pub(super) fn set_aside(context: &Context<'_>, state: &mut State, index: usize, 
     let test = &mut state.tests[owner];
     test.history.add(kind.purpose(), Shown::Nothing);
     test.history.may_hang |= may_hang(done);
+    // The rest applies only to a test's own runs. The time of these others says nothing about how long the test takes.
     if kind.is_shared() || matches!(kind, RunKind::List | RunKind::Opinion(_)) {
         return Ending::Other;
     }
@@ -44,6 +47,7 @@ pub(super) fn set_aside(context: &Context<'_>, state: &mut State, index: usize, 
     if kind != RunKind::First {
         test.lost.add(Loss::TookTooLong, &kinds::in_plan(&done.origin));
     }
+    // The test is too long as a whole, but its subtests may fit one by one.
     if !done.outcome.subtests.is_empty() && test.can_list_subtests() {
         agenda::list_subtests(test);
         return Ending::Other;
@@ -57,7 +61,7 @@ pub(super) fn keep_longest(state: &mut State, index: usize, kind: RunKind, mut d
     let test = &mut state.tests[owner];
     done.outcome.traces.clear();
     test.cut_off += 1;
-    if test.stopped.as_ref().is_some_and(|other| other.took >= done.took) {
+    if test.stopped.as_ref().is_some_and(|longest| longest.took >= done.took) {
         return Some(done);
     }
     if let Some(shorter) = test.stopped.replace(done) {
@@ -80,7 +84,8 @@ fn owner(state: &State, index: usize, kind: RunKind, done: &Done) -> usize {
     state.position(done.run.binary, name).unwrap_or(index)
 }
 
-/// Returns the name of the test that was running. If that is unknown, the first one stands for a run that may hang.
+/// Returns the name of the test that was running when a run was cut off. If the output does not show that, it is the run's
+/// only test, or its first one if the run may hang. Otherwise it is unknown.
 fn running_test(done: &Done) -> Option<&str> {
     if let Some(unfinished) = done.outcome.tests.iter().find(|test| test.verdict == Verdict::Unknown) {
         return Some(&unfinished.name);
@@ -91,11 +96,12 @@ fn running_test(done: &Done) -> Option<&str> {
 
 /// Plans to repeat a run that was set aside with a long limit, to see whether it hangs. A test gets one such run.
 fn suspect_hang(test: &mut Searched, done: &Done) {
-    // A delay can make a run slow, and so can a lab's faults.
+    // A delay can make a run slow, and so can the faults of a lab, whose tests are not short.
     let has_delay = done.origin.iter().any(Injection::takes_time);
     if has_delay || !test.situation.profile.has_short_tests {
         return;
     }
+    // The long limit follows from the test's usual time, which needs a finished run.
     if test.overlong.is_none() && test.runs() > 0 {
         test.overlong = done.run.seed.map(|seed| Recipe { seed, injections: done.origin.clone() });
         test.planned.push_back(RunKind::Overlong);

@@ -48,7 +48,7 @@ fn has_stem(name: &str, key: &str) -> bool {
     name.strip_prefix(key).is_some_and(|rest| rest.len() == 2)
 }
 
-/// Whether the result of `test` is needed before scenarios can use its part.
+/// Whether `test` is a key test: a short test of the course that must pass before scenarios can use its part of the lab.
 pub(in crate::suite) fn is_key(test: &TestId) -> bool {
     let name = short_name(test);
     if is_sharded(test) {
@@ -61,7 +61,8 @@ pub(in crate::suite) fn is_key(test: &TestId) -> bool {
     keys.any(|key| has_stem(&name, key))
 }
 
-/// Returns the part that a test of the course needs. The name of such a test ends like "3B".
+/// Returns the part of the lab that a test of the course needs, by its name, which ends like "3B". Returns `None` for any
+/// other test, and for a test of a service that stands for no part.
 pub(super) fn part_of(test: &TestId) -> Option<Part> {
     let name = short_name(test);
     if is_sharded(test) {
@@ -73,6 +74,7 @@ pub(super) fn part_of(test: &TestId) -> Option<Part> {
         let (part, _keys) = PARTS[usize::from(letter - b'a')];
         return Some(part);
     }
+    // In the lab of a service, the start of the name shows the part.
     if name.starts_with("testsnapshot") {
         Some(Part::Snapshots)
     } else if name.starts_with("testpersist") {
@@ -115,7 +117,8 @@ pub(super) fn blocking_tests<'t>(tests: &'t [Searched], scenario: &TestId) -> Ve
         if test.has_passed_assertions {
             continue;
         }
-        // A key test must pass first. Any other blocks its part only once it has run without passing.
+        // A key test, one of the few that stand for a part, blocks that part until it passes. Any other test does so only
+        // once it has run without passing.
         let is_blocking = test.runs() > 0 || is_key(&test.id);
         if is_blocking && let Some(part) = part_for(scenario, test) {
             blocking.push((part, test));

@@ -25,8 +25,8 @@ enum Rank {
     SearchedBefore,
 }
 
-/// Lets the scenario at `index` start as soon as its key tests have had their turn. The first runs of a whole Rust
-/// workspace take longer than most searches.
+/// Lets the scenario at `index` start as soon as its key tests have begun. Those are the few short tests that must pass
+/// before it can use a part of the lab. The first runs of a whole Rust workspace take longer than most searches.
 pub(super) fn reserve_time(state: &mut State, index: usize) {
     let scenario = &state.tests[index].id;
     let is_own_key = |test: &Searched| part_for(scenario, test).is_some() && is_key(&test.id);
@@ -37,6 +37,7 @@ pub(super) fn reserve_time(state: &mut State, index: usize) {
     let have_keys_begun = own_keys.iter().all(|(_, share)| share.has_begun());
     state.shares.tests[index].is_reserved = have_keys_begun;
 
+    // Order the first runs that have not begun, with the key tests first.
     let keys_with_stub = Vec::from_iter(state.tests.iter().filter(|test| test.stub().is_some() && is_key(&test.id)));
     for (test, share) in state.tests.iter().zip(&mut state.shares.tests) {
         if share.has_begun() || test.id.is_doc_tests() {
@@ -50,7 +51,10 @@ pub(super) fn reserve_time(state: &mut State, index: usize) {
     }
 }
 
-/// Returns the place of the first run of `test` in the lab of `scenario`, where some key tests have reached a stub.
+/// Returns the place of the first run of `test` in the lab of `scenario`.
+///
+/// The key tests go first, because scenarios wait for them. `keys_with_stub` are those that have reached unwritten code,
+/// which the tests that build on them will probably reach too.
 fn rank(test: &TestId, share: &Share, scenario: &TestId, keys_with_stub: &[&Searched]) -> Rank {
     if is_key(test) {
         return if is_service(test) { Rank::ServiceKey } else { Rank::RaftKey };

@@ -33,11 +33,14 @@ pub(super) fn add_entry(context: &Context<'_>, state: &mut State, id: TestId) {
     }
 }
 
-/// Makes `job` a batch of the entry at `index`. It has too few tests if there is nothing to gain.
+/// Makes `job` a batch of the entry at `index`: a random sample of the short tests, each with injections of its own.
+///
+/// If batches do not pay, `job` gets fewer than two tests, and the caller drops it.
 pub(in crate::suite) fn fill(context: &Context<'_>, state: &mut State, index: usize, job: &mut Job) {
     let entry = &state.tests[index];
     let seed = context.options.seed.wrapping_add(SEED_OFFSET + entry.position);
     let mut members = if loses_most_batches(entry) { Vec::new() } else { short_tests(state, entry.id.binary) };
+    // The share of the time follows the number of all short tests, not of those in the sample.
     let weight = tuning::BATCH_WEIGHT * members.len().max(1) as f64;
 
     // Take a random sample, and keep the order of the tests.
@@ -89,14 +92,14 @@ fn injections(members: &[Member<'_>], position: u64, seed: u64) -> Vec<Injection
     injections
 }
 
-/// Returns the pauses of `test` in a batch. They apply to no other test.
+/// Draws the pauses of `test` in a batch, and restricts them to that test.
 fn pauses(test: &Searched, seed: u64) -> Vec<Injection> {
     let pause_ns = test.provoker.judge.policy.pause_ns();
     let drawn = test.provoker.search().pauses(seed, pause_ns);
     let mut pauses = Vec::new();
     for mut pause in drawn {
         pause.rule.test.clone_from(&test.id.name);
-        // A stall would hold up the parallel tests too.
+        // Pause only the task. A stall of the whole process would hold up the parallel tests too.
         pauses.push(pause.with_effect(Effect::Pause));
     }
     pauses
@@ -122,10 +125,12 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, index: u
             continue;
         }
         let is_already_suspected = test.suspected.is_some();
+        // Only a top-level test is repeated, and only for one batch at a time.
         if result.verdict == Verdict::Skipped || test.is_subtest() || is_already_suspected {
             continue;
         }
         if has_failed {
+            // Our injections into other tests may have caused the failure, so only the run alone is judged.
             test.history.add(Purpose::Batch, Shown::Unjudged);
         } else if context.clock.is_over() {
             // The end of the search has cut it off.
@@ -135,6 +140,7 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, index: u
         needs::update(context, state, test_index);
     }
 
+    // The entry counts its useful batches, and gets no more if too few are.
     let have_most_passed = 2 * passed > done.others.len();
     if have_most_passed {
         state.tests[index].history.add(Purpose::Batch, Shown::Pass);

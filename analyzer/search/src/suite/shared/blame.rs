@@ -11,6 +11,8 @@ use crate::suite::context::Context;
 use crate::suite::state::State;
 
 /// Returns the index of the test that has failed in a process with several, and makes it the first one of `done`.
+///
+/// Returns `None` if the run names no test, or if the search has no entry for the one that has failed.
 pub(super) fn victim(context: &Context<'_>, state: &State, done: &mut Done) -> Option<usize> {
     let mut failed = transcript::failed_tests(&done.folder);
     failed.extend(failed_tests(context, done).into_iter().cloned());

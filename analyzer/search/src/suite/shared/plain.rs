@@ -21,7 +21,9 @@ use crate::suite::members::{self, Member};
 use crate::suite::state::State;
 use crate::suite::test::{Role, Searched, suspects};
 
-/// Gives the binary of the test at `index` an entry for its plain runs, once it has a quick test.
+/// Gives the binary of the test at `index` an entry for its plain runs, which are in real time and have no injections.
+///
+/// Does nothing if the search has no such runs, if the entry exists, or until the binary has a quick test.
 pub(in crate::suite) fn add_entry(context: &Context<'_>, state: &mut State, index: usize) {
     let id = TestId { name: None, ..state.tests[index].id.clone() };
     if !context.options.has_plain_runs || id.binary.is_none() || has_entry(state, &id, Role::Plain) {
@@ -33,7 +35,8 @@ pub(in crate::suite) fn add_entry(context: &Context<'_>, state: &mut State, inde
     }
 }
 
-/// Adds an entry for the whole binary of the one at `index`, if the `selected` quick tests are not all of it.
+/// Adds an entry for plain runs of all tests in the binary of the entry at `index`. That needs more tests than the `selected`
+/// quick ones, a command that runs them in one process, and enough time for more than a quick run.
 ///
 /// A simulation says little about how long a test computes, so only a run can show whether they all fit in the time.
 fn add_whole_entry(context: &Context<'_>, state: &mut State, index: usize, selected: usize) {
@@ -53,14 +56,15 @@ fn has_entry(state: &State, id: &TestId, role: Role) -> bool {
 
 /// Adds an entry for plain runs of the binary `id`, with a weight that follows the number of its tests.
 fn add_with_role(context: &Context<'_>, state: &mut State, id: TestId, role: Role) {
-    // Beside the other entries of the binary, at a weight of 1 each, this weight gets that share of the time.
-    let others = state.entries_of(id.binary).count() as f64;
+    // If each other entry of the binary has a weight of 1, then `weight / (weight + other_entries)` equals `share`.
+    let other_entries = state.entries_of(id.binary).count() as f64;
     let share = budget::share(context, state);
-    let weight = others * share / (1.0 - share);
+    let weight = other_entries * share / (1.0 - share);
     let guess = tuning::QUICK / 10;
 
     let provoker = context.provoker(&id);
     let index = state.add(Searched::of_binary(id, role, provoker), weight, Some(guess));
+    // Runs in real time could meet on a port or a file.
     state.shares.tests[index].is_exclusive = true;
 }
 
@@ -81,7 +85,7 @@ pub(in crate::suite) fn fill(context: &Context<'_>, state: &mut State, index: us
 /// Makes `job` a plain run of as many tests of the binary of `entry` as may fit in the time.
 fn fill_whole(context: &Context<'_>, state: &State, entry: &Searched, job: &mut Job) {
     let longest = budget::longest_whole_run(context, state);
-    // The other half is for computing.
+    // Only the sleeps of these tests are known. They may fill half of the time, and the rest is left for computing.
     let time_for_sleeps = longest / 2;
     let members = choose(context, candidates::all(state, entry.id.binary), entry.position, time_for_sleeps);
     make_plain(job, &members);
@@ -145,6 +149,7 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, index: u
     if done.verdict.has_failed() {
         let victim = blame::victim(context, state, &mut done).unwrap_or(index);
         let test = &mut state.tests[victim];
+        // The report must list the entry that has the failure, even if others stood for it so far.
         test.is_replaced = false;
         return suspects::count_in_real_time(test, RunKind::Plain, done);
     }
@@ -153,6 +158,7 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, index: u
         let has_run = test.id.binary == done.run.binary && names.contains(&test.id.to_string());
         if has_run {
             test.history.add(Purpose::Plain, Shown::Pass);
+            // The pass may also decide whether our temporary directory has caused an earlier failure.
             suspects::observe_tmpdir(test, &done);
         }
     }

@@ -21,7 +21,10 @@ use crate::suite::test::observations::is_sequential;
 use crate::suite::test::{Role, Searched};
 use crate::suite::{jobs, needs, neighbors};
 
-/// Returns a survey in place of the first run of the test at `index`, if that is worth it. `number` is that of the run.
+/// Returns a survey, which gives many tests their first run in one process, in place of the first run of the test at `index`.
+/// `number` is that of the run.
+///
+/// Returns `None` unless many tests are waiting, and a process for each would take too much of the time.
 pub(in crate::suite) fn job(context: &Context<'_>, state: &mut State, index: usize, number: usize) -> Option<Job> {
     if !is_allowed(context, state, index) {
         return None;
@@ -40,7 +43,7 @@ pub(in crate::suite) fn job(context: &Context<'_>, state: &mut State, index: usi
     let mut names = take_waiting_tests(state, binary);
     let surveys = state.surveys.entry(binary).or_default();
     surveys.is_running = true;
-    // It counts as lost until it has got through most of its tests.
+    // It counts as lost until `count` sees that it has got through most of its tests. Too many lost surveys end them.
     surveys.lost += 1;
 
     let limit = start * tuning::LOW_OUTLIER_FACTOR + tuning::SURVEY_TIME_PER_TEST * names.len() as u32;
@@ -56,6 +59,7 @@ fn is_allowed(context: &Context<'_>, state: &State, index: usize) -> bool {
     if state.shares.tests[index].rank > 0 {
         return false;
     }
+    // With a limit on runs, each test gets its runs alone. And tests share a process only if the user's command lets them.
     if context.options.limits_runs() || context.target.meeting() == Meeting::Never {
         return false;
     }
@@ -94,6 +98,7 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, done: &D
     let surveys = state.surveys.entry(done.run.binary).or_default();
     let has_got_through_most = 2 * done.outcome.tests.len() > done.others.len();
     if has_got_through_most {
+        // The survey was counted as lost when it began.
         surveys.lost -= 1;
     }
     let start = surveys.start.unwrap_or_default();
@@ -121,6 +126,7 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, done: &D
                 test.has_choices = false;
                 test.planned.clear();
             }
+            // With a guess of its time, the test no longer gets a first run ahead of the others.
             state.shares.tests[index].guess(start);
             needs::update(context, state, index);
         }
@@ -141,8 +147,9 @@ pub(in crate::suite) fn count_failure_with_files(
     if !done.verdict.has_failed() {
         return Some(done);
     }
-    let Some(victim) = blame::victim(context, state, &mut done) else { return Some(done) };
-    state.shares.tests[victim].is_exclusive = true;
+    let Some(failed_index) = blame::victim(context, state, &mut done) else { return Some(done) };
+    // The runs of a test that may write files must not overlap.
+    state.shares.tests[failed_index].is_exclusive = true;
     done.outcome.traces.clear();
-    neighbors::count_first_run(context, state, victim, done, neighbors)
+    neighbors::count_first_run(context, state, failed_index, done, neighbors)
 }

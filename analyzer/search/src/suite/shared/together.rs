@@ -18,7 +18,8 @@ const TIME_FACTOR: u32 = 3;
 /// In a Go package with parallel tests, one run in this many is for the order of the other tests.
 const PERIOD_OF_RUNS_IN_ORDER: u64 = 5;
 
-/// Makes `job` a run of some tests of the group at `index`. It has too few if they have all failed meanwhile.
+/// Makes `job` a run of some tests of the group at `index`, in one process. If too few of them still pass, `job` gets fewer
+/// than two, and the caller drops it.
 pub(in crate::suite) fn fill(context: &Context<'_>, state: &State, index: usize, job: &mut Job) {
     let group = &state.tests[index];
     let seed = context.options.seed.wrapping_add(group.position);
@@ -44,6 +45,7 @@ pub(in crate::suite) fn fill(context: &Context<'_>, state: &State, index: usize,
     let is_shuffled = context.target.meeting() == Meeting::Shuffled || varies_order;
     let can_shuffle = context.target.session().is_go();
     job.run.shuffle = (is_shuffled && can_shuffle).then_some(super::shuffle_seed(seed));
+    // A run without a seed is in real time.
     job.run.seed = if is_in_real_time { None } else { Some(seed) };
     job.run.keeps_tmpdir = is_in_real_time && members.iter().any(|member| member.test.keeps_tmpdir());
     let injections = if is_in_real_time {
@@ -116,6 +118,7 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, index: u
     state.tests[index].has_parallel_tests |= done.outcome.has_parallel_tests();
     done.outcome.traces.clear();
 
+    // A failure that some test already has is only counted, unless the search has spent the time to shrink this run.
     let is_new_failure = done.verdict.has_failed() && !is_known_failure(state, &done);
     let is_worth_keeping = is_new_failure || done.verdict.provocation.shrunk;
     if !is_worth_keeping {
@@ -124,6 +127,7 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, index: u
     }
     let victim = blame::victim(context, state, &mut done).unwrap_or(index);
     let test = &mut state.tests[victim];
+    // The report must list the entry that has the failure, even if others stood for it so far.
     test.is_replaced = false;
     failures::count(test, RunKind::Together, done)
 }
@@ -131,5 +135,5 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, index: u
 /// Whether any test of the same binary already has the failure of `done`.
 fn is_known_failure(state: &State, done: &Done) -> bool {
     let mut known = state.entries_of(done.run.binary).flat_map(|test| &test.ledger.failures);
-    known.any(|other| other.verdict.cause() == done.verdict.cause())
+    known.any(|failure| failure.verdict.cause() == done.verdict.cause())
 }

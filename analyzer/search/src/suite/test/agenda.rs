@@ -11,18 +11,21 @@ use crate::judge::test::TestResult;
 use crate::suite::kind::RunKind;
 
 /// Returns the kind of the next run of an `entry`, and takes it off the runs that are planned.
+///
+/// An entry for several tests has only one kind of run, and counts those runs in its `position`.
 pub(in crate::suite) fn take_next(entry: &mut Searched) -> RunKind {
-    let shared = match entry.role {
+    let shared_kind = match entry.role {
         Role::Test | Role::Race => return entry.planned.pop_front().unwrap_or_else(|| usual_kind(entry)),
         Role::Group => RunKind::Together,
         Role::Plain | Role::Whole => RunKind::Plain,
         Role::Batch => RunKind::Batch,
     };
     entry.position += 1;
-    shared
+    shared_kind
 }
 
-/// Returns the kind of run that `test` gets if no other is planned.
+/// Returns the kind of run that `test` gets if no other is planned. That is the next run of its search, unless the test
+/// cannot be simulated, or a second opinion in real time is worth repeating because one pass there says little.
 fn usual_kind(test: &Searched) -> RunKind {
     if test.real_time.is_some() {
         return RunKind::Repeat;
@@ -33,15 +36,17 @@ fn usual_kind(test: &Searched) -> RunKind {
     }
 }
 
-/// Plans to repeat the failures of `test` from before its first passing run, which had nothing to be compared with.
+/// Plans to repeat the failures that `test` had before its first passing run. To find their cause takes a passing run to
+/// compare with. Does nothing unless the test is flaky, is simulated, and is not a scenario.
 pub(in crate::suite) fn repeat_early_failures(test: &mut Searched) {
     if test.result() != TestResult::Flaky || test.real_time.is_some() || test.is_scenario() {
         return;
     }
     test.provoker.assume_passing();
-    let early = mem::take(&mut test.early_failures);
-    for (index, done) in test.ledger.failures.iter().enumerate().take(early) {
+    let early_count = mem::take(&mut test.early_failures);
+    for (index, done) in test.ledger.failures.iter().enumerate().take(early_count) {
         let is_explained = done.verdict.deciding.is_some();
+        // In a lab, a detector's finding is explanation enough.
         let is_proved = test.situation.profile.relies_on_detectors && shown_in(done) == Shown::Proof;
         if !is_explained && !is_proved {
             test.planned.push_back(RunKind::Again(index));
@@ -61,16 +66,19 @@ pub(in crate::suite) fn list_subtests(test: &mut Searched) {
 pub(in crate::suite) fn note_refusal(test: &mut Searched, kind: RunKind, cause: String) -> bool {
     // Only a later scenario may reach the part of a lab that its driver cannot use.
     let is_driver_unusable = test.id.is_scenario() && cause.contains("--scenarios");
+    // The first run has no injections, so the test itself needs what the simulator lacks.
     let concerns_all_runs = kind == RunKind::First || is_driver_unusable;
     if !concerns_all_runs {
         note_single_refusal(test, kind);
         return false;
     }
+    // Our scenarios exist only in a simulation.
     if test.id.is_scenario() {
         test.obstacle = Some(format!("scenarios cannot run: {cause}"));
         return false;
     }
     test.real_time = Some(cause);
+    // The planned runs were simulated ones.
     test.planned.clear();
     true
 }

@@ -10,11 +10,12 @@ use crate::suite::kind::RunKind;
 /// Notes each new root cause that a failed run of `test` has beside its main one, and plans to repeat the run for it.
 pub(super) fn follow_other_bugs(test: &mut Searched, done: &Done) {
     for cause in &done.verdict.beside {
-        let is_known = has_failure(test, cause) || test.beside.iter().any(|other| other.cause == *cause);
+        let is_known = has_failure(test, cause) || test.beside.iter().any(|noted| noted.cause == *cause);
         if is_known {
             continue;
         }
-        // Other runs cannot be repeated alone. The next one that has this cause is examined for it.
+        // A run in real time, or one of several tests, cannot be repeated alone. The cause then waits for the next run that
+        // has it.
         let is_repeatable = done.run.seed.is_some() && done.others.is_empty();
         if is_repeatable {
             test.planned.push_front(RunKind::Beside(test.beside.len()));
@@ -28,7 +29,7 @@ fn has_failure(test: &Searched, cause: &Cause) -> bool {
     test.ledger.failures.iter().any(|done| done.verdict.root_cause() == Some(cause))
 }
 
-/// Names the root causes that have not got a run of their own.
+/// Returns a "not checked" line for each root cause that has only happened beside another, and has had no run of its own.
 pub(in crate::suite) fn gaps(tests: &[Searched]) -> Vec<String> {
     let mut gaps = Vec::new();
     for test in tests {

@@ -16,12 +16,14 @@ use crate::suite::lost::Loss;
 pub(in crate::suite) fn count(test: &mut Searched, kind: RunKind, done: Done) -> Option<Done> {
     let has_failed = done.verdict.has_failed();
 
-    // A failure always counts, but a run without one may have checked nothing.
+    // A failure always counts. A pass does not if the test cannot be searched, or if the run was simulated and the test has
+    // moved to real time since.
     let is_from_before_real_time = done.run.seed.is_some() && test.real_time.is_some();
     if !has_failed && (test.obstacle.is_some() || is_from_before_real_time) {
         test.history.add(kind.purpose(), Shown::Nothing);
         return Some(done);
     }
+    // Nor does a pass count if its trace is flawed. The run is then lost, and so is the check of its faults.
     let faults = kinds::in_plan(&done.origin);
     if !has_failed
         && kind.tests_alone()
@@ -34,6 +36,7 @@ pub(in crate::suite) fn count(test: &mut Searched, kind: RunKind, done: Done) ->
 
     test.lost.add_checked(faults);
     add_to_history(test, kind, &done);
+    // These failures are repeated once the test has passed, because only then can their cause be found.
     if test.has_only_failed() {
         test.early_failures = test.ledger.failures.len() + usize::from(has_failed);
     }
@@ -52,7 +55,7 @@ fn add_to_history(test: &mut Searched, kind: RunKind, done: &Done) {
     let is_group_in_real_time = kind == RunKind::Together && test.real_time.is_some();
     let purpose = if is_group_in_real_time { Purpose::RealTime } else { kind.purpose() };
     test.history.add(purpose, shown_in(done));
-    // A failure with a deciding choice comes with a twin, which has passed.
+    // To find the choice that decides a failure, an experiment has run the test without that choice, and it has passed.
     if done.verdict.has_failed() && done.verdict.deciding.is_some() {
         test.history.add(Purpose::Experiment, Shown::Pass);
     }
@@ -70,6 +73,7 @@ pub(in crate::suite) fn leave_to_subtests(tests: &mut [Searched]) {
     let own_failures = own_failures(tests);
     for test in tests.iter_mut().filter(|test| !test.ledger.failures.is_empty()) {
         let counts = test.result().is_failure();
+        // A subtest's failure stands for the parent's only if both count, or neither does.
         let is_of_subtest = |own: &&OwnFailure| own.parent.as_ref() == Some(&test.id) && own.counts == counts;
         let of_subtests = Vec::from_iter(own_failures.iter().filter(is_of_subtest));
         // A plain run has no trace, and so no cause to compare.
@@ -78,6 +82,7 @@ pub(in crate::suite) fn leave_to_subtests(tests: &mut [Searched]) {
         for repeated in test.ledger.failures.extract_if(.., is_repeated) {
             let _ = fs::remove_dir_all(repeated.folder);
         }
+        // Its subtests have all its failures, so they stand for it in the report.
         if test.ledger.failures.is_empty() {
             test.is_replaced = true;
         }

@@ -21,7 +21,7 @@ pub(in crate::suite) fn observe(test: &mut Searched, kind: RunKind, done: &Done)
     if outcome.end == End::Status(0) {
         test.has_passed_assertions = true;
     }
-    // What has failed in a batch has not failed alone.
+    // The run has repeated a failure from a batch alone. Only a failed run has a replay, so the test fails only among others.
     if kind == RunKind::Suspected && done.verdict.replay.is_none() {
         test.needs_own_process = true;
     }
@@ -32,6 +32,7 @@ pub(in crate::suite) fn observe(test: &mut Searched, kind: RunKind, done: &Done)
     if test.id.is_doc_tests() && outcome.matches_nothing() {
         test.is_replaced = true;
     }
+    // This run is not counted yet, so it is the first one to finish.
     if test.runs() == 0 && !done.verdict.has_failed() {
         test.warnings = warnings(outcome);
         test.obstacle = obstacle(test, done);
@@ -50,25 +51,31 @@ pub(in crate::suite) fn observe(test: &mut Searched, kind: RunKind, done: &Done)
 /// Learns from its first run what kind of test `test` is, and whether it exists.
 fn observe_first_run(test: &mut Searched, done: &Done) {
     let outcome = &done.outcome;
-    // Nodes exist only in a simulation, so no second opinion is possible.
+    // Nodes exist only in a simulation. The default situation rules out a second opinion in real time.
     if outcome.has_nodes {
         test.situation = Situation::default();
     }
     test.situation.profile = Profile::of(outcome);
     test.simulated_time = Duration::from_nanos(outcome.simulated_ns);
+    // A run that does not report its choices may have made some.
     test.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
-    // The names of subtests can differ from run to run.
+    // The names of subtests can differ from run to run, so this one may not exist any more.
     let is_missing_subtest = test.is_subtest() && outcome.subtests.is_empty() && !done.verdict.has_failed();
+    // A test that does not exist needs no runs, and no line in the report.
     test.is_replaced = outcome.matches_nothing() || is_missing_subtest;
 }
 
 /// Returns the warnings about what has happened in a run, without those that only predict something.
 fn warnings(outcome: &Outcome) -> Vec<FindingNote> {
     let findings = outcome.reports.iter().flat_map(|report| &report.findings);
-    findings.filter(|it| it.severity == Severity::Warning && it.class != Class::Predicted).cloned().collect()
+    findings
+        .filter(|finding| finding.severity == Severity::Warning && finding.class != Class::Predicted)
+        .cloned()
+        .collect()
 }
 
-/// Returns why the first finished run of `test`, which has not failed, is no check of it.
+/// Returns why `test` cannot be searched, if its first finished run has not failed but has checked nothing: the test needs a
+/// simulation and cannot have one, or its trace is unreadable or missing.
 fn obstacle(test: &Searched, done: &Done) -> Option<String> {
     let outcome = &done.outcome;
     // Outside a simulation, Go does not build a test with nodes, and Rust skips its scenario.
@@ -85,6 +92,9 @@ fn obstacle(test: &Searched, done: &Done) -> Option<String> {
 }
 
 /// Returns the names of the smaller tests in a run of `test` that deserve a search of their own.
+///
+/// Only a first run gives any, and only if `test` is not a subtest, has not been split before, and is not the extra entry
+/// with the race detector.
 pub(in crate::suite) fn parts(test: &Searched, kind: RunKind, outcome: &Outcome) -> Vec<String> {
     let can_be_split = !test.has_listed && !test.is_subtest() && test.role != Role::Race;
     if kind != RunKind::First || !can_be_split {
@@ -96,7 +106,7 @@ pub(in crate::suite) fn parts(test: &Searched, kind: RunKind, outcome: &Outcome)
         let left_out = outcome.left_out.iter().flat_map(|tests| &tests.tests);
         return have_run.chain(left_out).cloned().collect();
     };
-    // The cases of a sequential table are not worth it.
+    // Subtests that have no order of tasks to vary, such as the cases of a sequential table, need no search of their own.
     let has_only_one_order = outcome.choices().is_some_and(|choices| !choices.contains("order"));
     if is_sequential(outcome, name) || has_only_one_order {
         return Vec::new();

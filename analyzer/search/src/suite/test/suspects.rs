@@ -12,7 +12,8 @@ use crate::judge::excuse::{Ruling, ruling};
 use crate::judge::history::{Control, Shown, Suspect};
 use crate::suite::kind::RunKind;
 
-/// Counts a run of `test` in real time. A failed assertion is held if our temporary directory may have caused it.
+/// Counts a run of `test` in real time. If our temporary directory may have caused a failed assertion, the run is held back
+/// from the report until further runs have decided that.
 ///
 /// Returns the run unless its files are to be kept.
 pub(in crate::suite) fn count_in_real_time(test: &mut Searched, kind: RunKind, done: Done) -> Option<Done> {
@@ -26,6 +27,9 @@ pub(in crate::suite) fn count_in_real_time(test: &mut Searched, kind: RunKind, d
 }
 
 /// Notes what a run in real time says about whether our temporary directory breaks `test`.
+///
+/// A run with the user's `TMPDIR` is the control run, if one is needed. A pass with ours shows that ours is harmless, so the
+/// failures that were held back for that doubt now count.
 pub(in crate::suite) fn observe_tmpdir(test: &mut Searched, done: &Done) {
     let had_users_tmpdir = done.run.keeps_tmpdir;
     if had_users_tmpdir {
@@ -38,7 +42,8 @@ pub(in crate::suite) fn observe_tmpdir(test: &mut Searched, done: &Done) {
     }
 }
 
-/// Adds a failure that `suspect` may have caused to the history of `test`, and holds its run until the ruling.
+/// Adds a failure to the history of `test`, and holds its run back from the report until it is known whether `suspect`, a
+/// circumstance of our own making, has caused it.
 ///
 /// Returns the run if another one with that failure is already held.
 pub(in crate::suite) fn hold(test: &mut Searched, suspect: Suspect, kind: RunKind, done: Done) -> Option<Done> {
@@ -56,7 +61,8 @@ pub(in crate::suite) fn hold(test: &mut Searched, suspect: Suspect, kind: RunKin
     None
 }
 
-/// Adds to the history of `test` what a control run without `suspect` has shown.
+/// Adds the result of a control run, which has repeated `test` without the circumstance `suspect`, to its history. A run that
+/// has neither passed nor failed decides nothing.
 pub(in crate::suite) fn add_control(test: &mut Searched, suspect: Suspect, done: &Done) {
     let control = match shown_in(done) {
         Shown::Pass => Control::PassesWithout,
@@ -67,7 +73,7 @@ pub(in crate::suite) fn add_control(test: &mut Searched, suspect: Suspect, done:
     release_counting(test);
 }
 
-/// Moves those held runs of `test` to its ledger that are now sure to count.
+/// Moves each run of `test` that was held back to its ledger, if the control runs now show that its failure counts.
 fn release_counting(test: &mut Searched) {
     for (suspect, done) in mem::take(&mut test.held) {
         if ruling(&test.history, suspect) == Ruling::Count {
@@ -78,7 +84,8 @@ fn release_counting(test: &mut Searched) {
     }
 }
 
-/// Moves all held runs of `test` to its ledger. Each counts unless it is excused by now.
+/// Moves all runs of `test` that were held back for a control run to its ledger. Each is a failure there, unless a control
+/// run has shown that the search itself caused it.
 pub(in crate::suite) fn release_all(test: &mut Searched) {
     for (suspect, mut done) in mem::take(&mut test.held) {
         if let Ruling::Excused(doubt) = ruling(&test.history, suspect) {

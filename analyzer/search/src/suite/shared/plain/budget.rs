@@ -14,7 +14,7 @@ pub(super) fn share(context: &Context<'_>, state: &State) -> f64 {
     least.max(tuning::STARVED_PLAIN_SHARE * fraction_of_starved_tests(context, state))
 }
 
-/// Returns the fraction of the tests that are too slow for many simulated runs.
+/// Returns the fraction of all tests that are too slow for many simulated runs, and could have runs in real time instead.
 fn fraction_of_starved_tests(context: &Context<'_>, state: &State) -> f64 {
     let longest_affordable = context.options.time / tuning::STARVED_RUNS;
     let mut all = 0_u32;
@@ -44,11 +44,13 @@ fn spent(state: &State) -> Duration {
     entries.map(|(_, share)| share.spent).sum()
 }
 
-/// Whether `entry` is to get no further plain run.
+/// Whether `entry` is to get no further plain run (in real time, without injections): the time for those is spent, its build
+/// would take too long, or it has had enough and the rest of the search is over.
 pub(super) fn is_used_up(context: &Context<'_>, state: &State, entry: &Searched) -> bool {
     let spent = spent(state);
     let total = total(context, state);
-    // A build does not count as time of the search, but the user still waits for it.
+    // The first plain run of each further binary needs a build. That is not time of the search, but the user still waits for
+    // it.
     let needs_further_build = entry.position == 1 && !spent.is_zero();
     let is_too_late_to_build = needs_further_build && context.target.session().time_of_builds() > total * 2;
     let has_enough_runs = entry.position > tuning::PLAIN_RUNS && !state.is_searching();

@@ -11,7 +11,8 @@ use crate::suite::members::{self, Member};
 use crate::suite::state::State;
 use crate::suite::test::{Role, Searched};
 
-/// Returns the tests of a binary that pass in simulation, each with its time there.
+/// Returns the tests of a binary that pass in simulation and are short enough for real time, each with its time in
+/// simulation.
 fn passing(state: &State, binary: Option<usize>) -> Vec<Member<'_>> {
     let mut members = members::passing(state, binary);
     members.retain(|member| {
@@ -52,6 +53,8 @@ pub(super) fn quick<'s>(context: &Context<'_>, state: &'s State, binary: Option<
 }
 
 /// Returns how long `member` is likely to take in real time, or `None` if that is more than `longest`.
+///
+/// A test that may be slow only because it is simulated gets `longest`, until a run in real time has shown otherwise.
 fn likely_time(member: &Member<'_>, longest: Duration) -> Option<Duration> {
     let sleeps = member.test.simulated_time;
     let estimate = member.time + sleeps;
