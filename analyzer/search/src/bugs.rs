@@ -147,19 +147,20 @@ impl Bug {
         BTreeSet::from_iter(self.failures.iter().filter_map(Occurrence::describe_test)).into_iter().collect()
     }
 
-    /// Closes it for the tests of the `checked` failures, in which it is gone. It stays open for its other tests, because
+    /// Closes this bug for the tests of the `checked` failures, in which it is gone. It stays open for its other tests, because
     /// those may fail at the same line for another reason.
     pub(crate) fn close_in(&mut self, checked: &[Occurrence]) {
         let is_gone = |own: &Occurrence| {
-            let is_checked = checked.iter().any(|it| it.is_same_entry(own));
-            // A line that breaks a rule of Raft is one bug in all tests.
-            let blames_raft = |it: Failure| identity::blames_raft(it.detector.as_deref(), it.at.as_deref());
+            let is_checked = checked.iter().any(|entry| entry.is_same_entry(own));
+            // A line that breaks a rule of Raft is one bug in all tests, so it is gone in the unchecked ones too.
+            let blames_raft =
+                |failure: Failure| identity::blames_raft(failure.detector.as_deref(), failure.at.as_deref());
             is_checked || own.failure().is_some_and(blames_raft)
         };
         if self.failures.iter().all(is_gone) {
             self.is_closed = true;
         } else {
-            self.failures.retain(|it| !is_gone(it));
+            self.failures.retain(|failure| !is_gone(failure));
         }
     }
 }
@@ -194,10 +195,11 @@ impl Located {
         new.iter().any(|new| self.is_repeated_by(new))
     }
 
-    /// Whether this earlier failure leaves its entry, now that a command has seen that bug with its `own` failures.
-    /// `all_seen` has the failures of each bug of that command.
+    /// Whether this earlier failure is to be removed from its bug in the list, now that a command has seen that bug again.
+    ///
+    /// `own` has the new failures of that bug, and `all_seen` has those of each bug that the command has seen.
     fn is_superseded(&self, own: &[Located], all_seen: &[Vec<Located>]) -> bool {
-        // An entry of 0.1.4 can hold several bugs. Those that this command has seen get their own entries.
+        // An entry that release 0.1.4 has written can hold several bugs. Those that this command has seen get their own entries.
         let is_other_bug = !self.is_repeated_by_any(own) && all_seen.iter().any(|bug| self.is_repeated_by_any(bug));
         let has_newer_failure = own.iter().any(|new| self.is_same_test(new));
         is_other_bug || has_newer_failure
@@ -210,6 +212,7 @@ impl Located {
         let line = now.at.as_deref();
         let has_same_root_cause = self.aim.is_same(detector, line);
         if self.is_same_test(new) {
+            // One deciding choice, such as a pause at some line, can make several assertions of a test fail.
             let has_same_deciding_choice = now.decided_by.is_some() && now.decided_by == before.decided_by;
             has_same_root_cause || has_same_deciding_choice
         } else if self.is_in_other_package(new) {
@@ -250,7 +253,7 @@ impl List {
     /// Reads a list from `file`. A missing file is an empty list. So is a damaged one, which is renamed and gets a `note`.
     fn read(file: &Path, note: &dyn Fn(&str)) -> Result<List, Error> {
         let mut bytes = Vec::new();
-        match fs::File::open(file).and_then(|it| it.take(MAX_BYTES).read_to_end(&mut bytes)) {
+        match fs::File::open(file).and_then(|opened| opened.take(MAX_BYTES).read_to_end(&mut bytes)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(List::default()),
             result => result.map_err(Error::at(file))?,
         };
@@ -267,6 +270,7 @@ impl List {
         let _lock = cache::lock(&cache::directory("bugs")?)?;
         let mut list = List::load(root, observer)?;
         let result = edit(&mut list);
+        // A project without any bug so far gets no file.
         let has_ever_had_bug = list.last_number > 0;
         if has_ever_had_bug {
             let file = file_of(root)?;
@@ -357,11 +361,13 @@ impl List {
             let same = earlier.extract_if(.., |(failures, _)| failures.iter().any(|old| old.is_repeated_by_any(own)));
             let same = Vec::from_iter(same.map(|(_, old)| old));
             bug.number = self.number_for(&same);
+            // The bug inherits from its open entries the failures that no new one replaces, and the worst effect on a lab's
+            // tests.
             for old in same.into_iter().filter(|old| !old.is_closed) {
                 let is_kept =
                     |old: &Occurrence| old.located(root).is_some_and(|old| !old.is_superseded(own, &all_seen));
                 bug.failures.extend(old.failures.into_iter().filter(is_kept));
-                // The least group is the worst.
+                // The groups are ordered from the worst, so the minimum is the worst.
                 bug.group = [bug.group, old.group].into_iter().flatten().min();
             }
             bug.failures.truncate(MAX_FAILURES);

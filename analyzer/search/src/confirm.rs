@@ -81,12 +81,13 @@ impl<'s> Steps<'s> {
     /// start from in their place.
     pub(crate) fn take_all(&mut self, mut list: List, here: &Path, given: Option<Saved>) -> Result<(), Error> {
         let Steps { setup, versions, .. } = *self;
+        // `versions` has only the files that differ.
         if versions.new.is_empty() {
             self.answer.evidence.are_versions_equal = true;
             return Ok(());
         }
 
-        // Build the new version. Only that shows in which project the command runs.
+        // Build the new version. Only that shows in which project the command runs, so the list may have to be loaded again.
         let new = self.build_new(DocTests::Skip)?;
         let target = new.launcher.target();
         let root = new.source_root.clone();
@@ -111,7 +112,8 @@ impl<'s> Steps<'s> {
         // Step 1: replay them in the new version.
         let pending = self.replay(new, saved)?;
 
-        // Step 2: measure the old version, unless all have recurred. That also decides which of its forms is used.
+        // Step 2: measure the old version, unless all known failures have recurred. That also decides which of its forms is
+        // used: the old program with the new tests, or with its own.
         let all_forms = versions.old_forms();
         let mut forms = &all_forms[..];
         let have_all_recurred = pending.is_empty() && !self.answer.evidence.recurred.is_empty();
@@ -134,6 +136,7 @@ impl<'s> Steps<'s> {
         self.add_facts(&change);
         let may_keep_runs = forms[0] == all_forms[0] && !was_any_interrupted();
         self.advise(if may_keep_runs { progress.as_ref() } else { None })?;
+        // A patch is not in the working tree, so its result must not close or add any bug.
         if setup.uses_list && !setup.is_patch && !was_any_interrupted() {
             open::update(&mut self.answer, versions, &root, &checked, setup.observer)?;
         }
@@ -165,7 +168,10 @@ impl<'s> Steps<'s> {
         Ok(())
     }
 
-    /// Returns the place for the runs of these two versions. With a seed, the result must not depend on earlier runs.
+    /// Returns the place in the cache that keeps the runs of these two versions, so that a repeated `confirm` continues there.
+    ///
+    /// Returns `None` if the revision of the working tree is unknown, or if a given seed must make the result independent of
+    /// earlier runs.
     fn progress(&self, root: &Path, circumstances: &str) -> Result<Option<Progress>, Error> {
         let Steps { setup, versions, comparison, .. } = self;
         // The key needs the revision too, because `versions` has only the files that differ.
@@ -193,7 +199,10 @@ impl<'s> Steps<'s> {
         }
     }
 
-    /// Says how to get more runs. If those are all that is missing, keeps the runs so far for the next call.
+    /// Sets the advice on how to get more runs.
+    ///
+    /// If more runs are all that the answer lacks, `progress` keeps the runs so far for the next `confirm`. Otherwise it forgets
+    /// them.
     fn advise(&mut self, progress: Option<&Progress>) -> Result<(), Error> {
         self.answer.advice = self.comparison.advice().into();
         let Some(needed) = self.time_for_missing_runs() else {
@@ -207,7 +216,8 @@ impl<'s> Steps<'s> {
         if let Some(progress) = progress {
             progress.keep(known)?;
         }
-        // Each call begins with replays. If those have taken all its time, they would do so again.
+        // Repeating the command helps only if this call has added runs. Each call begins with replays, and if those have taken
+        // all its time, they would do so again.
         let has_advanced = known.iter().any(|known| known.old.has_grown() || known.new.has_grown());
         if progress.is_some() && has_advanced {
             self.answer.advice =
@@ -239,7 +249,8 @@ impl<'s> Steps<'s> {
         Ok(version)
     }
 
-    /// Replays the `saved` failures in the `new` version. Returns those that the old version has to decide.
+    /// Replays the `saved` failures in the `new` version. Returns those that have not recurred, and so must be measured in the
+    /// old version.
     fn replay(&mut self, new: Version<'_>, mut saved: Vec<Saved>) -> Result<Vec<Saved>, Error> {
         let target = new.launcher.target();
         let change = self.versions.change(&self.versions.old, &new.source_root);
@@ -281,6 +292,8 @@ impl<'s> Steps<'s> {
     }
 
     /// Finds out whether the old version, in the first of these `forms` that builds, has the other failures of the new one.
+    ///
+    /// Those are the failures that were not known before. It skips one that has no schedule to try.
     fn look_in_old(&mut self, forms: &[Files], change: &Change) -> Result<(), Error> {
         // If a test has failed in every run of the old version, that hides whatever would have come later in it.
         let test_of = |saved: &Schedule| saved.failure().map(|failure| failure.test.clone());
@@ -290,23 +303,24 @@ impl<'s> Steps<'s> {
                 ended_early.push(test_of(&known.saved));
             }
         }
-        let is_due = |failure: &NewFailure| {
+        let needs_look = |failure: &NewFailure| {
             let Some(saved) = &failure.saved else { return false };
             !failure.is_known && !ended_early.contains(&test_of(saved))
         };
-        if !self.answer.failures.iter().any(is_due) || !self.may_go_on() {
+        if !self.answer.failures.iter().any(needs_look) || !self.may_go_on() {
             return Ok(());
         }
 
         let (old, _form) = self.setup.build(self.versions, "old", forms, DocTests::Skip)?;
         let target = old.launcher.target();
         let back = change.reversed();
-        for failure in self.answer.failures.iter_mut().filter(|failure| is_due(failure)) {
+        for failure in self.answer.failures.iter_mut().filter(|failure| needs_look(failure)) {
             if self.comparison.left().is_zero() {
                 break;
             }
             let Some(saved) = &failure.saved else { continue };
-            failure.is_in_old = self.comparison.timed(target, |it| it.has_failure(target, saved, &back))?;
+            failure.is_in_old =
+                self.comparison.timed(target, |comparison| comparison.has_failure(target, saved, &back))?;
             // One failure that the old version lacks already decides the answer.
             if failure.is_in_old == Some(false) {
                 break;

@@ -24,7 +24,9 @@ impl Owner {
         Owner { package: failure.package.clone(), test: failure.test.clone() }
     }
 
-    /// The owner of the failure with this `cause` in a run. That run may have had all tests of all packages.
+    /// Returns the test and the package of the failure with this `cause` in a run, which may have had all tests of all packages.
+    ///
+    /// That is the first failed test with a finding of that cause, or else the first failed test.
     pub(crate) fn in_run(target: &dyn Target, run: &Run<'_>, outcome: &Outcome, cause: Option<&Cause>) -> Owner {
         let has_cause = |test: &Test| {
             let Some(cause) = cause else { return false };
@@ -36,7 +38,9 @@ impl Owner {
         Owner::of_failed(target, run, with_cause.or(failed.first()).copied())
     }
 
-    /// The owner of the failure of one test that has `failed` in a run. Without such a test, only the run's options tell.
+    /// Returns the name and the package of a test that has `failed` in a run. Without such a test, only the run's options tell.
+    ///
+    /// The package stays unknown if several can have that test.
     pub fn of_failed(target: &dyn Target, run: &Run<'_>, failed: Option<&Test>) -> Owner {
         let test = run.test.or(failed.map(|test| test.name.as_str()));
         let binaries = match run.binary {
@@ -54,7 +58,7 @@ impl Owner {
             });
         }
         let package = match &packages[..] {
-            // A single run leaves it to `go test` to build the binaries.
+            // No binary is known if `go test` has built it itself, as in a single run. The trace then names the directory.
             [] => recorded.and_then(|binary| go_package_of(binary, target)),
             [only] => only.clone(),
             _ => None,
@@ -71,7 +75,8 @@ impl Owner {
         matches!((&self.package, &other.package), (Some(own), Some(other)) if own != other)
     }
 
-    /// Whether a root cause with this `detector` and `line` is one bug, if both owners have it.
+    /// Whether two failures, one in this test and one in `other`, are one bug if both have a root cause with this `detector` and
+    /// `line`.
     pub(crate) fn shares_bug(&self, other: &Owner, detector: Option<&str>, line: Option<&str>) -> bool {
         if blames_raft(detector, line) {
             return true;
@@ -109,14 +114,14 @@ fn is_of(binary: &RecordedBinary, package: &Package, target: &dyn Target) -> boo
     }
     let root = target.session().source_root().unwrap_or(Path::new("."));
     let Ok(own) = root.join(&package.directory).canonicalize() else { return false };
-    binary.directories.iter().any(|directory| fs::canonicalize(directory).is_ok_and(|it| it == own))
+    binary.directories.iter().any(|directory| fs::canonicalize(directory).is_ok_and(|real| real == own))
 }
 
 /// Returns the Go package in whose directory a test `binary` has run, if that is one of the command's.
 fn go_package_of(binary: &RecordedBinary, target: &dyn Target) -> Option<Package> {
     let session = target.session();
     let directory = fs::canonicalize(binary.directories.first()?).ok()?;
-    // A script can start a test binary in any directory.
+    // A script can start a test binary in any directory, so check that this one is a package of the command.
     session.checker.packages.as_ref()?.path_of(&directory)?;
     let root = session.source_root()?.canonicalize().ok()?;
     Some(Package::new(relative(&root, &directory), None))
@@ -140,6 +145,8 @@ pub(crate) fn is_in_package_of(failure: Option<&Failure>, test: &TestId, target:
 }
 
 /// Returns the test binary in which to look for `failure`, if several have a test of that name.
+///
+/// Returns `None` if the name alone is enough, or if the package of `failure` is unknown or has no such test.
 pub fn binary_of(failure: &Failure, target: &dyn Target) -> Option<usize> {
     let package = failure.package.as_ref()?;
     let candidates = target.binaries_with(failure.test.as_deref()?)?;

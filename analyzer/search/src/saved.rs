@@ -108,10 +108,12 @@ impl Saved {
     }
 }
 
-/// Locates each of the `saved` failures in the current source.
+/// Returns the aim of each of the `saved` failures, which is that failure with its lines found in the current source.
 pub fn aims(saved: &[Saved], session: &Session) -> Vec<Aim> {
     let sources = schedules::sources(session.source_root());
-    let aim = |it: &Saved| Aim::new(&it.schedule, &sources, &Change::default()).found_by(it.origin.as_ref(), &sources);
+    let aim = |failure: &Saved| {
+        Aim::new(&failure.schedule, &sources, &Change::default()).found_by(failure.origin.as_ref(), &sources)
+    };
     saved.iter().map(aim).collect()
 }
 
@@ -125,10 +127,12 @@ pub fn describe(
 ) -> Schedule {
     let (cause, title) = failure;
     let test = run.test.or(owner.test.as_deref()).map(str::to_owned);
+    // A failure without a message is described by its cause.
     let title = if title.is_empty() { cause.to_string() } else { title };
     let (detector, at) = cause.finding();
     let sources = schedules::sources(session.source_root());
     let mut failure = schedule::Failure::new(test, detector.map(Into::into), at.map(Into::into), title, &sources);
+    // A replay needs the same other tests, in the same order.
     failure.others = run.others.to_vec();
     failure.shuffle = run.shuffle;
     failure.package.clone_from(&owner.package);
@@ -210,8 +214,8 @@ pub(crate) fn located(mut schedule: Schedule, holder: &Path, root: &Path) -> Sch
     schedule.rename_files(
         |name| if Path::new(name).is_absolute() { name.into() } else { relative(root, &holder.join(name)) },
     );
-    let package = schedule.failure().and_then(|it| it.package.as_ref());
-    if package.is_some_and(|it| !root.join(&it.directory).is_dir()) {
+    let package = schedule.failure().and_then(|failure| failure.package.as_ref());
+    if package.is_some_and(|package| !root.join(&package.directory).is_dir()) {
         // The package has been moved, so only the name can identify the test.
         schedule = schedule.in_package(None);
     }

@@ -94,6 +94,9 @@ pub fn run(request: &Request<'_>, give_up: GiveUp<'_>) -> Result<Option<Summary>
 }
 
 /// Searches one `go test` or `cargo test` command.
+///
+/// Returns `None` if it has no tests. The `base` is the older revision of `--changed-since` or `--baseline`, whose failures do
+/// not count.
 fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<Option<Summary>, Error> {
     // 1. Build the tests.
     let base = request.base()?;
@@ -101,7 +104,7 @@ fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<
         return Ok(Some(without_change(request)));
     }
     let mut built = Built(request.build(&request.command)?);
-    // A file may have been edited before the build has read it.
+    // Compare with the base again, because a file may have been edited before the build has read it.
     let base = base.map(|base| base.refreshed()).transpose()?;
     let broken_packages = built.0.prepare_search();
     let launcher = &built.0;
@@ -114,6 +117,7 @@ fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<
         return Ok(None);
     }
     let may_have_no_tests = selection.has_only_doc_tests() && request.shard.is_none();
+    // With `--changed-since`, the search focuses on the changed lines, and drops the tests that cannot depend on them.
     let (focus, unconcerned) = match &base {
         Some(base) if request.changed_since.is_some() => Some(selection.focus_on_change(base, target)),
         _ => None,
@@ -127,16 +131,18 @@ fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<
     let open =
         if request.uses_history { open::failures(target, &tests, &request.key_of_faults())? } else { Vec::new() };
     let mut known = [saved::find(session)?, accepted.clone(), open.clone()].concat();
-    known.retain(|it| it.schedule.is_simulated);
+    // Only a simulated failure can be repeated.
+    known.retain(|failure| failure.schedule.is_simulated);
 
     // 4. Run the tests until the time is over. Each new failure is shrunk and explained at once.
     let options = suite::Options {
         memory,
         focus,
         accepted: saved::aims(&accepted, session),
-        // Whether a failure is old shows only after the search.
+        // With a base, no bug is announced early, because only the later comparison shows whether it is new.
         on_failure: base.is_none().then(|| open::announcer(session, &open, &accepted)),
-        // A known failure must stay a failure, or it could not be recognized.
+        // A Rust test that reaches a stub such as `todo!()` is left out. With a base or `--accept`, it must stay a failure, or
+        // it could not be recognized as a known one.
         leaves_out_stubs: !session.is_go() && base.is_none() && !request.accept,
         has_plain_runs: selection.has_plain_runs,
         asks_for_scenarios: selection.asks_for_scenarios,
@@ -147,9 +153,10 @@ fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<
         suite.remember();
         let mut summary = Summary::new(&suite, launcher, request.seed)?;
         summary.unconcerned = unconcerned.unwrap_or(0);
-        summary.tried = open.iter().filter_map(|it| it.bug).collect();
+        summary.tried = open.iter().filter_map(|failure| failure.bug).collect();
         summary.gaps.add_lesser(launcher.gaps_from_edits());
         summary.gaps.merge(selection.gaps.clone());
+        // The estimate is the time of one worker, and the workers run at once.
         summary.time_for_more /= request.workers as u32;
         for (package, message) in &broken_packages {
             summary.errors.push(format!("{package} does not compile: {message}"));
@@ -158,7 +165,8 @@ fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<
         Ok(summary)
     };
     let on_overdue = || {
-        // Waiting for the check would take an unknown time. A comparison with the old version has to wait.
+        // The time is over, and the check of a trace is still running. That takes an unknown time, so report without it. With a
+        // base, wait unless the user has interrupted, because the comparison is still to come.
         let may_give_up = base.is_none() || session.is_interrupted();
         if may_give_up && let Some(give_up) = give_up {
             give_up(summarize().and_then(|summary| request.store(summary)));
@@ -203,7 +211,7 @@ pub fn publish(
     is_for_terminal: bool,
 ) -> Result<(), Error> {
     let Request { directory, observer, .. } = request;
-    // With a seed, a stored report does not depend on earlier searches.
+    // The numbers of the list depend on earlier searches. With a seed, a stored report must not, so only a terminal gets them.
     let uses_numbers = request.uses_history || is_for_terminal;
     let circumstances = bugs::circumstances(&go::without_reports(&request.command, &Silent));
     let listed = open::update(summary, revision, &request.key_of_faults(), &circumstances, uses_numbers, *observer);
@@ -266,10 +274,11 @@ impl Request<'_> {
         Base::new(revision, option, &self.outputs).map(Some)
     }
 
-    /// Builds the tests in the working directory.
+    /// Builds the tests in the working directory. A failed build is an error, unless Ctrl-C has ended it.
     fn build(&self, command: &[OsString]) -> Result<Launcher, Error> {
         let command = go::without_reports(command, self.observer);
         let mut settings = (self.settings)()?;
+        // Except in instrumented Go, also look for the bugs that another order of the same events would cause.
         settings.options.predict |= self.go.project(&command).is_none();
         let options = session::Options {
             stall: STALL,
@@ -293,7 +302,8 @@ impl Request<'_> {
         Err(Error::Build(messages.0))
     }
 
-    /// Returns what earlier searches with the same rules have done with these tests.
+    /// Returns what earlier searches with the same options and rules have done with these tests. It is empty if the result must
+    /// not depend on them.
     fn memory(&self, target: &dyn Target, tests: &[TestId]) -> Memory {
         if !self.uses_history {
             return Memory::default();
@@ -310,14 +320,15 @@ impl Request<'_> {
 
     /// Returns those options of the suite that follow from the request alone.
     fn options(&self, session: &Session) -> suite::Options {
-        let is_filtered_lab = session.checker.packages.as_ref().is_some_and(|it| it.is_lab() && it.has_filter());
+        let is_filtered_lab =
+            session.checker.packages.as_ref().is_some_and(|packages| packages.is_lab() && packages.has_filter());
         let has_race_detector = self.command.iter().any(|word| word == "-race");
         suite::Options {
             time: self.time,
             first_runs: if self.runs_each_test_first { tuning::ALL_FIRST_RUNS } else { Duration::ZERO },
             workers: self.workers,
             most_runs: self.runs.map_or(u64::MAX, |runs| runs as u64),
-            // With a number of runs, each of them has the flags of the command.
+            // In selected tests of a lab, only some runs get `-race`. With a number of runs, each has the flags of the command.
             separates_race: is_filtered_lab && has_race_detector && self.runs.is_none(),
             until_failure: self.until_failure,
             seed: self.seed,

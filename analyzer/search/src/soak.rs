@@ -143,7 +143,7 @@ impl Strategy for Soak<'_> {
         match done {
             Ok(done) => self.record(number, &done),
             Err(error) => {
-                // This fails if the run has left anything.
+                // Remove the run's folder only if it is empty. Otherwise this call fails, and the files stay.
                 let _ = fs::remove_dir(layout::of_run(&self.plan.folder, number));
                 Err(error)
             }
@@ -165,6 +165,7 @@ impl<'p> Soak<'p> {
         Ok(Soak {
             plan,
             begun: AtomicUsize::new(0),
+            // A resumed soak may already have the failure that it was waiting for.
             enough: AtomicBool::new(plan.until_failure && summary.failed() > 0),
             gaps: Mutex::default(),
             journal,
@@ -214,7 +215,7 @@ impl<'p> Soak<'p> {
     fn free_folder(&self, number: usize) -> Result<PathBuf, Error> {
         let root = &self.plan.folder;
         let folder = layout::of_run(root, number);
-        // The soak that is resumed may have begun this run.
+        // The soak that is resumed may have begun this run without finishing it, so its files are moved out of the way.
         if self.plan.resume {
             layout::set_aside(root, number).map_err(Error::at(&folder))?;
         }

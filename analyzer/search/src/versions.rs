@@ -88,6 +88,7 @@ impl Versions {
         let top = self.root.join(inner);
         let paths = |arguments: &[&str]| git_paths(&top, arguments);
         let others = paths(&["ls-files", "-z", "--others", "--exclude-standard"])?;
+        // Of the files that git does not track, only the source is read. The others are just listed as added.
         let (untracked, data): (Vec<_>, Vec<_>) = others.into_iter().partition(|path| is_source(path));
         // Unlike `git diff`, this never refreshes the index. It also lists files whose only change is their time.
         let changed =
@@ -112,6 +113,7 @@ impl Versions {
         let in_project = inner.join(path);
         let in_commit = format!("{commit}:{}", path.display());
 
+        // Git stores a symbolic link as a blob with its target.
         if let Ok(target) = fs::read_link(&on_disk) {
             match git(&top, ["cat-file", "blob", &in_commit]) {
                 Ok(before) if before == target.as_os_str().as_encoded_bytes() => {}
@@ -183,23 +185,26 @@ impl Versions {
             if is_source(path) {
                 let before = text(content);
                 let after = text(&self.new[path]);
+                // A source file can hold both the program and tests, so it is put together from its two versions.
                 let both = change::with_new_tests(&path.to_string_lossy(), &before, &after);
                 if both != before {
                     *content = Some(both.into_bytes());
                 }
             } else if !is_other_program_file(path) {
+                // A file that is not built into the program is data of the tests, or documentation.
                 content.clone_from(&self.new[path]);
             }
         }
         mixed
     }
 
-    /// The new program with the old tests, if both have changed.
+    /// Returns the new program with the old tests, or `None` unless both have changed.
     pub(crate) fn new_with_old_tests(&self) -> Option<Files> {
         let mut mixed = self.new.clone();
         for (path, content) in mixed.iter_mut().filter(|(path, _)| is_source(path)) {
             let before = text(&self.old[path]);
             let after = text(content);
+            // The arguments are swapped, so that the program comes from the new file and the tests from the old one.
             let both = change::with_new_tests(&path.to_string_lossy(), &after, &before);
             if both != after {
                 // Nothing is left of a file that has only new tests.
@@ -231,6 +236,8 @@ impl Versions {
 }
 
 /// Applies a patch whose paths start at `directory`, or at one of its parents in the copy.
+///
+/// It tries the paths with and without a prefix such as `a/`. If nothing applies, it returns the error of the first try.
 fn apply(patch: &Path, copy: &ProjectCopy, directory: &Path) -> Result<(), String> {
     let mut first_error = None;
     // `--recount` accepts wrong line counts, which are common in patches that no tool has written.

@@ -97,6 +97,8 @@ impl Setup {
     }
 
     /// Builds the first of the `forms` of a version that compiles. The inner error says why none does.
+    ///
+    /// A form is one variant of the version's files, such as the old program with the new tests. `role` is "old" or "new".
     pub(super) fn try_build<'v, 'f>(
         &self,
         versions: &'v Versions,
@@ -144,6 +146,7 @@ impl Setup {
             observer: self.observer,
         };
         let mut settings = self.settings.clone();
+        // Except in instrumented Go, also look for the bugs that another order of the same events would cause.
         settings.options.predict |= self.go.project(&self.command).is_none();
         Launcher::new(self.command.clone(), self.go, settings, options)
     }

@@ -44,7 +44,7 @@ impl OldVersion<'_> {
     fn failures_for(&mut self, form: &Files, versions: &Versions) -> Vec<Saved> {
         self.listed.add_examinations(&mut self.pending, versions, form, self.circumstances);
         let mut saved = self.pending.clone();
-        // Only the runs of the first form are kept between calls.
+        // The counts that an earlier `confirm` has kept are of the first form, and say nothing about another one.
         if *form != self.forms[0] {
             for failure in &mut saved {
                 failure.counted = None;
@@ -56,6 +56,8 @@ impl OldVersion<'_> {
 
 impl Steps<'_> {
     /// Measures the failures of the `old` version, and returns which of its forms has shown them.
+    ///
+    /// A form is one variant of its files: the old program with the new tests, or with its own.
     pub(super) fn examine_old<'a>(&mut self, mut old: OldVersion<'a>) -> Result<&'a Files, Error> {
         let forms = old.forms;
 
@@ -66,6 +68,7 @@ impl Steps<'_> {
         let may_try_old_tests = *chosen.form == forms[0] && is_unclear(&chosen.evidence) && !was_any_interrupted();
         if may_try_old_tests && let Some(position) = old.position_of_old_tests(self.versions) {
             let mut with_old_tests = self.examine_form(&mut old, &forms[position..], "old-tests")?;
+            // The old tests' result is used if the new tests have shown nothing, or if its failure is not one of every run.
             let passes_with_new_tests = chosen.evidence.known.is_empty();
             let is_flaky = with_old_tests.evidence.known.first().is_some_and(|known| !known.is_unconditional());
             if passes_with_new_tests || is_flaky {
@@ -74,7 +77,7 @@ impl Steps<'_> {
             }
         }
 
-        // 3. Join the result with that of the replays.
+        // 3. Explain why the old tests ran, if they had to. Then add what the replays in the new version have already shown.
         let Examined { form, mut evidence } = chosen;
         let has_any_failure = !evidence.known.is_empty() || !self.answer.evidence.recurred.is_empty();
         if has_any_failure && let Some(error) = &evidence.unbuilt_tests {
@@ -107,6 +110,7 @@ impl Steps<'_> {
         let has_new_tests = have_tests_changed && *form == old.forms[0];
         // If the new tests do not show an open bug, the old tests will.
         let has_second_try = has_new_tests && saved.iter().any(|failure| failure.bug.is_some());
+        // The search for a first failure is skipped in that case, and also if a known one has recurred in the new version.
         let has_recurrence = !self.answer.evidence.recurred.is_empty();
         let search_time = if has_recurrence || has_second_try {
             Duration::ZERO
@@ -118,6 +122,7 @@ impl Steps<'_> {
 
         let examine = |whole: &Comparison| whole.within(name).examine_old(target, &saved, search_time, &change);
         let mut evidence = self.comparison.timed(target, examine)?;
+        // If a form with the new tests was tried before this one and did not compile, the report needs its error.
         if have_tests_changed && *form == versions.old {
             evidence.unbuilt_tests.clone_from(&built.earlier_error);
         }

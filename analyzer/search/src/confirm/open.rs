@@ -31,12 +31,14 @@ impl<'l> Listed<'l> {
     ) -> Result<Listed<'l>, Error> {
         let mut failures = bugs::failures_in(&list.open(), new, root)?;
         if failures.is_empty() {
+            // Of the closed bugs, only those of the latest searched revision apply, and only if that is the old version.
             failures = bugs::failures_in(&Vec::from_iter(&list.bugs), new, root)?;
             let latest = failures.last().and_then(|(_, entry)| list.revision_of(entry));
             let is_old_version = latest.is_some_and(|revision| versions.is_revision(&versions.old, revision));
             failures.retain(|(_, entry)| is_old_version && list.revision_of(entry) == latest);
         }
-        // Cargo does not say whether a test that it leaves out still exists.
+        // Drop the failures of the tests that the command leaves out. With Cargo they stay, because it does not say whether such
+        // a test still exists.
         if new.session().is_go() {
             failures.retain(|(saved, _)| is_run(saved, new));
         }
@@ -71,13 +73,16 @@ impl<'l> Listed<'l> {
         let mut revisions = Vec::from_iter(self.failures.iter().filter_map(|(_, entry)| self.list.revision_of(entry)));
         revisions.dedup();
         revisions.retain(|revision| versions.is_revision(files, revision));
-        // An earlier comparison has brought its own examination.
+        // A failure with counts from an earlier comparison already has that comparison's examination.
         for saved in saved.iter_mut().filter(|saved| saved.counted.is_none()) {
             saved.examination = self.examination_of(saved, &revisions, circumstances);
         }
     }
 
     /// Returns what a search has learned about a `saved` failure, if it has tested one of these `revisions`.
+    ///
+    /// Returns `None` if the failure is not on the list, or was found in another source root. If the command or its environment,
+    /// the `circumstances`, were different, the result lacks the counts of runs.
     fn examination_of(&self, saved: &Saved, revisions: &[&Revision], circumstances: &str) -> Option<Examination> {
         let (_, entry) = self.failures.iter().find(|(listed, _)| listed.schedule == saved.schedule)?;
         let revision = self.list.revision_of(entry)?;
@@ -140,7 +145,7 @@ fn is_of_other_branch(list: &List, number: u32, versions: &Versions) -> bool {
 fn number_failures(list: &mut List, answer: &mut Answer, root: &Path) {
     for failure in &mut answer.failures {
         let Some(entry) = failure.entry.take() else { continue };
-        // Such a run has shown a known failure, but that is not its root cause.
+        // A run can show a known failure beside another root cause. Its entry describes that other cause, so it is skipped.
         let has_cause_of_recurred = answer.evidence.recurred.iter().any(|recurred| recurred.cause == failure.cause);
         if failure.is_known && !has_cause_of_recurred {
             continue;

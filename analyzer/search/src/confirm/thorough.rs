@@ -18,7 +18,8 @@ use crate::results::fix::Answer;
 impl Steps<'_> {
     /// Repeats the whole comparison with `-race`, if the old version has passed without it.
     ///
-    /// A simulation never splits two plain accesses. So if the old version passes, the change may fix a data race.
+    /// A simulation never switches tasks between two plain memory accesses. So if the old version passes, the change may fix a
+    /// data race. This does nothing if the new version has failed, no code has changed, or the command cannot take `-race`.
     pub(crate) fn repeat_with_race_detector(&mut self, here: &Path) -> Result<(), Error> {
         let Answer { evidence, failures, names, pause, .. } = &self.answer;
         let has_old_passed = matches!(doubt::of(evidence), Some(FixDoubt::OldVersionPasses { runs: 1.. }));
@@ -30,7 +31,7 @@ impl Steps<'_> {
         }
         let Some(command) = go::with_race_detector(&self.setup.command) else { return Ok(()) };
 
-        // A later search without `-race` could not repeat what this finds.
+        // What this finds stays off the list of bugs, because a later search without `-race` could not repeat it.
         let setup = &Setup { command, uses_list: false, ..self.setup.clone() };
         let builds =
             setup.try_build(self.versions, "new", slice::from_ref(&self.versions.new), DocTests::Skip)?.is_ok();
@@ -48,6 +49,7 @@ impl Steps<'_> {
             let runs = steps.answer.evidence.old_runs;
             self.answer.evidence.notes.push(format!("the old version has also passed {runs} runs with `-race`"));
         } else {
+            // The second comparison had no list, so the open bugs come from the first.
             self.answer = Answer { open: std::mem::take(&mut self.answer.open), ..steps.answer };
             let note = "the old version passed without `-race`, so these runs had that flag";
             self.answer.evidence.notes.push(note.into());
@@ -58,13 +60,15 @@ impl Steps<'_> {
     /// Returns the positions of those failures that are gone and wanted, unless the user has interrupted.
     fn gone(&self, is_wanted: impl Fn(&Known) -> bool) -> Vec<usize> {
         let evidence = &self.answer.evidence;
-        let is_due = |it: &Known| is_wanted(it) && fix::status(it, evidence) == Status::Gone && !was_any_interrupted();
+        let is_due =
+            |known: &Known| is_wanted(known) && fix::status(known, evidence) == Status::Gone && !was_any_interrupted();
         (0..evidence.known.len()).filter(|index| is_due(&evidence.known[*index])).collect()
     }
 
     /// Notes for each failure that is gone whether the new program still has it with the old tests.
     ///
     /// A new test may simply avoid a race that the program still has, for example by turning on an option.
+    /// This notes nothing unless both the program and the tests have changed, and that mixture builds.
     pub(crate) fn try_old_tests(&mut self, change: &Change) -> Result<(), Error> {
         let due = self.gone(|known| known.may_be_in_program() && (change.edits_tests() || known.is_race()));
         if due.is_empty() {
@@ -76,13 +80,16 @@ impl Steps<'_> {
         let target = mixed.launcher.target();
         for index in due {
             let known = &mut self.answer.evidence.known[index];
-            let has_failure = self.comparison.timed(target, |it| it.has_failure(target, &known.saved, change))?;
+            let has_failure =
+                self.comparison.timed(target, |comparison| comparison.has_failure(target, &known.saved, change))?;
             known.observed.fails_with_old_tests = has_failure == Some(true);
         }
         Ok(())
     }
 
     /// Notes for each race that is gone whether Go's race detector finds a data race in its place.
+    ///
+    /// It stops with a note at the first one that cannot be checked. It does nothing if the command cannot take `-race`.
     pub(crate) fn look_for_data_races(&mut self, change: &Change) -> Result<(), Error> {
         let due = self.gone(|known| known.is_race() && !change.has_same_program());
         if due.is_empty() {

@@ -9,7 +9,9 @@ use crate::results::fix::Answer;
 use crate::saved::Saved;
 use crate::versions::Versions;
 
-/// Compares under each test command of a wrapper such as `make`, until the old version fails under one.
+/// Compares the versions under each test command of a wrapper such as `make`, until either version fails under one.
+///
+/// It returns the answer for the last command. It also stops if it is interrupted, or if the versions are equal.
 pub(crate) fn compare(
     setup: &Setup,
     comparison: &Comparison,
@@ -42,6 +44,7 @@ pub(crate) fn compare(
             answer.evidence.notes.push(format!("not checked: any test command after `{line}`"));
             return Ok(answer);
         }
+        // Neither version has failed, so let the wrapper run the real command and go on to its next one.
         wrapper.pass_on();
     }
 

@@ -29,7 +29,7 @@ pub(super) fn suite_of(summary: &Summary) -> Suite<'_> {
     let mut gaps = Vec::new();
     for (weight, text) in summary.gaps.gaps() {
         match weight {
-            // A reader of JUnit must not show only passed tests.
+            // This gap changes the exit status. It becomes an error, so that a reader of JUnit does not show only passed tests.
             Weight::Unchecked(_) => errors.push(format!("not checked: {text}")),
             Weight::Lesser | Weight::NotAsked => gaps.push(text.to_owned()),
         }
@@ -53,6 +53,7 @@ fn case_of(test: &Test) -> Case {
     let outcome = match test.result {
         TestResult::Flaky | TestResult::Passed => Outcome::Passed,
         TestResult::Fails => Outcome::AlwaysFails,
+        // Its failures are old or accepted, so it is not waiting for a verdict.
         TestResult::Undecided if test.is_known() => Outcome::AlwaysFails,
         TestResult::Undecided | TestResult::Unfinished => {
             Outcome::Unfinished(test.shortfall.clone().unwrap_or_default())
@@ -76,6 +77,7 @@ fn failure(test: &Test, found: &Found) -> suite::Failure {
         rule += &format!("/{}", choice.kind.label().replace(' ', "-"));
     }
 
+    // In the search of a change, the changed line that is closest to the failure comes first.
     let mut places = Vec::from_iter(found.changed_line.clone());
     places.extend(found.lines().map(String::from));
 

@@ -79,7 +79,9 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// Returns the failure of the new version that leads: one that is still there, and of those the one with the lowest number.
+    /// Returns the failure of the new version that the report begins with, or `None` if it has not failed.
+    ///
+    /// One that the old version has too comes before a new one, and then the lowest bug number decides.
     pub(super) fn failure(&self) -> Option<&NewFailure> {
         self.failures.iter().min_by_key(|failure| {
             let Subject { cause, bug } = self.subject(failure);
@@ -114,8 +116,10 @@ impl Answer {
 
     /// Returns the bug that the run of `failure` shows. A known one need not be the root cause of that run.
     fn subject<'a>(&'a self, failure: &'a NewFailure) -> Subject<'a> {
-        // The run of a known failure stands for each bug that has recurred only beside another root cause.
-        let lacks_own_run = |recurred: &Recurred| self.failures.iter().all(|other| other.cause != recurred.cause);
+        // A bug that has recurred only beside another root cause has no run of its own. Any run of a known failure stands for
+        // it.
+        let lacks_own_run =
+            |recurred: &Recurred| self.failures.iter().all(|failed_run| failed_run.cause != recurred.cause);
         let is_shown =
             |recurred: &&Recurred| recurred.cause == failure.cause || failure.is_known && lacks_own_run(recurred);
         let number = |recurred: &&Recurred| recurred.saved.bug.unwrap_or(u32::MAX);
@@ -141,7 +145,7 @@ impl Answer {
         let Subject { cause, bug } = self.subject(failure);
         let mut lines = vec![Headline { result: self.headline().result, subject: with_number(cause, bug) }];
 
-        // A change that has broken something is not called a fix.
+        // A change is not called a fix if it has broken something, or if the comparison as a whole is in doubt.
         let has_broken_nothing = !self.failures.iter().any(NewFailure::is_new);
         if !self.gone().is_empty() && has_broken_nothing && doubt::of(&self.evidence).is_none() {
             lines.push(self.line_of_gone());
@@ -169,6 +173,9 @@ impl Answer {
     }
 
     /// Says how the margin has changed, which is the shortest pause that breaks the test, if either version needs a pause.
+    ///
+    /// It is about the first known failure. Returns `None` if the old version has no deciding choice, or if the runs give
+    /// nothing to compare.
     pub(super) fn margins(&self) -> Option<String> {
         let known = self.evidence.known.first()?;
         let old_ms = known.deciding.as_ref()?.margin_ms;
@@ -182,6 +189,7 @@ impl Answer {
         match (old_ms, new_ms) {
             (None, Some(new)) => Some(format!("narrowed: it needed no pause, and now needs a pause of {}", time(new))),
             (Some(old), Some(new)) => Some(format!("margin: {} before, and {} now", time(old), time(new))),
+            // The failure is gone with all pauses that were tried. That is news only if those are longer than the old margin.
             (Some(old), None) if known.is_gone() && old < longest_tried_ms => {
                 Some(format!("margin: {} before, and at least {} now", time(old), duration::format(ns(self.pause))))
             }

@@ -124,7 +124,8 @@ impl RunResults {
         let Done { mut outcome, verdict, folder, .. } = done;
         launcher.add_doc_tests(&folder, &mut outcome);
 
-        // Add to the reports what the passing twin and the traces show.
+        // Add to the reports what the traces show, and how the run differs from its twin, the passing run that differs in one
+        // choice.
         if let Ok(Some(flaky)) = Flaky::find(slice::from_ref(&folder)) {
             for report in &mut outcome.reports {
                 flaky.explain(report);
@@ -140,6 +141,7 @@ impl RunResults {
         if let Some(replay) = &verdict.replay {
             replay.save(&folder, &outcome, session)?;
         }
+        // An experiment may have left a root cause in the folder.
         causes::add_proved(&mut outcome, &folder, session.checks());
         let replays = match &verdict.replay {
             Some(replay) if outcome.build_failure.is_none() => vec![replay.clone()],
@@ -241,7 +243,7 @@ impl RunResults {
     pub(super) fn digest<'r>(&'r self, verdict: &Verdict, headline: &'r str) -> Option<Digest<'r>> {
         let (report, finding) = self.finding_of(verdict)?;
         let provenance = self.detailed.as_ref().and_then(|detailed| detailed.provenance_of(report, finding));
-        // The other bugs of its run have their own entries.
+        // If the run has other bugs, those have their own entries in the report, so the steps do not name them.
         let names_others = verdict.beside.is_empty();
         Some(Digest { report, finding, provenance, said: headline, names_others, room: usize::MAX })
     }
@@ -249,6 +251,7 @@ impl RunResults {
     /// Returns the report with the finding that `verdict` names, and the index of that finding in the report.
     ///
     /// If an experiment has proved a cause of the finding, the index is that of the cause.
+    /// Returns `None` if the run has no root cause, or if no report has that finding.
     pub(super) fn finding_of(&self, verdict: &Verdict) -> Option<(&Report, usize)> {
         let detector_and_line = verdict.root_cause()?.finding();
         for report in &self.outcome.reports {
@@ -271,6 +274,8 @@ impl RunResults {
     }
 
     /// Returns the reports with findings. Those of a split suite are joined, so that a bug in many tests is described once.
+    ///
+    /// A suite is split if its tests ran in processes of their own, each with its own report.
     pub(super) fn joined_reports(&self) -> Vec<Report> {
         let with_findings = self.outcome.reports.iter().filter(|report| !report.findings.is_empty());
         let mut reports = Vec::from_iter(with_findings.cloned());
@@ -293,7 +298,8 @@ impl RunResults {
 
     /// Returns the different gaps of its reports. Those that decide the exit status come first.
     pub(super) fn gaps(&self, verbosity: Verbosity) -> Vec<&GapNote> {
-        // The tests of a split suite word the same gap differently, each for its own peers.
+        // If each test had a process and a report of its own, they word the same gap differently, each for its own peers.
+        // Without `--verbose`, only the first report of each detector counts.
         let needs_one_report_per_detector = self.outcome.is_split && verbosity == Verbosity::Normal;
         let mut first_report_of_detector = BTreeMap::new();
         let mut texts = BTreeSet::new();

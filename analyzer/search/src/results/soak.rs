@@ -35,6 +35,9 @@ impl Summary {
     }
 
     /// Returns the exit status of the soak.
+    ///
+    /// A soak that has recorded no test is unusable, even if runs have failed. One that has recorded only some is unusable
+    /// unless it has failed or was interrupted.
     pub(super) fn exit(&self) -> Exit {
         if self.is_untraced() {
             Exit::Unusable
@@ -89,6 +92,7 @@ impl Summary {
     pub(super) fn rate(&self) -> Option<Rate> {
         let with_verdict = self.numbers(|record| {
             let has_failed = record.cause.is_some();
+            // A run has not passed if a test ran unrecorded, or if it has a failure that our delays may have caused.
             let has_recorded_all_that_ran = record.unrecorded.iter().all(Unrecorded::is_left_out);
             let has_passed = has_recorded_all_that_ran && record.excused().is_none();
             has_failed || has_passed

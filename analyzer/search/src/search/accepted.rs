@@ -38,7 +38,8 @@ impl Accepted {
         if runs > 0 { Some(format!("it did not happen in {runs} runs")) } else { None }
     }
 
-    /// Whether the failure `found`, with the description `new`, has the accepted cause. It may be in other rows.
+    /// Whether the failure `found`, with the description `new`, has the accepted cause. It does not matter in which subtests it
+    /// has happened.
     fn has_cause_of(&self, found: &Found, new: &schedule::Failure) -> bool {
         let Some(old) = &self.aim.failure else { return false };
         if Owner::of(old).is_in_other_package(&Owner::of(new)) {
@@ -48,7 +49,7 @@ impl Accepted {
         if verdict.is(&self.aim) {
             return true;
         }
-        // One choice can make several assertions fail.
+        // One deciding choice, such as a pause at some line, can make several assertions fail.
         match (&old.decided_by, &new.decided_by) {
             (Some(old), Some(new)) => is_same_choice(old, new, verdict.provocation.lacked_time),
             _ => false,
@@ -104,7 +105,8 @@ pub(super) fn accept_all(summary: &mut Summary, observer: &dyn Observer) -> Resu
     Ok(())
 }
 
-/// Returns the file that covers `found`, or the first of those that together cover its rows.
+/// Returns the first of the files that together accept `found` in all its rows, which are the subtests that have failed. Returns
+/// `None` if any row is not accepted, or if `found` has no description of its failure.
 ///
 /// It marks each accepted failure that covers any of the rows as one that has recurred.
 fn covering(all: &mut [Accepted], found: &Found, sources: Sources<'_>) -> Option<String> {
@@ -134,10 +136,13 @@ fn is_same_choice(old: &str, new: &str, lacked_time: bool) -> bool {
 }
 
 /// Describes `found` as a file of an accepted failure does: with the subtests that have failed, and its deciding choice.
+///
+/// Returns `None` if its schedule does not say how it has failed.
 fn described(found: &Found, sources: Sources<'_>) -> Option<schedule::Failure> {
     let mut failure = found.saved.failure()?.clone();
     let test = failure.test.as_deref().unwrap_or_default();
     failure.rows = subtests::failed(&found.run.folder);
+    // The run may also list the test itself and other tests as failed. Only its subtests are rows.
     failure.rows.retain(|row| row != test && subtests::contains(test, row));
     failure.decided_by = keys::choice(&found.run.verdict, sources).map(|choice| choice.name);
     Some(failure)

@@ -53,6 +53,8 @@ impl Drop for Old<'_> {
 
 impl Gate<'_> {
     /// Marks the old failures, and those that cannot be compared. It releases `new` before it builds the old version.
+    ///
+    /// A failure is old if the base revision has it too, and as easily. An old failure does not fail the search.
     pub(super) fn mark(&self, summary: &mut Summary, new: &mut Launcher) -> Result<(), Error> {
         // 1. Measure the failures in the new version.
         let change = self.base.change(summary.root());
@@ -92,6 +94,7 @@ impl Gate<'_> {
     ) -> Result<Vec<Candidate<'s>>, Error> {
         let mut candidates = Vec::new();
         for test in tests {
+            // Each test here has a failure. Unless it is flaky, it has no pass that counts.
             let always_fails = test.result != TestResult::Flaky;
             for found in test.failures.iter_mut().filter(|found| found.standing == Standing::New) {
                 if self.base.is_unchanged() {
@@ -111,6 +114,7 @@ impl Gate<'_> {
     /// Returns how often the `old` version has the failure of `candidate` without injections, and whether it has it at all.
     ///
     /// `old` is the build of that version, or why there is none. `back` is the change from the new version to it.
+    /// A test that cannot run there has a count of no runs.
     fn try_in_old(
         &self,
         candidate: &Candidate<'_>,
@@ -155,7 +159,7 @@ impl Gate<'_> {
         let mut launcher = (self.build)(&command)?;
         let original_root = launcher.session().source_root().map(|root| entered.original(root));
         let old = Old { broken: launcher.prepare_search(), launcher, _entered: entered };
-        // Only now may it fail, because dropping `old` is what releases the launcher.
+        // The error is returned only now, because dropping `old` is what releases the launcher.
         if let Some(Err(error)) = original_root {
             return Err(error);
         }

@@ -20,6 +20,8 @@ use crate::{identity, schedules};
 const RUNS_PER_FAILURE_OF_SCENARIO: f64 = 2.0;
 
 /// Returns the failures of the open bugs in these `tests`. `options` is a key of what decides whether a failure counts.
+///
+/// A failure that was found with faults is left out if that search had other options. Without a source root, there are none.
 pub(super) fn failures(target: &dyn Target, tests: &[TestId], options: &str) -> Result<Vec<Saved>, Error> {
     let session = target.session();
     let Some(root) = session.source_root() else { return Ok(Vec::new()) };
@@ -47,7 +49,8 @@ fn runs_test_of(test: &TestId, saved: &Saved, name: &str, target: &dyn Target) -
     has_name && identity::is_in_package_of(saved.schedule.failure(), test, target)
 }
 
-/// Adds the bugs of a search of this `revision` to the list. If it `uses_numbers`, they get those of the list.
+/// Adds the bugs of a search of this `revision` to the list. If `uses_numbers` is set, the report also calls them by their
+/// numbers in that list. It does nothing if the search has no source root.
 ///
 /// `options` and `circumstances` are keys of how the search has run, which the list keeps with each failure.
 pub(super) fn update(
@@ -85,7 +88,7 @@ pub(super) fn update(
             set_numbers(summary, &number_by_folder);
         }
 
-        // 4. Update the other bugs of the list.
+        // 4. Close the bugs that are now accepted, and note the open ones that the search has tried in vain.
         let known = recognize_known(summary, list, &numbers);
         let seen = [numbers, known].concat();
         note_missed(summary, list, &seen);
@@ -103,7 +106,8 @@ fn set_numbers(summary: &mut Summary, number_by_folder: &BTreeMap<PathBuf, u32>)
 
 /// Returns the numbers of the bugs that the search has seen as old or accepted failures, and closes the accepted ones.
 ///
-/// It skips the bugs that the search has also seen as `new` failures.
+/// An old failure is one that the compared revision has too. `new` has the numbers of the bugs that the search has also seen as
+/// new failures. Those are skipped, and so stay open.
 fn recognize_known(summary: &Summary, list: &mut List, new: &[u32]) -> Vec<u32> {
     let mut numbers = Vec::new();
     for test in &summary.tests {
@@ -124,7 +128,8 @@ fn recognize_known(summary: &Summary, list: &mut List, new: &[u32]) -> Vec<u32> 
     numbers
 }
 
-/// Notes in `summary` the open bugs that the search has tried but not `seen`, and counts the runs of their tests for them.
+/// Notes in `summary` the open bugs that the search has tried but not `seen`. For each, it adds the runs of its tests to the
+/// count of runs since the bug was last seen.
 fn note_missed(summary: &mut Summary, list: &mut List, seen: &[u32]) {
     let tried = BTreeSet::from_iter(summary.tried.iter().copied());
     for number in tried {
@@ -149,6 +154,7 @@ fn entry(bug: &grouping::Bug<'_>, options: &str, circumstances: &str) -> bugs::B
 
     let (_, clearest) = bug.first();
     let verdict = &clearest.run.verdict;
+    // If an experiment has traced the failure to a write that a loss of power has undone, that write is the cause.
     let cause = match verdict.lost_write() {
         Some(write) => write.text.clone(),
         None => verdict.cause(),
@@ -170,6 +176,7 @@ fn time_per_failure(test: &Test, found: &Found) -> Duration {
 fn occurrence(test: &Test, found: &Found, options: &str, circumstances: &str) -> Occurrence {
     let verdict = &found.run.verdict;
     let mut saved = found.saved.clone();
+    // The name of the deciding choice lets the list recognize the bug even if it breaks another assertion next time.
     if let Some(mut failure) = saved.failure().cloned() {
         let sources = schedules::sources(Some(&found.root));
         failure.decided_by = keys::choice(verdict, &sources).map(|choice| choice.name);

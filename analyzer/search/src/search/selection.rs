@@ -24,6 +24,8 @@ pub(super) struct Selection {
 
 impl Selection {
     /// Chooses the tests for `request`. If it `has_base`, failures are compared with an older revision.
+    ///
+    /// Scenarios are the tests that Peerscope generates for a lab. Plain runs are extra runs in real time, without injections.
     pub(super) fn of(request: &Request<'_>, target: &dyn Target, has_base: bool) -> Result<Selection, Error> {
         let session = target.session();
         let wants_only_scenarios = request.scenarios == Scenarios::Only;
@@ -57,6 +59,7 @@ impl Selection {
         if let Some(doc_tests) = target.doc_tests()
             && !wants_only_scenarios
         {
+            // Without any other test, the doc tests are all that the command asks for.
             if has_plain_runs || tests.is_empty() {
                 tests.push(doc_tests);
             } else {
@@ -83,7 +86,7 @@ impl Selection {
 
 /// Whether a Cargo command has a filter that would not select the scenarios of a lab. `tests` are those that it selects.
 fn leaves_out_scenarios(command: &[OsString], tests: &[TestId]) -> bool {
-    // The name of Raft's scenario is the end of this one.
+    // This name contains that of Raft's scenario, `raft::tests::peerscope_scenario`, so one comparison covers both.
     const SCENARIO: &str = "kvraft::tests::peerscope_scenario";
     let names = Vec::from_iter(tests.iter().filter_map(|test| test.name.as_deref()));
     // A word after `cargo test` is taken for a filter if it is part of a test's name.

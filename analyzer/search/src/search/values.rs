@@ -19,8 +19,10 @@ pub(super) fn add(summary: &mut Summary, launcher: &Launcher, asked: Option<When
     add_to_endless_test(summary, launcher, asked.unwrap_or(When::Auto));
 }
 
-/// Adds a provenance to each bug that the report describes in full and that needs one. What the user has `asked` for applies to
-/// every failure instead.
+/// Adds a provenance, which says where the wrong values came from, to each bug that the report describes in full and that needs
+/// one.
+///
+/// If the user has given `--values`, which is `asked`, that applies to every failure instead.
 fn add_to_failures(summary: &mut Summary, launcher: &Launcher, asked: Option<When>) {
     let mut wanted_folders = Vec::new();
     for bug in grouping::of(summary).iter().take(MAX_DESCRIBED_BUGS) {
@@ -33,12 +35,14 @@ fn add_to_failures(summary: &mut Summary, launcher: &Launcher, asked: Option<Whe
     for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
         if asked.is_some() || wanted_folders.contains(&found.run.folder) {
             found.results.add_provenance(&found.repeat, launcher, asked.unwrap_or(When::Auto));
+            // The replay may also say what happened to the request that failed, which the headline then uses.
             found.run.request = found.results.provenance().and_then(|provenance| provenance.request.clone());
         }
     }
 }
 
-/// Saves the longest run of each unfinished test for later questions, and adds a provenance to one of them.
+/// Saves the longest run of each unfinished test, so that `print` and `lines` can ask about it. Then replays those runs with
+/// their values recorded, until one replay gives an explanation.
 fn add_to_endless_test(summary: &mut Summary, launcher: &Launcher, values: When) {
     let mut endless = Vec::new();
     for stopped in &mut summary.stopped {
@@ -70,7 +74,7 @@ fn add_to_endless_test(summary: &mut Summary, launcher: &Launcher, values: When)
 /// Whether only the values of a replay can explain the failure `found` of `test`.
 fn needs_provenance(test: &Test, found: &Found) -> bool {
     if let Some((report, index)) = found.finding() {
-        // These findings raise a question that only a replay answers: which guard, or which lines.
+        // Only a replay shows which condition kept an expected step from happening, or which lines a stalled system runs.
         let finding = &report.findings[index];
         let lacks_guard = test.is_lab && obvious::is_absence(finding);
         let is_stalled_scenario = test.is_scenario && nodes::is_stall(&finding.title);
@@ -82,21 +86,21 @@ fn needs_provenance(test: &Test, found: &Found) -> bool {
         return false;
     }
 
-    // A flaky test outside a lab is explained by its deciding choice.
+    // A flaky test outside a lab needs no values. Its deciding choice, such as the order of two operations, explains it.
     let is_script = test.id.name.is_none();
     let always_fails = test.result == TestResult::Fails && found.run.verdict.deciding.is_none() && !test.is_scenario;
     test.is_lab || is_script || always_fails
 }
 
-/// Whether a detector has proved the failure `found` of `test`, and its report already leads to the wrong line.
+/// Whether a detector has proved the failure `found` of `test`, and its report already leads to the line with the bug.
 fn has_blamed_line(test: &Test, found: &Found) -> bool {
     if !found.run.verdict.is_proved() {
         return false;
     }
     let Some((report, index)) = found.finding() else { return true };
-    // An error that has no proven link to the failure comes after it.
+    // The report may begin with a finding that blames no line. An error without a proven link to it only comes later.
     let is_unexplained = report.groups().first().is_some_and(|first| report.findings[first.shown].blames_no_line());
-    // A scenario is explained by its steps.
+    // A rule of a service shows which request went wrong, but rarely the branch. In a scenario, the steps explain that.
     let is_symptom_in_service = report.findings[index].is_of_service() && !test.id.is_scenario();
     !is_unexplained && !is_symptom_in_service
 }

@@ -46,6 +46,8 @@ struct Search<'r> {
 /// Runs the wrapper, and searches each of its test commands. Returns `None` if no command has any tests.
 pub(super) fn search(whole: &Request<'_>) -> Result<Option<Summary>, Error> {
     let directory = std::path::absolute(&whole.directory).map_err(Error::at(&whole.directory))?;
+    // The time is divided among the commands, but only the wrapper's end shows how many it has. The cache has the count of the
+    // last search.
     let count_file = cache::directory("searches")?.join(cache::key((env::current_dir().ok(), &whole.command)));
     let earlier_count = fs::read_to_string(&count_file).ok().and_then(|text| text.parse::<u8>().ok());
     let mut search = Search {
@@ -112,7 +114,8 @@ impl Search<'_> {
         ControlFlow::Continue(())
     }
 
-    /// Searches the tests of a new `call`, and gives the wrapper the result. It breaks if no further call is to be searched.
+    /// Searches the tests of a new `call`, and gives the wrapper the result. It breaks after an interruption, and after the
+    /// first failure with `--until-failure`.
     fn answer_new(&mut self, call: Call) -> ControlFlow<()> {
         self.repetitions.clear();
         let reply = self.search_call(&call);
@@ -166,9 +169,10 @@ impl Search<'_> {
     /// Returns the next call's share of the time that is left. It gets a minimum even if the earlier ones have used that up.
     fn time_for_next_call(&self) -> Duration {
         let whole_time = self.whole.time;
-        let used = self.summary.as_ref().map(|summary| summary.elapsed).unwrap_or_default();
-        let left = whole_time.saturating_sub(used);
+        let spent = self.summary.as_ref().map(|summary| summary.elapsed).unwrap_or_default();
+        let left = whole_time.saturating_sub(spent);
         let remaining_calls = self.expected_calls.saturating_sub(self.searched.len() as u32);
+        // This call was not expected, so no time has been reserved for it.
         if remaining_calls == 0 {
             return left.max(whole_time / UNEXPECTED);
         }
@@ -178,6 +182,7 @@ impl Search<'_> {
 
     /// Ends a wrapper that has made its last call, and notes what follows from its exit status.
     fn finish(&mut self) -> Result<(), Error> {
+        // If we have told the wrapper of a failed test, it is expected to fail too.
         let may_fail = self.searched.iter().any(|searched| searched.reply.is_failure());
         match self.wrapper.finish(may_fail) {
             Ok(has_succeeded) => {
@@ -203,7 +208,10 @@ impl Search<'_> {
 }
 
 /// Returns what the wrapper gets for a command with these results.
+///
+/// `part` is the request for that one command. [`Reply::Run`] lets the real command run, in place of a result from us.
 fn reply(part: &Request<'_>, summary: &Summary) -> Reply {
+    // Only our scenarios have run, and none of the tests that the wrapper has asked for.
     if part.scenarios == Scenarios::Only {
         return Reply::not_run(&part.command);
     }

@@ -119,6 +119,7 @@ impl Journal {
             return Err(refusal(&difference));
         }
 
+        // This also cuts off a last line that a crash has left incomplete.
         let length = if is_continued { earlier.length } else { 0 };
         file.set_len(length).map_err(Error::at(&path))?;
         file.seek(SeekFrom::End(0)).map_err(Error::at(&path))?;
@@ -164,6 +165,7 @@ impl Contents {
         if self.header.command != command {
             return Some(format!("holds a soak of `{}`; repeat that command", self.header.command.join(" ")));
         }
+        // Only a simulated run has a virtual time, so the records show in which mode the soak has run.
         let mut recorded = self.records.values().filter(|record| record.recorded);
         let has_other_mode = recorded.any(|record| record.simulated_ms.is_some() != options.simulate);
         if has_other_mode {

@@ -64,7 +64,7 @@ pub(super) fn clean(root: &Path, records: &Records) {
 
 /// Whether any file in or below `folder` has the name of a trace but is not among `checked`.
 pub(super) fn has_unchecked(folder: &Path, checked: &[PathBuf]) -> bool {
-    let is_checked = |file: &PathBuf| checked.iter().any(|other| other.file_name() == file.file_name());
+    let is_checked = |file: &PathBuf| checked.iter().any(|checked_file| checked_file.file_name() == file.file_name());
     if !candidates(folder).iter().all(is_checked) {
         return true;
     }

@@ -43,6 +43,8 @@ impl Soak<'_> {
         lock(&self.gaps).extend(gaps_of(outcome));
         let mut record = self.evaluate(number, outcome, folder);
         let is_provoked = self.plan.provoker.is_some() && outcome.unreadable.is_none();
+        // A run with injections already has its verdict and replay. Any other run with a seed is simulated and can be replayed.
+        // A run in real time has a replay only if it has failed under madsim, a simulator with its own seeds.
         if is_provoked {
             adopt_verdict(&mut record, done.verdict.clone());
         } else if done.run.seed.is_some() {
@@ -84,6 +86,7 @@ impl Soak<'_> {
         let mut unrecorded = outcome.unrecorded.clone();
         unrecorded.extend_from_slice(&outcome.left_out);
         if self.is_simulated() {
+            // A part of a test that the simulation has left unchecked keeps the run from counting as a clean pass.
             unrecorded.extend(outcome.unchecked_in_tests().map(|part| Unrecorded::refused(&part.text)));
         }
         Record {
@@ -111,6 +114,7 @@ impl Soak<'_> {
         let target = self.target();
         let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?.with_its_traces();
 
+        // A passing run is replayed only with `--verify`, and then fails if its replay has other events.
         let Some(cause) = &record.cause else {
             if self.plan.verify {
                 let replay = Replay::verified(target, run, (&place, outcome), None, &[])?;
@@ -122,7 +126,7 @@ impl Soak<'_> {
             return Ok(());
         };
 
-        let is_new_cause = !lock(&self.summary).records.values().any(|other| other.cause.as_ref() == Some(cause));
+        let is_new_cause = !lock(&self.summary).records.values().any(|recorded| recorded.cause.as_ref() == Some(cause));
         let failed_test = outcome.failed_tests(target.session().checks()).next();
         if is_new_cause {
             earlier::remember(target.session(), run, place.path(), outcome, failed_test);
@@ -137,6 +141,9 @@ impl Soak<'_> {
     }
 
     /// Removes what is not needed of the `folder` of a run with this `record`. A failed run keeps everything.
+    ///
+    /// A run is excused if our delays may have caused its failure. It keeps its folder, but only the first of each kind keeps
+    /// its traces.
     fn tidy_up(&self, record: &Record, folder: &Path) -> io::Result<()> {
         if let Some(provoked) = &record.provoked
             && provoked.excused.is_some()

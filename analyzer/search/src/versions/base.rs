@@ -38,7 +38,8 @@ impl Base {
         Base::of(versions, commit, outputs)
     }
 
-    /// Makes a base of `versions`, without the added files that Peerscope or a build has written.
+    /// Makes the base for a comparison with `commit`. The added files that Peerscope or a build has written are no part of the
+    /// change, so it removes them from `versions`.
     fn of(mut versions: Versions, commit: String, outputs: Vec<PathBuf>) -> Result<Base, Error> {
         let root = &versions.root;
         let is_output = |path: PathBuf| {
@@ -79,6 +80,7 @@ impl Base {
 
     /// Whether no file of the commit has the name of the test's function.
     pub(crate) fn lacks_test(&self, test: &TestId) -> bool {
+        // Neither has a function of that name in the project.
         if test.is_scenario() || test.is_doc_tests() {
             return false;
         }
@@ -135,6 +137,7 @@ impl Base {
         let root = &self.versions.root;
         let replaced = self.replacements()?;
         let copy = ProjectCopy::update(root, "old", &replaced)?;
+        // An edit during the copy could have put new code into the old version.
         if self.replacements()? != replaced {
             return Err(Error::Other("the working tree changed while it was copied; search again".into()));
         }
@@ -151,7 +154,8 @@ impl Base {
         }
         let mut entered = Entered::copy(copy, &self.versions.here, &command)?;
 
-        // 3. Redirect the environment. A variable that leads to no changed file, such as that of a build cache, stays.
+        // 3. Redirect the variables that configure Go, or that lead to a changed file. Any other, such as that of a build cache,
+        // stays.
         let holds_changed_file = |path: PathBuf| {
             path.starts_with(&copy_root) && replaced.keys().any(|file| copy_root.join(file).starts_with(&path))
         };

@@ -142,6 +142,7 @@ impl ProjectCopy {
         if fs::read(&to).is_ok_and(|present| present == content) {
             return Ok(());
         }
+        // The old file may be read-only, because a copy gets the permissions of its original.
         let _ = fs::remove_file(&to);
         fs::write(&to, content)?;
         if let Ok(metadata) = fs::metadata(from) {

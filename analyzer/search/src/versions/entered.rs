@@ -35,12 +35,15 @@ impl<'v> Entered<'v> {
     }
 
     /// Keeps `go`, which runs in `directory`, from using a module or a workspace above the mirror at `base`.
+    ///
+    /// The mirror is the directory in the cache that stands for `/`, and holds the copy of the project.
     fn confine_go(&mut self, base: &Path, directory: &Path) {
         let holder_of = |name| directory.ancestors().find(|folder| folder.join(name).is_file());
         let workspace = holder_of("go.work");
         let module = holder_of("go.mod");
         let is_inside = |holder: &Path| holder.starts_with(base);
 
+        // Go looks for a `go.work` in the parent directories only if GOWORK does not decide that.
         let finds_workspace = env::var_os("GOWORK").is_none_or(|value| value.is_empty() || value == "auto");
         if finds_workspace && workspace.is_some_and(|holder| !is_inside(holder)) {
             self.set("GOWORK", "off");

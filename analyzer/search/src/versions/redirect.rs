@@ -12,7 +12,7 @@ pub(super) fn paths(text: &str, original: &Path, copy: &Path) -> String {
     let mut result = String::new();
     let mut rest = text;
     while !rest.is_empty() {
-        // The copy itself may be inside the project.
+        // The copy itself may be inside the project. A path that already leads into it must not be redirected again.
         let is_in_copy = rest.starts_with(&*copy.to_string_lossy());
         if !is_in_copy && let Some((inner, length)) = entrance(rest, original) {
             result += copy.join(inner).to_string_lossy().trim_end_matches('/');
@@ -33,7 +33,8 @@ fn entrance(text: &str, root: &Path) -> Option<(PathBuf, usize)> {
         return None;
     }
     let line = text.lines().next()?;
-    let ends = line.match_indices(|it| it == '/' || is_delimiter(it)).map(|(end, _)| end);
+    // A path can end at each slash or delimiter, and at the end of the line.
+    let ends = line.match_indices(|character| character == '/' || is_delimiter(character)).map(|(end, _)| end);
     ends.chain([line.len()]).find_map(|end| {
         let real = fs::canonicalize(&line[..end]).ok()?;
         Some((real.strip_prefix(root).ok()?.to_owned(), end))

@@ -30,7 +30,8 @@ pub fn revision() -> Option<Revision> {
 }
 
 impl Versions {
-    /// `revision` is the old version, and the working tree is the new one.
+    /// Returns the versions in which `revision` is the old one, and the working tree is the new one. Returns `None` if git
+    /// cannot read the commit of `revision`.
     fn since(&self, revision: &Revision) -> Option<Versions> {
         let names = ["the code in which a search saw the bug".into(), WORKING_TREE.into()];
         let mut versions = Versions::new(self.here.clone(), self.root.clone(), names);
@@ -42,7 +43,7 @@ impl Versions {
             versions.old.insert(path.clone(), text.clone().map(String::into_bytes));
         }
 
-        // The working tree may still have some of those edits.
+        // The working tree may still have some of those edits. Such files do not differ, so they belong to neither list.
         versions.old = versions.differences(&versions.old);
         let in_working_tree = |path: &Path| fs::read(self.root.join(path)).ok();
         versions.new = versions.old.keys().map(|path| (path.clone(), in_working_tree(path))).collect();
@@ -59,6 +60,8 @@ impl Versions {
 
     /// Returns what to compare instead of HEAD: the first of the `searched` versions that differs from the working
     /// tree. That can be of an earlier commit of this branch, if the working tree has no edits.
+    ///
+    /// Returns `None` if there is none, or if it is the same as HEAD.
     pub fn searched(&self, searched: &[&Revision]) -> Option<Versions> {
         let head = commit_of(&self.root, "HEAD", "").ok()?;
         let has_edits = !self.new.is_empty();
@@ -91,6 +94,6 @@ impl Versions {
 
     /// Whether the version with these `files` is `revision`.
     pub(crate) fn is_revision(&self, files: &Files, revision: &Revision) -> bool {
-        self.since(revision).is_some_and(|it| it.old == self.differences(files))
+        self.since(revision).is_some_and(|versions| versions.old == self.differences(files))
     }
 }

@@ -34,6 +34,7 @@ fn of_waits(evidence: &Evidence) -> Vec<String> {
     if waits.len() > MAX_WAITS {
         *last += &format!(", and there are {} more such waits", waits.len() - MAX_WAITS);
     }
+    // The runs whose pauses outlast the waits show whether those only hide a failure. That is moot once one has recurred.
     let has_any_recurred = evidence.known.iter().any(|known| known.has_recurred);
     if !has_any_recurred && let Some(paused) = evidence.paused {
         *last += &format!("\n{}", describe_paused_runs(paused));

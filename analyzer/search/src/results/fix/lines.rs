@@ -96,6 +96,7 @@ fn of_recurred(recurred: &Recurred, answer: &Answer) -> Line {
 fn of_known(known: &Known, answer: &Answer) -> Option<Line> {
     let evidence = &answer.evidence;
     let (old, new) = known.counts();
+    // Directed runs hold up tasks at the lines of the failure. A failure of every run needs no such help.
     let kind = if known.is_unconditional() { "" } else { "directed " };
     let counts = format!("old: {} of {} {kind}runs fail; new: {} of {}", old.failed, old.runs, new.failed, new.runs);
 
@@ -124,7 +125,7 @@ fn of_unknown(failure: &NewFailure) -> Line {
 fn of_open_bugs(answer: &Answer) -> Vec<Line> {
     let mut lines = Vec::new();
     for (number, cause, runs_its_test) in &answer.open {
-        let unmeasured = answer.evidence.unmeasured.iter().find(|(other, _)| other == number);
+        let unmeasured = answer.evidence.unmeasured.iter().find(|(bug, _)| bug == number);
         let reason = match unmeasured {
             Some((_, reason)) => reason,
             None if *runs_its_test => "it was not measured in the old version",

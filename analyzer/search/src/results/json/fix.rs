@@ -14,7 +14,7 @@ pub(super) fn of(answer: &Answer) -> Value {
         FixVerdict::Fixed(known) => Some(known),
         _ => None,
     };
-    // Scripts know four answers, and take `fixed` to mean that nothing fails.
+    // Scripts know four answers, so "fixed in the test" is `fixed` here. They take that word to mean that nothing fails.
     let word = if fixed.is_some() { "fixed" } else { headline.result };
     json!({
         "answer": word,

@@ -78,7 +78,7 @@ fn cause(bug: &Bug<'_>) -> Value {
 fn test(test: &Test) -> Value {
     let mut counted = Vec::new();
     let mut not_counted = Vec::from_iter(test.excused.iter().map(failed_run));
-    // The failures of an undecided test do not count.
+    // The failures of an undecided test, which fails only under Peerscope, do not count.
     if test.result.is_failure() {
         counted.extend(test.failures.iter().map(failure));
     } else {
@@ -128,6 +128,7 @@ fn failure(found: &Found) -> Value {
 
 /// Describes a failed run, whether its failure counts or not.
 fn failed_run(Kept { verdict, folder, may_be_misread, .. }: &Kept) -> Value {
+    // A failure that our delays may have caused is excused, and has its cause in another field.
     let cause = verdict.root_cause().or(verdict.provocation.excused_cause.as_ref());
     let (detector, src) = cause.map(|cause| cause.finding()).unwrap_or_default();
     json!({

@@ -133,6 +133,7 @@ fn of_simplest<'c>(summary: &Summary, record: &'c Record) -> Option<SimplestDto<
         run: record.run,
         delay_count: provoked.needed,
         delays: &provoked.delays,
+        // A failure that needs no injection has no schedule to name.
         schedule: if provoked.needed > 0 { Some(schedule.display().to_string()) } else { None },
         reproduced: provoked.reproduced,
     })

@@ -50,6 +50,7 @@ pub(super) fn of(outcome: &Outcome, session: &Session) -> Vec<Line> {
 
         let is_first_repetition = position == lines.len();
         if is_first_repetition {
+            // Such a test has failed in the simulation, and passed only in real time.
             let is_undecided = verdict == Verdict::Passed && lock(&session.undecided).contains(&test.name);
             let name = test.name.clone();
             lines.push(Line { name, verdict, is_undecided, notes, count: 0, durations_ns: Vec::new() });

@@ -35,6 +35,8 @@ impl Next {
 
 impl RunResults {
     /// Returns the commands that ask about the first failure of the run in `folder`.
+    ///
+    /// There are none if no detector has found an error.
     pub(crate) fn next_in(&self, folder: &Path) -> Next {
         let first_with_error = self.outcome.reports.iter().find(|report| report.worst() == Some(Severity::Error));
         let Some(report) = first_with_error else { return Next::default() };

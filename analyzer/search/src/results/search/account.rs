@@ -46,18 +46,20 @@ pub(crate) fn of(summary: &Summary) -> Account {
     account
 }
 
-/// Adds to `account` what the search has not checked of `test`.
+/// Adds to `account` what the search has not checked of `test`. A test without a verdict is unchecked as a whole, and all else
+/// is a lesser gap.
 fn enter_test(test: &Test, account: &mut Account) {
     let name = match &*test.id.package {
         "" => test.id.to_string(),
         package => format!("{} in {package}", test.id),
     };
     let result = test.result_for_exit();
-    // The user's own code has skipped it.
+    // The user's own code has skipped it, so it is no gap of the search.
     if result == TestResult::Skipped {
         return;
     }
     let lacks_verdict = matches!(result, TestResult::Undecided | TestResult::Unfinished);
+    // A test whose failures are all old or accepted needs no verdict.
     if lacks_verdict && !test.is_known() {
         let why = test.shortfall.as_deref().unwrap_or("it has no verdict");
         account.add(Weight::Unchecked(name.clone()), format!("{name}: {why}"));

@@ -55,6 +55,7 @@ impl Summary {
             ..Summary::default()
         };
 
+        // A subtest that has not run by itself is not listed, because its parent covers it.
         let is_listed = Vec::from_iter(state.tests.iter().map(|test| test.is_listed(&state.tests)));
         let tests_with_shares = state.tests.iter_mut().zip(&state.shares.tests);
         for (index, (test, share)) in tests_with_shares.enumerate() {
@@ -83,7 +84,8 @@ impl Summary {
         let stub = test.stub();
         let result = if stub.is_some() { TestResult::Unfinished } else { verdict.result };
 
-        // A test that has passed fails only without the other tests of its package. One that reaches a stub is left out.
+        // Drop the failures that do not count. If a test has passed, it has failed only without the other tests of its package.
+        // A test that reaches a stub, such as `todo!()`, is left out.
         if result == TestResult::Passed || stub.is_some() {
             for done in test.ledger.failures.drain(..) {
                 let _ = fs::remove_dir_all(done.folder);
@@ -129,7 +131,8 @@ impl Summary {
     ) -> Result<Vec<Found>, Error> {
         let mut failures = Vec::new();
         for mut done in mem::take(&mut test.ledger.failures) {
-            // Another run may have shown the same bug with only such faults as the course's tester has.
+            // If another run has shown the same bug with only such faults as the course's tester has, count that as one failed
+            // run of that kind.
             if test.sightings.of(&done.verdict).is_within_course {
                 done.verdict.provocation.within_course.add(true);
             }
@@ -148,7 +151,8 @@ impl Summary {
         results_of: ResultsOf<'_>,
     ) -> Result<Option<Found>, Error> {
         let origin = done.origin(session);
-        // Without this file, `confirm --schedule` only has weaker runs.
+        // The origin is the plan that found the failure, before shrinking. An error is ignored, because without this file
+        // `confirm --schedule` only has weaker runs.
         let _ = fs::write(done.folder.join(ORIGIN), origin.to_text());
         let Some(saved) = done.to_any_saved(session)? else { return Ok(None) };
 

@@ -46,7 +46,7 @@ pub(crate) fn of(summary: &Summary) -> Vec<Bug<'_>> {
     }
     failures.sort_by_key(|(_, found)| Rank::of(&found.run.verdict));
 
-    // 2. Join those that share a key.
+    // 2. Join those that share a key, such as the line that a detector blames.
     let sources = schedules::sources(summary.source_root.as_deref());
     let keys = failures.iter().map(|(test, found)| keys::of(&test.id, found, &sources));
     let firsts = first_of_groups(keys);
@@ -80,10 +80,10 @@ fn first_of_groups<K: Ord>(items: impl IntoIterator<Item = impl IntoIterator<Ite
         // Each item begins as a group of its own.
         firsts.push(index);
         for key in keys {
-            let other = *first_with_key.entry(key).or_insert(index);
+            let first_holder = *first_with_key.entry(key).or_insert(index);
             // Of the groups of the two items, the later one joins the earlier one.
-            let earlier = firsts[index].min(firsts[other]);
-            let later = firsts[index].max(firsts[other]);
+            let earlier = firsts[index].min(firsts[first_holder]);
+            let later = firsts[index].max(firsts[first_holder]);
             for first in &mut firsts {
                 if *first == later {
                     *first = earlier;

@@ -36,7 +36,7 @@ pub(crate) fn headline(test: &Test, run: &Kept) -> String {
         };
     }
 
-    // Then comes the choice that decides the failure.
+    // Then comes the choice that decides the failure, unless the request that failed says more.
     if is_named_by_request(test, run) {
         return format!("{frequency}: {}", request.unwrap_or_default());
     }
@@ -62,11 +62,13 @@ fn frequency(test: &Test, run: &Kept) -> String {
         return format!("flaky{in_real_time}");
     }
 
-    // An unconfirmed failure may come from the simulator.
+    // A failure that is not confirmed, by a detector or in real time, may come from the simulator. The text then says
+    // "simulated".
     let simulated = if test.is_confirmed { "" } else { " simulated" };
     if test.runs == 1 {
         format!("failed in its only{simulated} run{in_real_time}")
     } else if test.failures.len() > 1 && run.verdict.is_proved() {
+        // The test fails in several ways, so this one bug need not be in every run.
         "found in a failing test".into()
     } else if test.failed == test.runs {
         format!("fails in every{simulated} run{in_real_time}")
@@ -91,7 +93,7 @@ fn symptom(test: &Test, run: &Kept) -> Option<String> {
 fn message_of_own_check(test: &Test, run: &Kept) -> String {
     let title = title(run);
     let message = title.trim_start_matches(&format!("test `{}` failed: ", test.id));
-    // A failed check of nodes only has the line of one of the test's functions.
+    // In a scenario of simulated nodes, a failed check only has the line of one of the test's functions, which does not help.
     let has_useful_line = test.is_lab || run.verdict.cause().starts_with(TASK_PANICKED);
     let (_, line) = run.verdict.finding();
     match line {
@@ -108,7 +110,7 @@ pub(crate) fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
         return true;
     }
 
-    // In a lab, a pause anywhere can lead to a panic.
+    // In a lab, a pause anywhere can lead to a panic. The line of the panic then says more than the place of the pause.
     let (detector, line) = run.verdict.finding();
     let is_course_test = test.is_lab && !test.is_scenario;
     let is_panic_in_solution =
@@ -138,10 +140,12 @@ pub(crate) fn counts(test: &Test, found: &Found) -> String {
     let mut text = failed_runs(test, found);
 
     let ways = test.failures.len() as u64;
+    // Replays and experiments can show more failures than there are failed runs, and the text would then contradict itself.
     if ways > 1 && ways <= test.failed {
         text += &format!(", in {ways} ways");
     }
 
+    // If one run can show several bugs, not every failed run need have this one.
     let has_other_bugs = !found.run.verdict.beside.is_empty();
     let runs_with_bug = test.sightings.of(&found.run.verdict).runs;
     if has_other_bugs && runs_with_bug > 0 && runs_with_bug < test.failed {
@@ -168,6 +172,7 @@ pub(crate) fn counts(test: &Test, found: &Found) -> String {
 fn failed_runs(test: &Test, found: &Found) -> String {
     let needs_other_tests = found.saved.failure().is_some_and(|failure| !failure.others.is_empty());
     let plain = test.plain_runs;
+    // A plain run is an extra run in real time of a test that is otherwise simulated. Those runs are counted apart.
     let is_of_plain_run = !found.saved.is_simulated && test.real_time.is_none() && plain.failed > 0;
     if is_of_plain_run {
         let plain_runs = plural(plain.runs, "plain run");

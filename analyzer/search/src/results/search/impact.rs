@@ -40,7 +40,7 @@ impl Impact {
                 return Some(impact);
             }
         }
-        // Sightings cover only the runs of a single test.
+        // The counts above cover only the runs of a single test, so they miss a failure that happened among other tests.
         if let Some(impact) = Impact::among_other_tests(failures) {
             return Some(impact);
         }
@@ -128,7 +128,9 @@ fn name_most_frequent(mut seen: Vec<Seen<'_>>, most: usize) -> String {
     parts.join(", ")
 }
 
-/// Returns a few sentences on the course's tests, if the search is of a lab. It is not escaped.
+/// Returns a few sentences on the course's tests. They are not escaped.
+///
+/// Returns `None` outside a lab, and for a single test unless an open bug has not recurred.
 pub(crate) fn of_all(summary: &Summary) -> Option<String> {
     let tests = Vec::from_iter(course_tests(summary));
     if !tests.iter().any(|test| test.is_lab) {
@@ -150,7 +152,7 @@ pub(crate) fn of_all(summary: &Summary) -> Option<String> {
         }
     }
     let finished = failed.len() + passed;
-    let open = tests.len() - finished;
+    let without_result = tests.len() - finished;
 
     let of_all = plural(finished as u64, "course test");
     let mut line = match failed.len() {
@@ -160,8 +162,8 @@ pub(crate) fn of_all(summary: &Summary) -> Option<String> {
             format!("Without added faults, {count} of {of_all} failed: {}.", name_most_frequent(failed, MAX_NAMES))
         }
     };
-    if finished > 0 && open > 0 {
-        line += &format!(" There is no result yet for {open} more.");
+    if finished > 0 && without_result > 0 {
+        line += &format!(" There is no result yet for {without_result} more.");
     }
     if let Some(bug) = summary.missed.iter().find(|bug| bug.group == Some(Group::FailsTest)) {
         line += &format!(" Bug {} made a test fail in an earlier search.", bug.number);

@@ -99,6 +99,7 @@ fn of_finding<'s>(finding: &'s FindingNote, verdict: &Verdict) -> Vec<Key<'s>> {
         keys.push(Key::Cycle(lines.collect()));
     }
 
+    // A detector that is not built in is one of the project's own rules.
     let is_own_rule = registry::find(finding.detector).is_none();
     let is_deadlock = finding.detector == "deadlock-cycle";
     for witness in &finding.witnesses {
@@ -114,9 +115,9 @@ fn of_finding<'s>(finding: &'s FindingNote, verdict: &Verdict) -> Vec<Key<'s>> {
     keys
 }
 
-/// Returns the key of a wrong read whose history has led to the advice `fix`.
+/// Returns the key of a wrong read, which is recognized by the advice `fix` of its finding. Returns `None` for any other advice.
 fn wrong_read(fix: &str, verdict: &Verdict) -> Option<Key<'static>> {
-    // An experiment has proved another cause.
+    // An experiment has proved another cause, a write that a loss of power has undone.
     if verdict.lost_write().is_some() {
         return None;
     }
@@ -162,6 +163,7 @@ fn main_key<'s>(test: &TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Ke
         return Key::Choice(file, name);
     }
     let Some(line) = line else { return Key::Test(test.clone(), verdict.cause()) };
+    // Without a detector's proof, the line only shows where the test noticed the failure, so the key has the whole cause.
     if !verdict.is_proved() && !test.is_scenario() {
         return Key::Finding(verdict.cause());
     }
@@ -173,6 +175,8 @@ fn main_key<'s>(test: &TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Ke
 
 /// Returns the key of a broken rule of Raft. It names the function instead of the line, because one missing check in a
 /// handler breaks the same rule at each line that follows it.
+///
+/// Returns `None` for any other finding, and if the source does not show the function.
 fn broken_raft_rule(verdict: &Verdict, sources: Sources<'_>) -> Option<Key<'static>> {
     let (Some(name), Some(line)) = verdict.finding() else { return None };
     let detector = registry::find(name)?;
@@ -180,11 +184,11 @@ fn broken_raft_rule(verdict: &Verdict, sources: Sources<'_>) -> Option<Key<'stat
         return None;
     }
     let rule = match detector.name {
-        // It stands for many rules.
+        // This detector stands for many rules, so two of its findings in one function need not be one bug.
         "invalid-step" => return None,
-        // A handler that accepts an old snapshot takes both back.
+        // A handler that accepts an old snapshot takes back both the snapshot and the commit index, so these are one bug.
         "snapshot-regression" => "commit-regression",
-        other => other,
+        own_name => own_name,
     };
     let (function, _) = code_at(line, sources)?;
     let (file, _) = line.rsplit_once(':')?;
@@ -192,6 +196,8 @@ fn broken_raft_rule(verdict: &Verdict, sources: Sources<'_>) -> Option<Key<'stat
 }
 
 /// Returns the key of a wait in a test that is too short. It is the text of that line, which other tests may repeat.
+///
+/// Returns `None` unless the wait is in test code and has a number in it.
 fn short_wait(verdict: &Verdict, sources: Sources<'_>) -> Option<Key<'static>> {
     let line = verdict.choice_of_assertion()?.limit.as_ref()?;
     let (_, text) = code_at(line, sources)?;
@@ -233,6 +239,7 @@ pub(crate) fn choice(verdict: &Verdict, sources: Sources<'_>) -> Option<Choice> 
         return None;
     }
     let deciding = verdict.choice_of_assertion()?;
+    // The sleep or timeout that was too short identifies the choice. Without one, the line of the choice itself does.
     let at = deciding.limit.as_ref().or(deciding.src.as_ref())?;
     let kind = deciding.kind.label();
     let name = match code_at(at, sources) {

@@ -13,6 +13,8 @@ use crate::text::duration;
 pub(crate) const NO_TURN: &str = "the time was over before its turn";
 
 /// Says why the search knows little about `test`. Returns `None` if the test has had all the runs that it needs.
+///
+/// `share` has the time that the test was given, and how long its runs take.
 pub(super) fn of(test: &Searched, share: &Share, is_interrupted: bool) -> Option<String> {
     if let Some(reason) = obstacle(test) {
         return Some(reason);
@@ -20,6 +22,7 @@ pub(super) fn of(test: &Searched, share: &Share, is_interrupted: bool) -> Option
 
     let runs = test.verdict().runs;
     let has_enough_runs = runs + share.earlier_runs >= FEW_RUNS;
+    // A test without choices, such as the order of tasks, does the same in every run.
     let needs_one_run = !test.has_choices || test.result() == TestResult::Skipped;
     if has_enough_runs || needs_one_run {
         return None;
@@ -49,9 +52,11 @@ fn obstacle(test: &Searched) -> Option<String> {
         return Some(obstacle.clone());
     }
     let verdict = test.verdict();
+    // Something is still open, so the test cannot be said to pass.
     if let Some(question) = verdict.question {
         return Some(question.reason().into());
     }
+    // A part of Peerscope may have caused its failures.
     if let Some(blame) = verdict.blame {
         return Some(blame.reason().into());
     }
@@ -78,6 +83,6 @@ pub(super) fn time_for_more(test: &Searched, share: &Share) -> Duration {
     let runs = missing_runs.max(1) as u32;
     let time_per_run = share.usual().or(share.too_short).unwrap_or_default();
     let own_time = time_per_run * runs;
-    // While it catches up, the other tests still get a smaller share.
+    // While a test with few runs catches up, the others still get a smaller share of the time, which comes on top.
     own_time + own_time / CATCH_UP
 }

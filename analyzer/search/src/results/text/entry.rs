@@ -55,6 +55,7 @@ impl<'e> Entry<'e> {
     /// Writes the entry: what has failed, the steps that led there, and what to do next.
     pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
         let headline = with_cause(self.test, self.run);
+        // The digest has the steps that led to the finding.
         let mut digest = self.digest(&headline);
 
         // The top and the bottom are prepared first, because the steps get only the lines that those leave.
@@ -98,14 +99,15 @@ impl<'e> Entry<'e> {
         is_named_by_finding(self.test, self.run)
     }
 
-    /// Whether the entry shows the steps that led to the failure. A failed assertion whose deciding choice is known needs none.
+    /// Whether the entry shows the steps that led to the failure. A failed assertion whose deciding choice is known needs none,
+    /// unless a replay has recorded its values.
     fn has_steps(&self) -> bool {
         if self.detail == Detail::Headline {
             return false;
         }
         let is_explained_by_choice = !self.is_named_by_finding() && self.deciding().is_some();
-        let has_story = self.found.results.provenance().is_some();
-        has_story || !is_explained_by_choice
+        let has_recorded_values = self.found.results.provenance().is_some();
+        has_recorded_values || !is_explained_by_choice
     }
 
     /// Returns the steps of the finding, if the entry shows any. They do not repeat what the `headline` says.
@@ -140,7 +142,7 @@ impl<'e> Entry<'e> {
             if !headline.starts_with(&counts) {
                 write!(out, " ({counts})")?;
             }
-            // What follows from a lost write is among its consequences.
+            // If the cause is a write that a loss of power has undone, the finding is only one of its consequences.
             let is_consequence = found.run.verdict.lost_write().is_some();
             let is_said = already_said.iter().any(|text| text.contains(&cause));
             if !is_consequence && !is_said {
@@ -157,6 +159,7 @@ impl<'e> Entry<'e> {
 
     /// Writes what the failure needs: a choice, delays, or the steps of a scenario.
     fn write_conditions(&self, out: &mut dyn Write) -> io::Result<()> {
+        // The headline then says what happened to the failed request, which says more than the choice.
         if is_named_by_request(self.test, self.run) {
             return Ok(());
         }
@@ -170,7 +173,7 @@ impl<'e> Entry<'e> {
 
         let is_scenario = provocation.outline.is_some();
         let is_explained = self.run.verdict.is_proved() || deciding.is_some() || is_scenario;
-        // A deciding choice describes one injection.
+        // A deciding choice already describes one injection, so the list is needed only if the failure has more.
         let described_injections = if deciding.is_some() { 1 } else { 0 };
         if is_scenario || provocation.needed > described_injections {
             let role = if is_explained { Role::Cause } else { Role::Unknown };
@@ -255,6 +258,7 @@ impl<'e> Entry<'e> {
         let (report, index) = self.found.finding()?;
         let finding = &report.findings[index];
         let detector = registry::find(finding.detector)?.name;
+        // These two report any failed assertion or panic, so `explain` has nothing specific to say.
         let is_generic = detector == TEST_FAILED || detector == TASK_PANICKED;
         if finding.fix.is_empty() && !is_generic { Some(detector) } else { None }
     }

@@ -114,6 +114,7 @@ pub(crate) fn write_excused(answer: &Answer, out: &mut dyn Write) -> io::Result<
     if answer.evidence.excused.is_empty() {
         return Ok(());
     }
+    // The new version is searched only once the old one has a known failure.
     let version = if answer.evidence.known.is_empty() { "old" } else { "new" };
     writeln!(
         out,

@@ -21,7 +21,8 @@ pub(super) enum Role {
 impl Provocation {
     /// Writes the preemptions and delays that a failure needs.
     pub fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
-        // In real time, a test may fail by itself during a run with delays. A cause fails two of three repetitions.
+        // In real time, a test may fail by itself during a run with delays. Those count as the cause only if at least two of
+        // three repetitions have failed.
         let is_chance = self.reproduced.is_some_and(|(failed, all)| 3 * failed < 2 * all);
         let role = if is_chance { Role::Unknown } else { Role::Cause };
         write_conditions(self, role, indent, out)
@@ -52,6 +53,7 @@ pub(super) fn write_conditions(
         writeln!(out, "{indent}{opening} {}", Escaped(delay))?;
         opening = "       and";
     }
+    // `needed` counts all injections, and `delays` describes only the first ones.
     if *needed > delays.len() {
         writeln!(out, "{indent}       and {} more", needed - delays.len())?;
     }
@@ -64,6 +66,7 @@ pub(super) fn write_conditions(
 
 /// Writes the numbered steps of a scenario, below a heading.
 fn write_steps(outline: &Outline, indent: &str, out: &mut dyn Write) -> io::Result<()> {
+    // A scenario without nodes runs on a lab, where a student could take it for a test of the course.
     let whose = if outline.has_nodes { "" } else { " of Peerscope's own (not a test of the course)" };
     let start = if outline.steps.is_empty() { " the cluster starts" } else { "" };
     writeln!(out, "{indent}in this scenario{whose}:{start}")?;
@@ -108,7 +111,7 @@ pub(super) fn write_excused(
 ) -> io::Result<()> {
     let Some(message) = &provocation.excused else { return Ok(()) };
     writeln!(out, "\n{prefix}fails only with delays: {}", Escaped(clip(message, MAX_MESSAGE)))?;
-    // Older journals have only the message.
+    // The journal of an older soak has only the message, without the reason why the failure does not count.
     if let Some(doubt) = &provocation.doubt {
         provocation.write(out, "  ")?;
         writeln!(out, "  not counted, because {}", Escaped(doubt))?;

@@ -131,7 +131,8 @@ pub(super) fn write_cause(
     write_unexplained(results, folder, style, out)
 }
 
-/// Writes the findings of the `reports`. The provenance goes into the first report that it is about, or else to the end.
+/// Writes the findings of the `reports`. The values that a replay has recorded go into the first report that they are about, or
+/// else to the end.
 fn write_findings(
     results: &RunResults,
     reports: &[Report],
@@ -146,6 +147,7 @@ fn write_findings(
             Some(values) => values.text(style),
             None => String::new(),
         };
+        // If the whole report ends with commands to run next, each part needs no suggestions of its own.
         if options.next.is_empty() {
             report.write_story_with(&values, out, style)?;
             write_next_steps(results, report, out)?;
@@ -219,6 +221,8 @@ fn write_paths(results: &RunResults, directory: &Path, printed: &[Report], out: 
         writeln!(out, "races:  {}", quoted(race.with_extension("txt")))?;
     }
 
+    // One command for the whole directory is enough if there is one report, or no finding to point to. A split run had a process
+    // and a report for each test.
     let is_clean_suite = outcome.is_split && printed.is_empty();
     let needs_one_command = outcome.reports.len() == 1 || is_clean_suite;
     if needs_one_command && outcome.real_time.is_empty() {
@@ -234,6 +238,7 @@ fn write_paths(results: &RunResults, directory: &Path, printed: &[Report], out: 
 /// Returns the reports of a run whose traces are worth viewing, given the joined reports that were `printed`.
 fn reports_to_view<'r>(results: &'r RunResults, printed: &[Report]) -> Vec<&'r Report> {
     let mut reports = Vec::from_iter(&results.outcome.reports);
+    // A split run has a report for each test, and one bug can show in many. Only those of the root causes are named.
     if results.outcome.is_split && !printed.is_empty() {
         let paths = traces_of_root_causes(printed);
         reports.retain(|report| report.traces.iter().any(|trace| paths.contains(&trace.path)));

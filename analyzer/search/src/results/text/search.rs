@@ -84,7 +84,7 @@ fn write_other_bugs(bugs: &[Bug<'_>], names: Names<'_>, out: &mut dyn Write) -> 
     writeln!(out, "The search found {count}; `peerscope bugs {}` shows the next.", next.number)?;
 
     let listed = &bugs[..bugs.len().min(MAX_LINES)];
-    for of_one_group in listed.chunk_by(|one, other| one.group() == other.group()) {
+    for of_one_group in listed.chunk_by(|bug, next_bug| bug.group() == next_bug.group()) {
         if let Some(group) = of_one_group[0].group() {
             writeln!(out, "{}:", group.heading())?;
         }

@@ -42,7 +42,7 @@ fn write_first_line(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
 
 /// Writes the share of runs that fail, with its confidence interval.
 fn write_rate(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    // A search aims at failures, so its share of them says nothing about ordinary runs.
+    // With injections, the runs aim at failures, so their share of them says nothing about ordinary runs.
     if summary.injected().is_some() {
         return Ok(());
     }
@@ -142,7 +142,7 @@ fn write_excused(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         let (record, provoked) = group[0];
         let prefix = format!("{}: ", count_runs(group.len()));
         provocation::write_excused(provoked, &prefix, record.replay.as_ref(), out)?;
-        // Only that run keeps its traces.
+        // Only the first run that has failed in this way keeps its traces.
         if provoked.is_first_excused() {
             writeln!(out, "  next: peerscope check {}", quoted(layout::of_run(&summary.folder, record.run)))?;
         }

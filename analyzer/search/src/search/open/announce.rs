@@ -29,6 +29,7 @@ struct Announcer {
 
 /// Returns a function that prints a line for the first failure of each bug, unless that is among the `accepted` ones.
 pub(crate) fn announcer(session: &Session, open: &[Saved], accepted: &[Saved]) -> Box<OnFailure> {
+    // Find each open failure in the current source, so that a run can be compared with it.
     let mut numbered = Vec::new();
     for (aim, saved) in saved::aims(open, session).into_iter().zip(open) {
         if let Some(number) = saved.bug {
@@ -56,15 +57,16 @@ impl Announcer {
 
         // Failures belong to one bug if they share a name, or the number of an open bug.
         let mut names = keys::names(test, verdict, &schedules::sources(self.source_root.as_deref()));
-        let mut again = String::new();
+        let mut open_bug_label = String::new();
         if let Some((_, number)) = self.open.iter().find(|(aim, _)| verdict.is(aim)) {
-            again = format!(" bug {number} again");
-            names.push(again.clone());
+            open_bug_label = format!(" bug {number} again");
+            names.push(open_bug_label.clone());
         }
 
         let is_new_bug = !names.iter().any(|name| seen.contains(name));
         if is_new_bug {
-            self.observer.note(&format!("found{again}: {} [{test}]", clip(&cause_in_words(verdict), MAX_REASON)));
+            self.observer
+                .note(&format!("found{open_bug_label}: {} [{test}]", clip(&cause_in_words(verdict), MAX_REASON)));
         }
         seen.extend(names);
     }

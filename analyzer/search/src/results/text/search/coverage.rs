@@ -52,6 +52,7 @@ fn write_searched_runs(summary: &Summary, out: &mut dyn Write) -> io::Result<()>
     let mut runs_of_each = Vec::new();
     let mut without_choices = 0;
     for test in summary.with(TestResult::Passed).filter(|test| !test.is_scenario) {
+        // A test without choices, such as the order of tasks, runs only once, and would distort the median.
         if test.has_choices {
             runs_of_each.push(test.runs);
         } else {
@@ -124,6 +125,7 @@ fn write_unfinished(summary: &Summary, names: Names<'_>, out: &mut dyn Write) ->
 fn write_few_runs(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
     let mut tests = Vec::from_iter(summary.with(TestResult::Passed).filter(|test| test.shortfall.is_some()));
     tests.sort_by_key(|test| test.runs);
+    // If the tests do not fit into a list, a few examples are enough.
     let named = if tests.len() > MAX_LINES { MAX_EXAMPLES } else { tests.len() };
     for test in &tests[..named] {
         writeln!(out, "few runs: {} ({}): {}", names.of(&test.id), plural(test.runs, "run"), shortfall(test))?;
@@ -177,22 +179,23 @@ fn write_set_aside(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> 
 /// Says how many runs were cut off, how long the longest has taken, and where to look at it.
 fn describe_stopped(stopped: &Stopped) -> String {
     let Done { others, run, outcome, folder, took, .. } = &stopped.longest;
-    let mut which = match stopped.runs {
+    let mut subject = match stopped.runs {
         1 => "a run".to_owned(),
         count => format!("{count} runs did not finish; one"),
     };
     if !others.is_empty() {
-        which += &format!(" of {} tests", 1 + others.len());
+        subject += &format!(" of {} tests", 1 + others.len());
     }
     if run.seed.is_none() {
-        which += " in real time";
+        subject += " in real time";
     }
     let has_trace = !outcome.reports.is_empty();
     let next = if has_trace { format!("peerscope view {}", quoted(folder)) } else { quoted(folder.join(OUTPUT)) };
-    format!("{which} was stopped after {:.1} s; see {next}", took.as_secs_f64())
+    format!("{subject} was stopped after {:.1} s; see {next}", took.as_secs_f64())
 }
 
-/// Writes one line for all tests that reach a stub. It names each module once, with the line of its first stub.
+/// Writes one line for all tests that reach a stub, such as `todo!()`. It names each module once, with the line of its first
+/// stub.
 pub(super) fn write_stubs(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let mut by_module = BTreeMap::<&str, Vec<_>>::new();
     for test in &summary.tests {
@@ -229,8 +232,8 @@ pub(super) fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Resu
     }
 
     let tests = Vec::from_iter(summary.tests.iter().filter(|test| !test.is_scenario));
-    let behind = tests.iter().filter(|test| needs_more_time(test)).count();
-    if behind == 0 {
+    let with_few_runs = tests.iter().filter(|test| needs_more_time(test)).count();
+    if with_few_runs == 0 {
         return Ok(());
     }
     let all = plural(tests.len() as u64, "test");
@@ -240,7 +243,7 @@ pub(super) fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Resu
     let time = if seconds < MAX_SECONDS { format!("{seconds}s") } else { format!("{}min", seconds.div_ceil(60)) };
     writeln!(
         out,
-        "so far: fewer than {FEW_RUNS} runs for {behind} of {all}; the next search needs {bound} --for {time} to get there"
+        "so far: fewer than {FEW_RUNS} runs for {with_few_runs} of {all}; the next search needs {bound} --for {time} to get there"
     )
 }
 

@@ -27,7 +27,7 @@ pub(crate) fn total(summary: &Summary) -> String {
 fn count_tests(summary: &Summary) -> Option<String> {
     let known = summary.tests.iter().filter(|test| test.is_known()).count();
     let stubs = summary.tests.iter().filter(|test| test.stub.is_some() && !test.is_scenario).count();
-    // Those two kinds and the scenarios have counts of their own.
+    // Tests with only old or accepted failures, tests that reach unimplemented code, and scenarios are counted apart.
     let with =
         |result| summary.with(result).filter(|test| !test.is_known() && test.stub.is_none() && !test.is_scenario);
     let counts = [

@@ -98,11 +98,12 @@ fn write_excused(summary: &Summary, label: &str, names: Names<'_>, out: &mut dyn
 
 /// Returns the words for the reason why the failure of `run` does not count.
 fn label_of(run: &Kept) -> &'static str {
+    // The test fails only after another test, which is a matter of their order.
     let needs_other_test = run.verdict.deciding.as_ref().is_some_and(|choice| choice.kind == CauseKind::OtherTest);
     if needs_other_test {
         return SHUFFLED;
     }
-    // A verdict has its doubt only in words.
+    // A verdict stores the reason only as text, so the text of each labeled reason is compared with it.
     let Some(words) = &run.verdict.provocation.doubt else { return WITH_DELAYS };
     for (doubt, label) in &LABELS {
         if doubt.to_string() == *words {
