@@ -167,7 +167,10 @@ fn json_keys_are_documented() {
     let keys = between(&source, "Serialize)]", "}\n").flat_map(|fields| {
         let lines = fields.lines().zip(fields.lines().skip(1));
         let written = lines.filter(|(above, line)| !above.contains("serde(skip)") && !line.contains("//"));
-        written.filter_map(|(_, line)| line.split_once(": ")?.0.split_whitespace().last())
+        written.filter_map(|(above, line)| {
+            let renamed = between(above, "serde(rename = \"", "\"").next();
+            renamed.or_else(|| line.split_once(": ")?.0.split_whitespace().last())
+        })
     });
     assert_documented(&read("docs/reference/json-output.md"), keys, 100);
 }
