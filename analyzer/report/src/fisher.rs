@@ -12,7 +12,8 @@ pub struct Group {
 /// The probability that `own` has this many of all hits or more, if every run of both groups is equally likely to have
 /// one. This is the one-sided test. Its time is linear in the number of hits.
 pub fn chance_of_excess(own: Group, other: Group) -> f64 {
-    if own.hits == 0 {
+    // No split gives `own` fewer hits.
+    if own.hits == 0 || other.hits == other.runs {
         return 1.0;
     }
     let has_lower_rate = own.hits as f64 * (other.runs as f64) < other.hits as f64 * (own.runs as f64);
@@ -79,6 +80,11 @@ mod tests {
             let chance = chance_of_excess(of(hits, 4), of(4 - hits, 4));
             assert!((chance - ways / 70.0).abs() < 1e-12, "{hits}");
         }
+    }
+
+    #[test]
+    fn no_group_exceeds_one_with_a_hit_in_every_run() {
+        assert_eq!(chance_of_excess(of(1, 60), of(60, 60)), 1.0);
     }
 
     #[test]

@@ -18,11 +18,6 @@ pub(super) fn raft_folder(path: &str) -> Option<&str> {
     folder.ends_with("src/raft").then_some(folder)
 }
 
-/// Whether a file is a part of the solution's key/value server.
-pub(super) fn is_of_server(path: &str) -> bool {
-    path.contains("src/kvraft/") && !path.ends_with("/client.rs")
-}
-
 pub(super) fn hook_network(files: &[File<'_>], glue: &Path) {
     let mut edition = "labrpc.rs";
     for file in files {

@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use super::Course;
-use super::course::is_of_server;
 use super::effects::Names;
 use super::mapping::{Mapping, is_follower, rank};
 use super::protocol::{Key, role};
+use super::source::is_of_server;
 use super::types::{Leaf, Path, Step, Types, Variant};
 
 const READER: &str = "r: &mut ::peerscope_lab::Reader";

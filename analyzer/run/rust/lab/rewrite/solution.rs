@@ -6,11 +6,10 @@ use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{Block, Expr, Member, Stmt};
 
-use super::course::is_of_server;
 use super::effects::{self, Names};
 use super::probes::Probed;
 use super::protocol::{RELAYS, STORES, UNCONDITIONAL, WRITES};
-use super::source::{File, Function, branches, last_name, range, words};
+use super::source::{File, Function, branches, is_of_server, last_name, range, words};
 use super::{Course, takes, watches};
 use crate::course::is_tester_file;
 

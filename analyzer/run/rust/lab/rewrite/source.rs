@@ -168,3 +168,8 @@ pub(super) fn branches(invocation: &syn::Macro) -> Vec<Expr> {
     }
     parse.parse2(invocation.tokens.clone()).unwrap_or_default()
 }
+
+/// Whether a file is a part of the solution's key/value server.
+pub(super) fn is_of_server(path: &str) -> bool {
+    path.contains("src/kvraft/") && !path.ends_with("/client.rs")
+}

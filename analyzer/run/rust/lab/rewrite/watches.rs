@@ -5,10 +5,9 @@
 use syn::visit::{self, Visit};
 use syn::{Block, Expr, FnArg, Pat, ReceiverKind, Type};
 
-use super::course::is_of_server;
 use super::effects::Names;
 use super::probes::Probed;
-use super::source::{File, Function, branches, type_name, words};
+use super::source::{File, Function, branches, is_of_server, type_name, words};
 
 pub(super) fn insert(file: &File<'_>, function: &Function<'_>, probed: &Probed, names: &Names) {
     let is_server = is_of_server(file.path);
