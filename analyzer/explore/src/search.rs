@@ -124,7 +124,7 @@ impl Search {
         self.injections(turn, &mut random, seed, 0)
     }
 
-    /// The same for the search of a suite, which follows [`TURNS`] from the start.
+    /// The same for the search of a suite, which follows `TURNS` from the start.
     ///
     /// Pauses last `pause_ns`. Once a test has a margin, most last `shorter_ns`, to look for a smaller one.
     pub fn plan_in_turns(

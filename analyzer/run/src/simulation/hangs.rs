@@ -2,7 +2,7 @@
 //!
 //! *Checkpoints* lie at 1, 2, 4, ... times the stall time after each test starts. The run ends at the first one at which
 //! a definite hang has lasted for the stall time. The process may run past that point, so its trace is cut back
-//! afterwards. The [`Watcher`] kills it early only to save time.
+//! afterwards. The `Watcher` kills it early only to save time.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
