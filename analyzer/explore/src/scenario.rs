@@ -178,7 +178,10 @@ impl Outline {
             if !is_announcement {
                 outline.add(name);
             }
-            let Some(fault) = beyond_course(phase).filter(|_| !outline.has_nodes) else { continue };
+            if outline.has_nodes {
+                continue;
+            }
+            let Some(fault) = beyond_course(phase) else { continue };
             if !outline.beyond_course.iter().any(|other| other == fault) {
                 outline.beyond_course.push(fault.into());
             }
