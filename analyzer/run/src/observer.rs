@@ -29,21 +29,24 @@ pub trait Observer: Sync {
 impl dyn Observer {
     /// Does `work` as a phase whose `status` changes.
     pub fn following<R>(&self, status: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {
-        let (mut work, mut result) = (Some(work), None);
+        let mut work = Some(work);
+        let mut result = None;
         self.follow(&status, &mut || result = work.take().map(|work| work()));
         result.expect("an observer calls the work that it follows")
     }
 
     /// The same, if the `status` already says how long the work has taken.
     pub fn showing<R>(&self, status: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {
-        let (mut work, mut result) = (Some(work), None);
+        let mut work = Some(work);
+        let mut result = None;
         self.show(&status, &mut || result = work.take().map(|work| work()));
         result.expect("an observer calls the work that it shows")
     }
 
     /// Does `work` as a phase with this name.
     pub fn phase<R>(&self, name: &str, work: impl FnOnce() -> R) -> R {
-        let (mut work, mut result) = (Some(work), None);
+        let mut work = Some(work);
+        let mut result = None;
         self.enclose(name, &mut || result = work.take().map(|work| work()));
         result.expect("an observer calls the work that it encloses")
     }
