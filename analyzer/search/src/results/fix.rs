@@ -120,11 +120,13 @@ impl Answer {
         // it.
         let lacks_own_run =
             |recurred: &Recurred| self.failures.iter().all(|failed_run| failed_run.cause != recurred.cause);
-        let is_shown =
-            |recurred: &&Recurred| recurred.cause == failure.cause || failure.is_known && lacks_own_run(recurred);
         let is_root = |recurred: &Recurred| recurred.cause == failure.cause;
+        let is_shown = |recurred: &&Recurred| is_root(recurred) || (failure.is_known && lacks_own_run(recurred));
         // The number of the run is that of its root cause.
-        let number = |recurred: &Recurred| recurred.saved.bug.or(failure.bug.filter(|_| is_root(recurred)));
+        let number = |recurred: &Recurred| match recurred.saved.bug {
+            None if is_root(recurred) => failure.bug,
+            saved => saved,
+        };
         let rank = |recurred: &&Recurred| (number(recurred).unwrap_or(u32::MAX), !is_root(recurred));
         match self.evidence.recurred.iter().filter(is_shown).min_by_key(rank) {
             Some(recurred) => Subject { cause: &recurred.cause, bug: number(recurred) },
