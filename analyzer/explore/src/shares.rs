@@ -161,7 +161,7 @@ impl Shares {
         let turn = self
             .reserved(left)
             .or_else(|| self.early())
-            .or_else(|| self.first_run())
+            .or_else(|| self.first_run(left))
             .or_else(|| self.repetition(left, |it| it.is_urgent))
             .or_else(|| if is_owed { self.fair(left) } else { None })
             .or_else(|| self.exclusive_first_run(left, |it| it.too_short.is_none()));
@@ -235,13 +235,36 @@ impl Shares {
         self.spent_early / self.workers.max(1) as u32
     }
 
-    fn first_run(&self) -> Option<Turn> {
+    fn first_run(&self, left: Duration) -> Option<Turn> {
         let begun = self.tests.iter().filter(|it| it.finished == 0 && it.running > 0).count();
         let waiting = self.open().filter(|(_, it)| it.finished == 0 && it.too_short.is_none() && !it.is_exclusive);
         let (test, share) = waiting.min_by_key(|(_, it)| it.rank)?;
         let slice = if share.is_awaited { self.longest_slice() } else { tuning::FIRST_SLICE };
         let limit = if self.only_first { tuning::LONGEST_FIRST_RUN } else { Duration::MAX };
-        (begun < self.workers + tuning::SUSPENDED).then_some(Turn { test, limit, slice: Some(slice) })
+        let has_room = begun < self.workers + tuning::SUSPENDED;
+        let has_time = self.only_first || self.fits_beside_suspended(left);
+        (has_room && has_time).then_some(Turn { test, limit, slice: Some(slice) })
+    }
+
+    /// Whether the time that is `left` is likely to be enough for the suspended runs and one more first run.
+    /// If it is not, that run would only take their time, and the search would end with all of them unfinished.
+    fn fits_beside_suspended(&self, left: Duration) -> bool {
+        let suspended = self.tests.iter().filter(|it| it.suspended.is_some());
+        let used = Vec::from_iter(suspended.filter_map(|it| it.too_short));
+        if used.is_empty() {
+            return true;
+        }
+        let Some(typical) = self.median_time() else { return true };
+        let owed: Duration = used.into_iter().map(|used| typical.saturating_sub(used)).sum();
+        (owed + typical) / self.workers.max(1) as u32 <= left
+    }
+
+    /// Returns the median of the usual times of the tests that have run.
+    fn median_time(&self) -> Option<Duration> {
+        let measured = self.tests.iter().filter(|it| !it.spent.is_zero());
+        let mut times = Vec::from_iter(measured.filter_map(Share::usual));
+        times.sort_unstable();
+        times.get(times.len() / 2).copied()
     }
 
     fn longest_slice(&self) -> Duration {
@@ -409,6 +432,13 @@ mod tests {
     fn some_long_tests_finish_if_not_all_can() {
         assert!(finished(&[(15_000 * MS, Ending::New); 9]).iter().filter(|runs| **runs > 0).count() >= 2);
     }
+
+    #[test]
+    fn no_first_run_begins_at_the_cost_of_those_that_have_begun() {
+        let runs = finished(&[(700 * MS, Ending::New); 200]);
+        assert_eq!(runs.iter().sum::<u32>(), 60_000 / 700, "{runs:?}");
+    }
+
     #[test]
     fn no_first_run_is_thrown_away() {
         assert!(!finished(&[(1300 * MS, Ending::New); 30]).contains(&0));
