@@ -15,6 +15,7 @@ use self::room::{Parts, Priority};
 use super::steps::{EventNumbers, Steps, stamp};
 use super::{MAX_TITLE, WIDTH, finding, has_proven_error};
 use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Style};
 use crate::report::values::{Place, Provenance, is_symptom};
@@ -96,8 +97,17 @@ impl Digest<'_> {
         }
         // The advice for a proven cause covers its consequences.
         let advised = cause.filter(|it| it.severity == Severity::Error || finding::advice(note).is_none());
-        parts.add(Priority::Essential, |pen| finding::fix(pen, advised.unwrap_or(note), INDENT))?;
+        self.add_advice(&mut parts, advised.unwrap_or(note))?;
         parts.write(out, self.room)
+    }
+
+    fn add_advice(&self, parts: &mut Parts, note: &FindingNote) -> io::Result<()> {
+        // What is known about a failure without a cause may be the headline.
+        let is_said = note.is_cause_unknown() && finding::advice(note).is_some_and(|fact| !self.is_new(fact));
+        if is_said {
+            return parts.add(Priority::Essential, |pen| pen.paragraph(Ink::Plain, INDENT, WIDTH, CAUSE_UNKNOWN));
+        }
+        parts.add(Priority::Essential, |pen| finding::fix(pen, note, INDENT))
     }
 
     /// Returns the findings that belong together, beginning with the one that leads.
@@ -182,7 +192,7 @@ impl Digest<'_> {
             None if provenance.places.is_empty() => {}
             None => line(parts, Priority::Step(0), Ink::Strong, "values from a replay of this run:")?,
         }
-        add_places(parts, provenance.places.iter().map(|place| (place.rank, place)))?;
+        add_places(parts, prioritize(provenance.places.iter().map(|place| (place.rank, place))))?;
         if let Some(health) = &provenance.raft {
             line(parts, Priority::Step(1), Ink::Faint, health)?;
         }
@@ -193,8 +203,10 @@ impl Digest<'_> {
             line(parts, Priority::Essential, Ink::Faint, Provenance::INCOMPLETE)?;
         }
         if let Some(stall) = &provenance.stall {
-            line(parts, Priority::Essential, Ink::Strong, &format!("stall: {}", stall.summary))?;
-            add_places(parts, stall.places.iter().enumerate())?;
+            let places = prioritize_stall(&stall.places, &provenance.places);
+            let heading = places.iter().map(|(priority, _)| *priority).min().unwrap_or(Priority::Essential);
+            line(parts, heading, Ink::Strong, &format!("stall: {}", stall.summary))?;
+            add_places(parts, places)?;
         }
         Ok(())
     }
@@ -230,7 +242,13 @@ impl Digest<'_> {
     }
 }
 
-fn add_places<'p>(parts: &mut Parts, places: impl Iterator<Item = (usize, &'p Place)>) -> io::Result<()> {
+fn add_places(parts: &mut Parts, places: Vec<(Priority, &Place)>) -> io::Result<()> {
+    places.into_iter().try_for_each(|(priority, place)| parts.add_place(priority, |pen| place.write(pen)))
+}
+
+/// Gives each place the priority of its rank.
+fn prioritize<'p>(places: impl Iterator<Item = (usize, &'p Place)>) -> Vec<(Priority, &'p Place)> {
+    let mut prioritized = Vec::new();
     let mut has_line_of_test = false;
     for (rank, place) in places {
         // One line of the test shows the reader what it was doing, however far that is from the failure.
@@ -238,9 +256,21 @@ fn add_places<'p>(parts: &mut Parts, places: impl Iterator<Item = (usize, &'p Pl
         has_line_of_test |= is_first_of_test;
         let rank = if is_first_of_test { rank.min(1) } else { rank };
         let priority = if rank == 0 { Priority::Essential } else { Priority::Step(rank) };
-        parts.add_place(priority, |pen| place.write(pen))?;
+        prioritized.push((priority, place));
     }
-    Ok(())
+    prioritized
+}
+
+/// The same for the lines of a `stall`. One that the `values` above it show about as soon must not displace a new line.
+fn prioritize_stall<'p>(stall: &'p [Place], values: &[Place]) -> Vec<(Priority, &'p Place)> {
+    let mut places = prioritize(stall.iter().enumerate());
+    for (rank, (priority, place)) in places.iter_mut().enumerate() {
+        let is_repeated = values.iter().any(|above| above.src == place.src && above.rank <= rank + 1);
+        if is_repeated {
+            *priority = Priority::Repeated;
+        }
+    }
+    places
 }
 
 /// Returns the title of `note`. That of a failed test is the test's own message.

@@ -11,6 +11,8 @@ pub(super) enum Priority {
     Essential,
     /// A witness, or a statement that led to the failure.
     Step(usize),
+    /// More about a line that another part shows.
+    Repeated,
     /// An event shortly before a failure of unknown cause.
     Nearby(usize),
     /// The source line of a witness.

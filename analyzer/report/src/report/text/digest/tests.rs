@@ -1,6 +1,6 @@
 //! Digests of small traces, with and without enough room.
 
-use super::{Digest, LeftOut};
+use super::{Digest, LeftOut, Place, Priority, prioritize_stall};
 use crate::report::{self, FindingNote, Options, Report, Style};
 use crate::testing::trace_from_jsonl;
 
@@ -84,4 +84,37 @@ fn a_cause_is_never_listed_as_a_consequence_or_as_unlinked() {
     assert!(text.contains("which led to apply-divergence at a.go:2\n"), "{text}");
     assert!(text.contains("chain of causes: double-vote at a.go:2 and two-leaders-in-term"), "{text}");
     assert!(!text.contains("no proven link"), "{text}");
+}
+
+fn place(line: u32, rank: usize) -> Place {
+    Place {
+        src: format!("a.go:{line}"),
+        excerpt: None,
+        depth: 0,
+        ts: 0,
+        peer: None,
+        peer_in_words: None,
+        values: Vec::new(),
+        notes: Vec::new(),
+        rank,
+        event: None,
+        step: 0,
+    }
+}
+
+#[test]
+fn a_line_of_a_stall_that_the_values_show_gives_way_to_new_lines() {
+    let values = [place(10, 0), place(11, 1), place(12, 5)];
+    let stall = [place(11, 0), place(12, 0), place(13, 0)];
+    let priorities = Vec::from_iter(prioritize_stall(&stall, &values).into_iter().map(|(priority, _)| priority));
+    assert_eq!(priorities, [Priority::Repeated, Priority::Step(1), Priority::Step(2)]);
+}
+
+#[test]
+fn the_fact_after_cause_unknown_is_not_repeated_from_the_headline() {
+    let mut report = check(DOUBLE_VOTE);
+    let failure = report.findings.iter_mut().find(|it| it.detector == "test-failed").expect("a failed test");
+    failure.fix = "cause unknown; Get has not returned".into();
+    assert!(digest(&report, "test-failed", "", 30).0.contains("cause unknown; Get has not returned"));
+    assert!(digest(&report, "test-failed", "failed: Get has not returned", 30).0.ends_with("  cause unknown\n"));
 }
