@@ -37,9 +37,9 @@ pub enum Group {
 impl Group {
     pub fn heading(self) -> &'static str {
         match self {
-            Group::FailsTest => "Fails a test of the course",
-            Group::BreaksRule => "Breaks a rule during the course's tests",
-            Group::NeedsFaults => "Seen only with faults that Peerscope added",
+            Group::FailsTest => "Fails a test of the lab",
+            Group::BreaksRule => "Breaks a rule during the lab's tests",
+            Group::NeedsFaults => "Seen only in scenarios, or with faults that Peerscope added",
         }
     }
 }

@@ -67,9 +67,10 @@ fn frequency(test: &Test, run: &Kept) -> String {
     let simulated = if test.is_confirmed { "" } else { " simulated" };
     if test.runs == 1 {
         format!("failed in its only{simulated} run{in_real_time}")
-    } else if test.failures.len() > 1 && run.verdict.is_proved() {
+    } else if test.failures.len() > 1 {
         // The test fails in several ways, so this one bug need not be in every run.
-        "found in a failing test".into()
+        let simulated = if run.verdict.is_proved() { "" } else { simulated };
+        format!("found in a failing{simulated} test")
     } else if test.failed == test.runs {
         format!("fails in every{simulated} run{in_real_time}")
     } else {

@@ -24,8 +24,8 @@ struct Seen<'s> {
     runs: u64,
 }
 
-/// Returns the tests that the course provides, apart from those that reach a stub.
-fn course_tests(summary: &Summary) -> impl Iterator<Item = &Test> {
+/// Returns the tests of the course and the student's own, apart from those that reach a stub.
+fn lab_tests(summary: &Summary) -> impl Iterator<Item = &Test> {
     summary.tests.iter().filter(|test| !test.id.is_scenario() && test.stub.is_none())
 }
 
@@ -44,13 +44,13 @@ impl Impact {
         if let Some(impact) = Impact::among_other_tests(failures) {
             return Some(impact);
         }
-        Some(Impact::only_with_faults(summary))
+        Some(Impact::only_in_our_runs(summary, failures))
     }
 
     /// Returns an impact of this `group`, if the runs of any course test without faults have shown that.
     fn in_single_tests(summary: &Summary, failures: &[(&Test, &Found)], group: Group) -> Option<Impact> {
         let mut seen = Vec::new();
-        for test in course_tests(summary) {
+        for test in lab_tests(summary) {
             if let Some(runs) = runs_with_bug(test, failures, group) {
                 seen.push(Seen { test, runs });
             }
@@ -67,12 +67,21 @@ impl Impact {
         Some(Impact { group, evidence: format!("{}, among other tests", test.id), sentence: seen_in(test, group) })
     }
 
-    /// Returns the impact of a bug that no run without faults has shown.
-    fn only_with_faults(summary: &Summary) -> Impact {
-        let runs: u64 = course_tests(summary).map(|test| test.sightings.unfaulted.runs).sum();
-        let mut sentence = "So far, it has happened only with faults that Peerscope added".to_owned();
+    /// Returns the impact of `failures` that no plain run has had.
+    ///
+    /// It speaks of the failure and not of the bug, which may also be behind another entry or a warning. A scenario can
+    /// also fail before its first fault.
+    fn only_in_our_runs(summary: &Summary, failures: &[(&Test, &Found)]) -> Impact {
+        let in_scenarios = failures.iter().filter(|(test, _)| test.id.is_scenario()).count();
+        let how = match in_scenarios {
+            0 => "with faults that Peerscope added",
+            _ if in_scenarios == failures.len() => "in Peerscope's scenarios",
+            _ => "in Peerscope's scenarios or with its faults",
+        };
+        let mut sentence = format!("So far, this failure has happened only {how}");
+        let runs: u64 = lab_tests(summary).map(|test| test.sightings.unfaulted.runs).sum();
         if runs > 0 {
-            sentence += &format!(", and not in {} of the course's tests", plural(runs, "plain run"));
+            sentence += &format!(", and not in {} of the lab's tests", plural(runs, "plain run"));
         }
         Impact { group: Group::NeedsFaults, evidence: String::new(), sentence: sentence + "." }
     }
@@ -132,7 +141,7 @@ fn name_most_frequent(mut seen: Vec<Seen<'_>>, most: usize) -> String {
 ///
 /// Returns `None` outside a lab, and for a single test unless an open bug has not recurred.
 pub(crate) fn of_all(summary: &Summary) -> Option<String> {
-    let tests = Vec::from_iter(course_tests(summary));
+    let tests = Vec::from_iter(lab_tests(summary));
     if !tests.iter().any(|test| test.is_lab) {
         return None;
     }
@@ -154,9 +163,9 @@ pub(crate) fn of_all(summary: &Summary) -> Option<String> {
     let finished = failed.len() + passed;
     let without_result = tests.len() - finished;
 
-    let of_all = plural(finished as u64, "course test");
+    let of_all = plural(finished as u64, "test");
     let mut line = match failed.len() {
-        0 if finished == 0 => "No course test has a result yet.".to_owned(),
+        0 if finished == 0 => "No test of the lab has a result yet.".to_owned(),
         0 => format!("Without added faults, no test has failed ({of_all} ran)."),
         count => {
             format!("Without added faults, {count} of {of_all} failed: {}.", name_most_frequent(failed, MAX_NAMES))

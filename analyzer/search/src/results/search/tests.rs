@@ -162,9 +162,9 @@ fn a_failure_of_a_course_test_comes_before_one_that_needs_our_faults() {
     let (_, text) = search_as(&target, Duration::from_secs(30), true);
     let first = r"This is bug 1\. It appears in failed runs of TestB";
     let second = r"two-leaders.*This is bug 2\. It breaks a rule in TestC";
-    let third = r"TestA .*This is bug 3\. So far, it has happened only with faults";
+    let third = r"TestA .*This is bug 3\. So far, this failure has happened only with faults";
     assert!(regex::Regex::new(&format!("(?s){first}.*{second}.*{third}")).unwrap().is_match(&text), "{text}");
-    assert!(text.contains("Without added faults, 1 of 3 course tests failed: TestB in "), "{text}");
+    assert!(text.contains("Without added faults, 1 of 3 tests failed: TestB in "), "{text}");
 }
 
 #[test]
@@ -173,4 +173,12 @@ fn a_bug_has_its_line_and_its_message_once() {
     let entry = text.split("\n\n").next().unwrap();
     assert!(entry.starts_with("fails in every") && entry.lines().count() <= 30, "{text}");
     assert_eq!(text.matches("test-failed at a_test.go:10").count(), 1, "{text}");
+}
+
+#[test]
+fn one_of_two_failures_of_a_test_is_not_said_to_be_in_every_run() {
+    let test = FakeTest::new("TestA", |now| Some(if now.seed.is_some_and(|seed| seed % 2 == 0) { 10 } else { 20 }));
+    let (_, text) = search(&Fake::new(&[test]), Duration::from_secs(2));
+    assert!(text.contains("a_test.go:10") && text.contains("a_test.go:20"), "{text}");
+    assert!(text.starts_with("found in a failing") && !text.contains("fails in every"), "{text}");
 }
