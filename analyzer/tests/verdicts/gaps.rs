@@ -89,3 +89,11 @@ fn a_doc_test_that_hangs_in_a_later_run_fails() {
     project.expect("sed -i /doctest/d Cargo.toml", 0, "");
     project.expect("peerscope search -j 1 --for 60min --until-failure -- $TESTS", 1, "^  .doc tests");
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn a_crash_after_shuffled_tests_is_not_put_on_one_that_passed() {
+    let project = Project::new(folder("exit_between"));
+    let expected = "^not checked: why a process with several tests failed outside all of them\nnot only when shuffled";
+    project.expect(&format!("{SEARCH} -n 20 -- $TESTS"), 0, expected);
+}

@@ -121,7 +121,10 @@ pub(in crate::suite) fn count(context: &Context<'_>, state: &mut State, index: u
     // A failure that some test already has is only counted, unless the search has spent the time to shrink this run.
     let is_new_failure = done.verdict.has_failed() && !is_known_failure(state, &done);
     let is_worth_keeping = is_new_failure || done.verdict.provocation.shrunk;
-    if !is_worth_keeping {
+    // An excused failure is listed under the name of its test, and a crash between two tests has none.
+    let is_excused = is_worth_keeping && done.verdict.provocation.doubt.is_some();
+    let is_nameless = is_excused && blame::note_failure_outside_tests(context, state, &done);
+    if !is_worth_keeping || is_nameless {
         state.tests[index].history.add(RunKind::Together.purpose(), shown_in(&done));
         return Some(done);
     }
