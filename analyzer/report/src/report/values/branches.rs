@@ -216,7 +216,11 @@ impl Search<'_> {
             } else if blocked.first().is_some_and(|last| self.is_dispatch(**last)) {
                 return self.follow_absent_entries(statement, within, object, trail, depth);
             } else if let Some(last) = blocked.first() {
-                let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
+                let mut note = obstacle_note(*guard, branch.kind, blocked.len(), &statement.src, &branch.src);
+                // The branch has closed only one way to the goal, which may have run by another.
+                if id != wanted {
+                    note += &format!(" (a way to {})", line_from(&goal.src, &branch.src));
+                }
                 return self.show(**last, Ask::Inputs, trail.with_obstacle(true).lasting(within.end), note);
             } else if !steps.is_empty() {
                 return;

@@ -139,7 +139,9 @@ impl Search<'_> {
             earliest = earlier;
             if statement.kind == StatementKind::Round {
                 let (count, _, start) = loops.entry(record.id()).or_insert((0, earlier, None));
-                *count += if start.is_none() { 1 + record.skipped_rounds() } else { 0 };
+                // The test of a condition that ends the loop is no round.
+                let is_round = statement.flows.is_empty() || self.outcome(earlier) != Some(0);
+                *count += if start.is_none() { usize::from(is_round) + record.skipped_rounds() } else { 0 };
             } else if statement.kind == StatementKind::Loop {
                 let own = loops
                     .iter_mut()
@@ -150,14 +152,15 @@ impl Search<'_> {
         for (id, (count, last, start)) in loops {
             let Some(round) = log.program.statement(id) else { continue };
             let is_open = current.guards.iter().any(|guard| guard.statement == id || guard.statement == round.start);
-            let waited =
-                log.get(last).zip(log.get(start.unwrap_or(earliest))).map_or(0, |(a, b)| a.ts().saturating_sub(b.ts()));
+            let first = start.unwrap_or(earliest);
+            let time_until = |end| log.get(end).zip(log.get(first)).map_or(0, |(a, b)| a.ts().saturating_sub(b.ts()));
             let waits_for_condition = is_open && !round.flows.is_empty() && !self.is_tester(last);
-            if count < MIN_ROUNDS || waited < MIN_WAIT_NS || round.exits.is_empty() && !waits_for_condition {
+            if count < MIN_ROUNDS || time_until(last) < MIN_WAIT_NS || round.exits.is_empty() && !waits_for_condition {
                 continue;
             }
-            let records = start.unwrap_or(earliest)..step + 1;
-            retries.push(Retry { last, count, is_whole: start.is_some(), waited_ns: waited, records });
+            // The last round of an open loop can be by far the longest.
+            let waited_ns = time_until(if is_open { step } else { last });
+            retries.push(Retry { last, count, is_whole: start.is_some(), waited_ns, records: first..step + 1 });
         }
         retries
     }
@@ -173,7 +176,7 @@ impl Search<'_> {
         // The tester's loop does not get a place of its own.
         let is_tester = self.is_tester(retry.last);
         match self.fresh.get_mut(known).and_then(|exit| exit.note.as_mut()).filter(|_| is_tester) {
-            Some(note) => *note += &format!("; its loop {rounds}"),
+            Some(note) => *note += &format!("; the loop at {} {rounds}", round.src),
             None => self.show(retry.last, ask, trail, rounds),
         }
     }
