@@ -10,8 +10,8 @@ use rustc_hash::FxHashMap;
 use crate::detect::chains::section;
 use crate::detect::finding::Object;
 use crate::facts::raft::changes::Changes;
-use crate::facts::raft::exchanges::reply_content;
-use crate::facts::raft::steps::following;
+use crate::facts::raft::exchanges::{last_of_request, reply_content};
+use crate::facts::raft::steps::{following, handled_rpc};
 use crate::facts::{Claim, Facts, Role};
 use crate::model::{EventId, PeerId, RpcId};
 
@@ -169,5 +169,8 @@ pub(crate) fn remembers_leader(facts: &Facts<'_>, vote: EventId, candidate: Peer
         }
         None => success.is_some(),
     };
-    was_elected && granted != Some(true)
+    // A candidate that wrongly sends entries before it is elected asks for no vote either.
+    let request = handled_rpc(facts, vote).map(|rpc| facts.rpcs().get(rpc));
+    let handles_entries = request.is_some_and(|request| last_of_request(trace, &request).is_some());
+    (was_elected || handles_entries) && granted != Some(true)
 }

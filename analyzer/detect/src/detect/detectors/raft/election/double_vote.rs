@@ -225,6 +225,22 @@ mod tests {
     }
 
     #[test]
+    fn a_sender_of_entries_that_is_elected_later_gets_no_vote() {
+        check_ended(
+            r#"
+            {"ts":1,"peer":1,"task":1,"term":3,"kind":"vote","for":1}
+            {"ts":2,"peer":0,"task":3,"term":3,"kind":"rpc.send","rpc":1,"to":1,"method":"Append","prev_index":0,"count":0}
+            {"ts":3,"peer":1,"task":2,"term":3,"kind":"rpc.recv","rpc":1,"from":0,"method":"Append"}
+            {"ts":4,"peer":1,"task":2,"term":3,"kind":"vote","for":0}
+            {"ts":5,"peer":1,"task":2,"term":3,"kind":"rpc.reply","rpc":1,"to":0,"success":false}
+            {"ts":6,"peer":0,"task":4,"term":3,"kind":"role","role":"leader"}
+
+            clean double-vote
+            "#,
+        );
+    }
+
+    #[test]
     fn a_vote_that_is_only_refused_does_not_count() {
         let double = "error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3
               vote peer 2 votes for peer 0 in term 3
