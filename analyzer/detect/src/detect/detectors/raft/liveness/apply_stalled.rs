@@ -135,8 +135,11 @@ fn would_be_recorded(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>, app
 fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Finding> {
     let Backlog { applied, committed, commit, streak, .. } = *backlog;
     let (name, streak, last) = (Words(facts.trace()).peer(peer), streak?, facts.rounds().applied(peer));
+    // A peer can store a snapshot without applying it, so its `lastApplied` may be lower.
+    let is_snapshot = last.is_some_and(|mark| facts.trace().event(mark.event).kind() == Some(Kind::Snapshot));
+    let state = if is_snapshot { format!("its snapshot ends at {applied}") } else { format!("lastApplied={applied}") };
     let title = format!(
-        "{name} never applies index {}: lastApplied={applied} and commitIndex={committed} after {} more round trips",
+        "{name} never applies index {}: {state} and commitIndex={committed} after {} more round trips",
         applied + 1,
         streak.rounds
     );
@@ -145,7 +148,8 @@ fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Find
     finding.witness(commit.event, format!("{name} sets commitIndex={}", commit.index));
     finding.suffers = vec![(Object::Progress(peer), backlog.since)];
     if let Some(last) = last {
-        finding.witness(last.event, format!("{name} reaches lastApplied={applied}"));
+        let step = if is_snapshot { "has a snapshot up to index " } else { "reaches lastApplied=" };
+        finding.witness(last.event, format!("{name} {step}{applied}"));
         finding.suffers.extend(facts.trace().event(last.event).task().map(|task| (Object::Task(task), last.event)));
     }
     stalls::witness(facts, &mut finding, streak.last);
@@ -172,6 +176,17 @@ mod tests {
     fn the_last_entry_is_never_applied() {
         expect(DETECTOR.name, &["error", "peer 0 never applies index 2"], |run| {
             apply_one_of_two(run);
+            run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn a_stored_snapshot_is_not_called_applied() {
+        expect(DETECTOR.name, &["error", "peer 1 never applies index 2: its snapshot ends at 1"], |run| {
+            apply_one_of_two(run);
+            run.emit(0, "apply", json!({"index": 2}));
+            run.emit(1, "snapshot", json!({"last_index": 1, "last_term": 1, "how": "installed"}));
+            run.commit(1, 2);
             run.append(10, 2, 0, true);
         });
     }
