@@ -69,6 +69,8 @@ pub(super) struct Machine {
     has_unknown_start: bool,
     /// The index of the latest snapshot that it has restored.
     restored: u64,
+    /// The index of the latest snapshot that its peer has told it not to install.
+    refused: u64,
     pub(super) applied: u64,
     /// The highest index that it has applied. An old snapshot takes `applied` back below that.
     highest: u64,
@@ -105,13 +107,18 @@ impl Machine {
     }
 
     fn check_order(&self, index: u64) -> Option<String> {
-        let Machine { peer, applied, highest, .. } = *self;
+        let Machine { peer, applied, highest, refused, .. } = *self;
         if (1..=applied + 1).contains(&index) {
             return None;
         }
         Some(if index > 0 && applied < highest {
             format!(
                 "peer {peer} delivers the snapshot of index {applied} after index {highest}, and then applies index {index}"
+            )
+        } else if index == refused + 1 {
+            format!(
+                "peer {peer} refuses the snapshot of index {refused} when its service asks, and then applies index {index} \
+                 after index {applied}"
             )
         } else if applied == 0 && self.is_restarted {
             format!("peer {peer} applies index {index} first, but its service got no snapshot when it restarted")
@@ -258,6 +265,11 @@ impl Service {
         self.shared.lock().machines[self.machine].applied.to_string()
     }
 
+    /// Notes that its peer has delivered the snapshot of `index`, and then told it not to install that.
+    pub fn note_refusal(&self, index: u64) {
+        self.shared.lock().machines[self.machine].refused = index;
+    }
+
     /// Replaces its state with a snapshot. `index` is that of the snapshot's last entry, if Raft has stated it.
     #[track_caller]
     pub fn restore(&self, index: Option<u64>, snapshot: &[u8]) {
@@ -319,6 +331,7 @@ mod tests {
             "promise" => shared.lock().promise(number(2), number(3)),
             "apply" => _ = services[peer].apply(number(2), Some(number(3)).filter(|command| *command > 0)),
             "deliver" => services[peer].restore(Some(number(2)), words[3].as_bytes()),
+            "refuse" => services[peer].note_refusal(number(2)),
             "restart" => {
                 services[peer] = shared.new_service(peer);
                 services[peer].restore(None, words.get(2).unwrap_or(&"").as_bytes());

@@ -30,6 +30,8 @@ macro_rules! talent_plan_scenarios {
             {
                 service.restore(Some(index), &data);
             }
+            crate::raft::ApplyMsg::Snapshot { index, .. } => service.note_refusal(index),
+            #[allow(unreachable_patterns, reason = "a solution may have further messages")]
             _ => {}
         });
     };

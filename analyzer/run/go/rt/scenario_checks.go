@@ -16,6 +16,7 @@ type machine struct {
 	applied       int
 	highest       int // The highest index that it had reached before any snapshot arrived.
 	installed     int // The index of the latest snapshot that has arrived.
+	refused       int // The index of the latest snapshot that CondInstallSnapshot has refused.
 	slowness      time.Duration
 	wantsSnapshot bool
 	// Its persister had a snapshot in a format of the solution's own, so its first entry shows where it continues.
@@ -88,6 +89,8 @@ func (a *agreement) checkEntry(m *machine, index int, value interface{}, isForbi
 		test.fail(nil, "CondInstallSnapshot of peer %d accepts the snapshot of index %d after index %d", m.id, m.applied, m.highest)
 	case index > m.applied+1 && m.applied < m.highest:
 		test.fail(a.snapshotSites[m.id], "peer %d delivers the snapshot of index %d after index %d, and then applies index %d", m.id, m.applied, m.highest, index)
+	case index > m.applied+1 && index == m.refused+1:
+		test.fail(nil, "peer %d refuses the snapshot of index %d when its service asks, and then applies index %d after index %d", m.id, m.refused, index, m.applied)
 	case index > m.applied+1 && index == a.undelivered[m.id]+1:
 		test.fail(site, "peer %d applies index %d before it delivers the snapshot of index %d", m.id, index, index-1)
 	case index > 1 && m.applied == 0 && m.life > 0:

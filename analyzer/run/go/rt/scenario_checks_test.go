@@ -38,6 +38,8 @@ func (p *checkedPeers) act(t *testing.T, action string) {
 		p.checkEntry(m, number(2), number(3), false, p)
 	case "deliver":
 		p.checkSnapshot(m, number(2), snapshot(3), p)
+	case "refuse":
+		m.refused = number(2)
 	case "restart":
 		*m = machine{id: m.id, life: m.life + 1}
 		m.restore(string(snapshot(2)))

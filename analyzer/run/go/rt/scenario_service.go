@@ -109,6 +109,7 @@ func (c *cluster) install(m *member, message reflect.Value) {
 	snapshot, index := message.FieldByName("Snapshot").Bytes(), int(indexField(message, "Snapshot").Int())
 	raft, asks := m.raft.(asker)
 	if asks && testerAsks && !raft.CondInstallSnapshot(int(message.FieldByName("SnapshotTerm").Int()), index, snapshot) {
+		m.refused = index
 		return
 	}
 	c.checkSnapshot(&m.machine, index, snapshot, &c.agreement)

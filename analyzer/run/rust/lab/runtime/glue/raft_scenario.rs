@@ -61,6 +61,8 @@ impl Cluster for Tester {
                     Delivery::Snapshot { index, term, data } => with_snapshots!(if let Some(mut node) = node() {
                         if node.cond_install_snapshot(term as _, index as _, data.as_slice().into()) {
                             service.restore(Some(index), &data);
+                        } else {
+                            service.note_refusal(index);
                         }
                     }),
                     Delivery::Other => {}
