@@ -6,6 +6,7 @@ package main
 import (
 	"fmt"
 	"go/ast"
+	"go/constant"
 	"go/token"
 	"go/types"
 	"path/filepath"
@@ -155,8 +156,32 @@ func (in *instrumenter) declaration(d *ast.FuncDecl) {
 		return true
 	})
 	if in.inDebug = !forwards; in.inDebug {
+		if prefix := in.prefixWithVerbs(d.Body, format); prefix != "" {
+			format = fmt.Sprintf("_ps.WithPrefix(%q, %s, len(%s))", prefix, format, args)
+		}
 		in.Insert(d.Body.Lbrace+1, fmt.Sprintf("_ps.DebugLine(%s, %s);", format, args))
 	}
+}
+
+// prefixWithVerbs returns the constant that a debug function puts right before its format, as in `"S%d " + format`, if
+// that has verbs. Those take the first arguments.
+func (in *instrumenter) prefixWithVerbs(body *ast.BlockStmt, format string) (prefix string) {
+	ast.Inspect(body, func(node ast.Node) bool {
+		sum, ok := node.(*ast.BinaryExpr)
+		if !ok || sum.Op != token.ADD || types.ExprString(sum.Y) != format {
+			return true
+		}
+		before := sum.X
+		if longer, ok := before.(*ast.BinaryExpr); ok && in.pkg.Info.Types[before].Value == nil {
+			before = longer.Y
+		}
+		value := in.pkg.Info.Types[before].Value
+		if value != nil && value.Kind() == constant.String && strings.Contains(constant.StringVal(value), "%") {
+			prefix = constant.StringVal(value)
+		}
+		return true
+	})
+	return prefix
 }
 
 // deferredDebugCall gives a deferred log message the line of its defer statement. The line in the stack depends on how

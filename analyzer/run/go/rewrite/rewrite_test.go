@@ -143,6 +143,8 @@ func TestTestsAreRecorded(t *testing.T) {
 	for _, text := range []string{"line a", "line b", "line c", "line d"} {
 		expectEvents(t, events, 2, traceEvent{"msg": text, "src": f.lineOf("suite_test.go", text)})
 	}
+	expectEvents(t, events, 1, traceEvent{"msg": "S1 has term 5"})
+	expectEvents(t, events, 1, traceEvent{"msg": "has 2 votes"})
 	expectEvents(t, events, 20, traceEvent{"kind": "lock.new"})
 }
 

@@ -176,6 +176,16 @@ func DebugLine(format string, args []interface{}) {
 	logPassively(site, format, args)
 }
 
+// WithPrefix returns the format with the prefix that its debug function adds, if the caller has passed the arguments of
+// both. Otherwise the function supplies those of the prefix itself.
+func WithPrefix(prefix, format string, args int) string {
+	whole := prefix + format
+	if verbs := strings.Count(whole, "%") - 2*strings.Count(whole, "%%"); verbs == args {
+		return whole
+	}
+	return format
+}
+
 // logPassively records a line that the program itself may never format. Unlike fmt, it calls no
 // methods, which could deadlock. It treats nearly every verb as %v or %+v.
 func logPassively(site *Site, format string, args []interface{}) {

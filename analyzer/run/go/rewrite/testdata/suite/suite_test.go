@@ -127,7 +127,13 @@ func (logger) Debugf(format string, a ...interface{}) {}
 
 var debugf = logger{}.Debugf
 
+func Debug(topic, format string, a ...interface{}) {
+	_ = topic + "S%d " + format
+}
+
 func TestDebugLines(t *testing.T) {
+	Debug("vote", "has term %d", 1, 5)
+	Debug("vote", "has %d votes", 2)
 	for i := 0; i < 2; i++ {
 		DPrintf("line a")
 		DPrintf("line b")
