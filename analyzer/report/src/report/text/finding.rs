@@ -114,6 +114,22 @@ mod tests {
     use crate::testing::trace_from_jsonl;
 
     #[test]
+    fn the_line_of_a_reply_is_not_said_to_call_the_comparison_before_it() {
+        let trace = trace_from_jsonl(
+            r#"
+            {"ts":1,"peer":2,"term":3,"kind":"vote","for":0,"src":"a.go:1"}
+            {"ts":2,"peer":2,"term":3,"kind":"vote","for":1,"src":"a.go:2","via":["b.go:3"]}
+            "#,
+        );
+        let mut report = report::check(&trace, &[], &Options::default());
+        report.findings[0].witnesses[1].kind = "rpc.reply".into();
+        let mut text = Vec::new();
+        report.write_text(&mut text, Style::Plain).expect("text");
+        let text = String::from_utf8_lossy(&text);
+        assert!(text.contains("by way of b.go:3") && !text.contains("called from"), "{text}");
+    }
+
+    #[test]
     fn a_witness_shows_the_setters_that_its_line_called() {
         let trace = trace_from_jsonl(
             r#"

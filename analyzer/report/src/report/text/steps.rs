@@ -105,7 +105,12 @@ impl<'r> Steps<'r> {
         let callers = between.iter().rev().map(|(caller, _)| caller).chain([src]);
         let callers = enumerate(&Vec::from_iter(callers.map(|caller| clip(caller, 120).into_owned())));
         let (margin, innermost) = (self.margin, clip(innermost, 120));
-        pen.line(Ink::Faint, format_args!("{:margin$}at {innermost}, called from {callers}", ""))?;
+        // For a reply, it can be a comparison that an earlier line of the handler has called.
+        if witness.kind == "rpc.reply" && between.is_empty() {
+            pen.line(Ink::Faint, format_args!("{:margin$}by way of {innermost}", ""))?;
+        } else {
+            pen.line(Ink::Faint, format_args!("{:margin$}at {innermost}, called from {callers}", ""))?;
+        }
         self.write_excerpt(pen, excerpt.as_deref())
     }
 
