@@ -57,8 +57,15 @@ pub(crate) fn subject<'r>(facts: &Facts<'_>, report: &'r Report) -> Option<&'r F
     let groups = report.groups();
     let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
     let first = roots.next()?;
-    let is_result = (first.detector == TEST_FAILED || first.blames_no_line()) && !is_wait(facts);
+    let is_unexplained = first.detector == TEST_FAILED || first.blames_no_line();
+    let is_result = is_unexplained && !is_wait(facts) && !exceeds_limit(facts);
     roots.find(|other| is_result && other.is_of_service()).or(Some(first))
+}
+
+/// Whether the test failed because the program used too much space or too many RPCs. Its results may all be right.
+fn exceeds_limit(facts: &Facts<'_>) -> bool {
+    let symptom = facts.failures().first().map(|failure| course::classify(failure.message));
+    matches!(symptom, Some(Symptom::Size | Symptom::RpcCount))
 }
 
 /// Whether the test failed because something did not happen in time.
@@ -289,4 +296,31 @@ impl Replay {
 /// Whether `src` is `asked`, which may leave out folders.
 fn is_at(src: &str, asked: &str) -> bool {
     src.strip_suffix(asked).is_some_and(|folders| folders.is_empty() || folders.ends_with('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::{self, Options};
+    use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn an_unlinked_error_of_a_service_stands_for_a_wrong_value_but_not_for_a_size() {
+        for (message, expected) in [("Get(k): wrong value", "state-not-restored"), ("snapshot too large", TEST_FAILED)]
+        {
+            let trace = trace_from_jsonl(&format!(
+                r#"
+                {{"ts":1,"test":"t","kind":"test.begin","name":"t"}}
+                {{"ts":2,"test":"t","kind":"test.end","verdict":"fail","why":"{message}","src":"a_test.go:9"}}
+                {{"ts":3,"kind":"process.end","how":"exit 1"}}
+                "#
+            ));
+            let facts = Facts::new(&trace, &[]);
+            let mut report = report::check_facts(&facts, &Options::default());
+            let failure = report.findings[0].clone();
+            let (id, detector) = ("state-not-restored/1".into(), "state-not-restored");
+            report.findings.push(FindingNote { id, detector, class: Class::Happened, fix: "".into(), ..failure });
+            assert_eq!(subject(&facts, &report).map(|it| it.detector), Some(expected), "{message}");
+        }
+    }
 }
