@@ -16,7 +16,7 @@ pub(super) fn apply(trace: &Trace, outcome: &mut Outcome) {
     }
     for gap in &mut outcome.gaps {
         if gap.why.contains("`reply.used`") {
-            gap.why = "some peers change no recorded Raft state in the goroutine that receives a reply".into();
+            gap.why = "for some peers, no change of Raft state could be matched to a reply".into();
             gap.advice = "";
         } else if gap.advice.contains("adapter") {
             gap.advice = if has_rpcs_with_fields(trace) { FIELD_NAMES } else { "" };

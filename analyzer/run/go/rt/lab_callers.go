@@ -120,7 +120,16 @@ func (call *RPC) replySite() *Site {
 
 // Restores starts a function that decodes the persistent state. Its line becomes that of the restored state.
 func Restores(site *Site) {
-	if p := labPeerOf(Current()); p != nil && !p.ready && p.restoreSite == nil {
+	if p := labPeerOf(Current()); p != nil && !p.ready {
+		p.noteRestore(site)
+	}
+}
+
+func (p *labPeer) noteRestore(site *Site) {
+	if p.restoreSite == nil {
 		p.restoreSite = site
+	} else if p.node != nil && site != p.restoreSite {
+		// A lab has one blob of state. A node can keep its log in a file of its own, and we do not know which that is.
+		p.hasSeveralRestores = true
 	}
 }

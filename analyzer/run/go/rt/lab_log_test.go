@@ -22,3 +22,36 @@ func TestOnlyAnIndexThatDecreasesIsRelative(t *testing.T) {
 		}
 	}
 }
+
+// panicsAt is a state in which one part cannot be read.
+type panicsAt struct {
+	RaftState
+	part Parts
+}
+
+func (s panicsAt) Read(part Parts, _ int) int {
+	if part == s.part {
+		panic("another implementation of the storage")
+	}
+	return 0
+}
+
+func TestAPanicOfTheMappingNamesItsSetting(t *testing.T) {
+	for part, want := range map[Parts]string{PartOffset: "snapshot_index", PartTerm: "term", 0: "log"} {
+		if got := unreadableKey(panicsAt{part: part}); got != want {
+			t.Errorf("got %s, expected %s", got, want)
+		}
+	}
+}
+
+func TestNoneOfSeveralDecodingLinesStandsForTheStateOfANode(t *testing.T) {
+	p, state, log := &labPeer{node: &raftNode{}}, &Site{}, &Site{}
+	p.noteRestore(state)
+	p.noteRestore(state)
+	if p.hasSeveralRestores {
+		t.Error("one line that runs twice counts as several")
+	}
+	if p.noteRestore(log); !p.hasSeveralRestores {
+		t.Error("the first of two lines stands for both")
+	}
+}

@@ -78,6 +78,7 @@ type raftShadow struct {
 	applyCh                    uint64
 	ready                      bool
 	restoreSite                *Site
+	hasSeveralRestores         bool
 	restoredTermSite           *Site // the last assignment of the term after the restore began
 	restoredVoteSite           *Site // the same for the vote
 	initialAppliedSite         *Site // the last assignment of lastApplied in Make
@@ -326,7 +327,7 @@ func (p *labPeer) recordInitial(g *G) {
 		p.fail(g, p.site, allParts, "role", "a new peer leads without an election")
 		return
 	}
-	if !restored || p.restoreSite == nil {
+	if !restored || p.restoreSite == nil || p.hasSeveralRestores {
 		p.restoreSite = p.site
 	}
 	if restored {

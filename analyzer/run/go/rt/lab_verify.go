@@ -62,8 +62,22 @@ func (net *labNet) reportFailure(site *Site) {
 
 func (p *labPeer) recoverRead(g *G) {
 	if recover() != nil {
-		p.fail(g, p.site, allParts, "log", "reading a mapped field panicked")
+		p.fail(g, p.site, allParts, unreadableKey(p.state), "reading a mapped field panicked")
 	}
+}
+
+// unreadableKey returns the setting of the first part whose read panics. If none does, an entry of the log has panicked.
+func unreadableKey(state RaftState) (key string) {
+	defer func() { _ = recover() }()
+	settings := []struct {
+		key  string
+		part Parts
+	}{{"term", PartTerm}, {"role", PartRole}, {"log", PartLog}, {"snapshot_index", PartOffset}, {"commit", PartCommit}}
+	for _, setting := range settings {
+		key = setting.key
+		state.Read(setting.part, 0)
+	}
+	return "log"
 }
 
 func (p *labPeer) agreement() *bool {
