@@ -452,6 +452,23 @@ mod tests {
     }
 
     #[test]
+    fn an_edited_wait_is_added_only_if_it_has_grown() {
+        let wait = Injection::from(Rule { at: Some("a.go:2".into()), duration_ns: 100, ..Rule::default() });
+        let old_waits = Schedule::of(0, true, &[wait], &|_| Some(OLD.to_owned()));
+        let lengths_before = |edit: &str, line: u32, ns: u64| {
+            let new = OLD.replace("check()", edit);
+            let sources = |_: &str| Some(new.clone());
+            let aim = aim_at(&new).after_waits(&old_waits, true, &sources);
+            let timer = seen(&[&format!(r#""kind":"timer.set","task":1,"after":{ns},"src":"a.go:{line}""#)]);
+            Vec::from_iter(aim.waits_of_change(&timer, &sources).iter().map(|wait| wait.before_ns))
+        };
+        assert!(lengths_before("check(1)", 2, 100).is_empty());
+        assert_eq!(lengths_before("check(1)", 2, 101), [Some(100)]);
+        assert_eq!(lengths_before("check(1)\n\tsleep(d)", 3, 50), [None], "a wait beside it is still added");
+        assert_eq!(lengths_before("sleep(d)", 2, 50), [None], "so is another wait in its place");
+    }
+
+    #[test]
     fn some_directed_runs_repeat_the_plan_that_found_the_failure() {
         let plan = |at: &str| {
             let rule = Rule { at: Some(at.into()), per_million: Some(123), duration_ns: 9, ..Rule::default() };

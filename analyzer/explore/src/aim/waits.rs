@@ -8,7 +8,7 @@ use super::{Aim, Seen};
 use crate::change::Change;
 use crate::scenario::LONGEST_HOLD_NS;
 use crate::schedule::{MAX_PAUSE_NS, Schedule};
-use crate::source::Sources;
+use crate::source::{Anchor, Sources};
 use crate::test_code::is_test_code;
 
 /// A pause may be this many times as long as an added wait. That also outlasts a few retries with such a wait.
@@ -25,12 +25,39 @@ pub struct AddedWait {
     pub is_edited: bool,
 }
 
+/// Returns how many bytes two texts have in common at their start and at their end.
+fn shared_ends(old: &str, new: &str) -> usize {
+    let start = old.bytes().zip(new.bytes()).take_while(|(old, new)| old == new).count();
+    let end = old.bytes().rev().zip(new.bytes().rev()).take_while(|(old, new)| old == new).count();
+    (start + end).min(old.len())
+}
+
 impl Aim {
     /// Adds the waits of the old version, as a schedule with a delay of that length at each of their lines.
     pub fn after_waits(self, waits: &Schedule, has_old_passed: bool, sources: Sources<'_>) -> Aim {
-        let moved = Aim::new(waits, sources, &Change::default()).exact().into_iter();
-        let waits = BTreeMap::from_iter(moved.filter_map(|it| Some((it.rule.at?, it.rule.duration_ns))));
-        Aim { old_waits: Some(waits), has_old_passed, ..self }
+        let located = Aim::new(waits, sources, &Change::default());
+        let mut old_waits = BTreeMap::<String, u64>::new();
+        for (entry, (wait, anchor)) in located.entries.iter().zip(&waits.entries) {
+            let line = match anchor {
+                // For an edited line, the entry has all lines of its function.
+                Some(old) if !entry.has_same_text => self.edit_of(&old.text, &entry.lines, sources),
+                _ => entry.lines.first(),
+            };
+            let Some(line) = line else { continue };
+            let longest_ns = old_waits.entry(line.clone()).or_default();
+            *longest_ns = wait.rule.duration_ns.max(*longest_ns);
+        }
+        Aim { old_waits: Some(old_waits), has_old_passed, ..self }
+    }
+
+    /// Returns the one of `lines` that the change has made of a line with the text `old`, unless it has removed that.
+    fn edit_of<'l>(&self, old: &str, lines: &'l [String], sources: Sources<'_>) -> Option<&'l String> {
+        let edited = lines.iter().filter(|line| self.added.contains(*line));
+        let compared = edited.filter_map(|line| Some((shared_ends(old, &Anchor::of(line, sources)?.text), line)));
+        let (shared, line) = compared.max()?;
+        // Otherwise the change has removed this wait, and any wait at that line is another one.
+        let keeps_half = 2 * shared >= old.len();
+        keeps_half.then_some(line)
     }
 
     /// Returns the waits that the runs have `seen`, and that the change has added to the program or made longer.
