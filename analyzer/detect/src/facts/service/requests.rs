@@ -175,7 +175,9 @@ fn deliver(facts: &Facts<'_>, requests: &mut Vec<Request<'_>>) -> Spans<(usize, 
         let position = if rpc.method == Some("Query") {
             requests.push(Request::new("query", send));
             requests.len() - 1
-        } else if let Some(position) = clerks.around(trace, send) {
+        } else if let Some(position) = clerks.around(trace, send)
+            && !is_for_other_key(trace.event(send), &requests[position])
+        {
             position
         } else {
             continue;
@@ -186,6 +188,16 @@ fn deliver(facts: &Facts<'_>, requests: &mut Vec<Request<'_>>) -> Spans<(usize, 
         handlers.insert(trace.event(*recv), delivery.reply, (position, delivery));
     }
     handlers
+}
+
+/// Whether an RPC asks for another key than the call around it. A clerk may first read its configuration from a
+/// key/value service, and the commands and replies of that read say nothing about the call.
+fn is_for_other_key(send: Event<'_>, request: &Request<'_>) -> bool {
+    let sent = send.field::<&str>("Key").or_else(|| send.field("key"));
+    let Some((sent, own)) = sent.zip(request.key) else { return false };
+    // A long text is recorded in part, so it cannot be compared.
+    let is_whole = !sent.is_empty() && !sent.contains('…');
+    is_whole && sent != own
 }
 
 /// The `start` steps or, without any, the appends of single entries: each with its index, digest and command.

@@ -196,6 +196,20 @@ mod tests {
     use crate::detect::detectors::service::tests::variant;
 
     #[test]
+    fn an_rpc_for_another_key_is_not_part_of_the_call() {
+        let replaced = [(r#""to":0"#, r#""to":0,"Key":"latest""#)];
+        variant("wrong-operation-executed", &[], &replaced, "clean wrong-operation-executed");
+    }
+
+    #[test]
+    fn an_rpc_for_the_same_or_a_shortened_key_is_part_of_the_call() {
+        let (_, verdict) = super::DETECTOR.explain.trace.split_once("\n\n").unwrap();
+        for fields in [r#""to":0,"Key":"k""#, r#""to":0,"Key":"70:…k""#] {
+            variant("wrong-operation-executed", &[], &[(r#""to":0"#, fields)], verdict);
+        }
+    }
+
+    #[test]
     fn a_name_of_two_operations_decides_nothing() {
         let replaced = [(r#""Kind":"Put""#, r#""Kind":"PutAppend""#)];
         variant("wrong-operation-executed", &[], &replaced, "clean wrong-operation-executed");
