@@ -13,7 +13,7 @@ use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::steps::{Handled, Step};
 use crate::facts::{Entry, Slot};
-use crate::model::EventId;
+use crate::model::{Event, EventId};
 
 /// An AppendEntries request that is not stale, with `prevLogIndex` and the index of its last entry.
 fn current<'s, 't>(step: &'s Step<'t>) -> Option<(&'s Handled<'t>, u64, u64)> {
@@ -61,9 +61,33 @@ pub(super) fn mismatch_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
     if last == prev && !is_used || step.writes.snapshot.is_some() {
         return None;
     }
+    // A program may reject with another field of the reply, and never read `success`. The effect decides.
+    let has_written = step.writes.log().or(step.writes.commit).is_some();
+    if !has_written && is_taken_as_match(cx, step, input, prev) == Some(false) {
+        return None;
+    }
     let title =
         format!("{} accepts a request with prevLogIndex={prev}, but its log ends at index {end}", cx.name(step.peer));
     Some(Deviation::new(Harm::Unsafe, step.writes.log().unwrap_or(input.event), title, log_and_commit(cx, step)))
+}
+
+/// Whether the leader concludes from the reply that the logs match at `prev`. `None` if it records no progress.
+fn is_taken_as_match(cx: &Context<'_, '_>, step: &Step<'_>, input: &Handled<'_>, prev: u64) -> Option<bool> {
+    let (trace, rpc) = (cx.facts.trace(), cx.facts.rpcs().get(input.rpc?));
+    if !cx.facts.coverage().peer(input.sent?.peer).writes(Kind::Progress) {
+        return None;
+    }
+    // One task may handle all replies.
+    let is_other_reply = |event: &Event<'_>| event.kind() == Some(Kind::ReplyUsed) && !rpc.used.contains(&event.id());
+    let start = rpc.used.first().copied().or(rpc.return_);
+    let later = std::iter::successors(start, |event| trace.next_in_line(*event)).map(|event| trace.event(event));
+    let mut handling = later.take_while(|event| event.kind() != Some(Kind::RpcSend) && !is_other_reply(event));
+    Some(handling.any(|event| {
+        let Some(body) = event.typed::<Progress<'_>>() else { return false };
+        let is_of_peer = body.of.and_then(|id| trace.peer_of(event, id)) == Some(step.peer);
+        let is_past = body.next.is_some_and(|next| next.0 > prev) || body.matched.is_some_and(|it| it.0 >= prev);
+        is_of_peer && is_past
+    }))
 }
 
 pub(super) fn match_rejected(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
