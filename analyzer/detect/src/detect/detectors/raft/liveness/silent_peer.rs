@@ -49,6 +49,19 @@ const PHRASES: &[&str] = &["expected one leader", "expected no leader", "reach a
 const LEADER_LIMIT: u64 = 400_000_000;
 const FOLLOWER_LIMIT: u64 = 3_000_000_000;
 
+/// The events with which a task begins to wait.
+const WAITS: &[Kind] = &[
+    Kind::RpcSend,
+    Kind::Sleep,
+    Kind::ChanRecv,
+    Kind::ChanSend,
+    Kind::CondWait,
+    Kind::LockWait,
+    Kind::SemWait,
+    Kind::TaskJoin,
+    Kind::GroupWait,
+];
+
 /// A time without the expected request.
 #[derive(Clone, Copy)]
 struct Silence<'t> {
@@ -112,7 +125,7 @@ fn check<'t>(facts: &Facts<'t>, failure: Event<'t>, events: &[Event<'t>]) -> Opt
             let sender = events.iter().rfind(|it| {
                 it.kind() == Some(Kind::RpcSend) && it.peer() == Some(leader) && it.id() <= silence.since.id()
             });
-            report(facts, failure, silence.since, sender.map_or(silence.since, |it| *it), title)
+            report(facts, failure, silence.since, sender.map_or(silence.since, |it| *it), LEADER_LIMIT, title)
         });
     }
     let waits: Vec<_> = live.iter().map(|peer| silent(*peer, *peer, FOLLOWER_LIMIT)).collect::<Option<_>>()?;
@@ -133,41 +146,93 @@ fn check<'t>(facts: &Facts<'t>, failure: Event<'t>, events: &[Event<'t>]) -> Opt
         finding.order_witnesses();
         return Some(finding);
     };
-    report(facts, failure, silence.since, timer, title)
+    report(facts, failure, silence.since, timer, FOLLOWER_LIMIT, title)
 }
 
 /// Shows what the task of `sender` does last. `None` if it is blocked, which other detectors explain.
+/// `limit` is the shortest silence that counts, in ns.
 fn report(
     facts: &Facts<'_>,
     failure: Event<'_>,
     since: Event<'_>,
     sender: Event<'_>,
+    limit: u64,
     title: String,
 ) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let last = last_activity(trace, sender, failure)?;
     let task = words.task(last.task()?);
-    // A task that is still busy does not explain the silence.
-    let is_explained = matches!(last.kind()?, Kind::RpcSend | Kind::Sleep | Kind::TaskEnd)
-        || failure.ts().saturating_sub(last.ts()) >= LEADER_LIMIT;
+    let idle_ns = failure.ts().saturating_sub(last.ts());
+    // A task that is still busy does not explain the silence, and neither does a sleep that has only just begun.
+    let is_explained = match last.kind()? {
+        Kind::RpcSend | Kind::TaskEnd => true,
+        Kind::Sleep => has_woken(trace, last, since, failure) || idle_ns >= limit,
+        _ => idle_ns >= LEADER_LIMIT,
+    };
     let text = match last.kind()? {
         Kind::RpcSend => format!("{task} waits for the {} reply", last.field::<&str>("method").unwrap_or("RPC")),
-        Kind::Sleep => format!("{task} sleeps, and sends nothing when it wakes"),
+        Kind::Sleep if has_woken(trace, last, since, failure) => {
+            format!("{task} sleeps, and sends nothing when it wakes")
+        }
+        Kind::Sleep => format!("{task} is asleep when the test fails"),
         Kind::TaskEnd => format!("{task} ends"),
         Kind::LockWait | Kind::ChanSend => return None,
         _ if !is_explained => format!("{task} is still running, and sends nothing"),
         _ => format!("{task} gets no further than this"),
     };
-    let mut finding = limits::error(failure, last, title);
+    let (shown, text, is_explained) = match long_wait(trace, last, since, failure, limit) {
+        Some((wait, ns)) => (wait, format!("{task} waits here for {}", duration::format(ns)), true),
+        None => (last, text, is_explained),
+    };
+    let mut finding = limits::error(failure, shown, title);
     if !is_explained {
         finding.fix = cause_unknown("");
-    } else if last.kind() == Some(Kind::RpcSend) {
+    } else if shown.kind() == Some(Kind::RpcSend) {
         finding.fix = "wait for each reply in a task of its own: a lost request can take seconds to return".into();
     }
-    finding.witness(last.id(), text);
+    finding.witness(shown.id(), text);
     finding.witness(since.id(), "the silence begins");
     finding.order_witnesses();
     Some(finding)
+}
+
+/// Whether the task has woken from the sleep at this line during the silence.
+fn has_woken(trace: &Trace, sleep: Event<'_>, since: Event<'_>, failure: Event<'_>) -> bool {
+    let Some(task) = sleep.task() else { return false };
+    let is_over = sleep.field::<u64>("for").is_some_and(|ns| sleep.ts().saturating_add(ns) < failure.ts());
+    let earlier = trace.task_events(task).before(sleep.id()).iter().rev().map(|id| trace.event(id));
+    let mut in_silence = earlier.take_while(|it| it.id() > since.id());
+    is_over || in_silence.any(|it| it.kind() == Some(Kind::Sleep) && it.src() == sleep.src())
+}
+
+/// The wait before `last` in which its task spent most of the silence, and its length in ns. `None` if the task then
+/// had `limit` ns to send a request, because the wait does not explain why it sent none.
+fn long_wait<'t>(
+    trace: &'t Trace,
+    last: Event<'_>,
+    since: Event<'_>,
+    failure: Event<'_>,
+    limit: u64,
+) -> Option<(Event<'t>, u64)> {
+    // A task that has ended would never have sent one.
+    if last.kind() == Some(Kind::TaskEnd) {
+        return None;
+    }
+    let silence_ns = failure.ts().saturating_sub(since.ts());
+    let earlier = trace.task_events(last.task()?).before(last.id()).iter().rev().map(|id| trace.event(id));
+    let mut end = last.ts();
+    for event in earlier {
+        if failure.ts().saturating_sub(end) >= limit {
+            return None;
+        }
+        let is_wait = event.kind().is_some_and(|kind| WAITS.contains(&kind));
+        let is_most_of_silence = end.saturating_sub(event.ts().max(since.ts())) > silence_ns / 2;
+        if is_wait && is_most_of_silence {
+            return Some((event, end.saturating_sub(event.ts())));
+        }
+        end = event.ts();
+    }
+    None
 }
 
 /// The last event of the task of `event`. A task for one request stands for the loop that spawned it.
@@ -196,6 +261,34 @@ mod tests {
         let (events, _) = super::DETECTOR.explain.trace.split_once("\n\n").unwrap();
         assert!(events.contains(old), "{old}");
         events.replace(old, new)
+    }
+
+    /// Checks the step shown if the leader's request returns at once, and its task goes on with `steps`.
+    fn check_steps(steps: &[(u64, &str)], shown: &str) {
+        let line = |(ts, fields): &(u64, &str)| format!(r#"{{"ts":{ts},"peer":0,"task":2,"term":1,{fields}}}"#);
+        let returned = line(&(3000, r#""kind":"rpc.return","rpc":1,"outcome":"dropped""#));
+        let steps = Vec::from_iter(steps.iter().map(line)).join("\n");
+        let (connect, end) = (r#"{"ts":1000001000,"#, r#"{"ts":5000001000,"#);
+        let events = edited(connect, &format!("{returned}\n{connect}")).replace(end, &format!("{steps}\n{end}"));
+        let verdict = "error silent-peer: peer 0, a leader, sends nothing to peer 1 for 4 s while both are connected
+            raft.go:95 the silence begins";
+        check(&format!("{events}\n\n{verdict}\n{shown}\ntest_test.go:9 the test fails"));
+    }
+
+    const SLEEP: &str = r#""kind":"sleep","for":300000000,"src":"raft.go:80""#;
+
+    #[test]
+    fn a_long_wait_is_blamed_and_not_the_sleep_after_it() {
+        let (wait, woken) = (r#""kind":"chan.recv","chan":1,"src":"raft.go:70""#, r#""kind":"chan.received","chan":1"#);
+        let steps = [(1_900_000_000, wait), (4_900_000_000, woken), (4_900_000_000, SLEEP)];
+        check_steps(&steps, "raft.go:70 task 2 waits here for 3 s");
+    }
+
+    #[test]
+    fn only_a_sleep_that_ended_is_said_to_wake() {
+        check_steps(&[(4_900_000_000, SLEEP)], "raft.go:80 task 2 is asleep when the test fails");
+        let steps = [(4_600_000_000, SLEEP), (4_900_000_000, r#""kind":"sleep.end""#), (4_900_000_000, SLEEP)];
+        check_steps(&steps, "raft.go:80 task 2 sleeps, and sends nothing when it wakes");
     }
 
     #[test]
