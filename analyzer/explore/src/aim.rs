@@ -66,6 +66,8 @@ pub struct Aim {
     nearby: BTreeMap<String, u64>,
     /// The lines of the program that the change has added or edited.
     added: Vec<String>,
+    /// The edited lines that make the same calls as before.
+    with_old_calls: Vec<String>,
     /// By line, the longest wait that the old version had there. It is `None` in the old version itself.
     old_waits: Option<BTreeMap<String, u64>>,
     /// Whether any run of the old version has reached its end.
@@ -113,6 +115,7 @@ impl Aim {
             touched,
             nearby,
             added,
+            with_old_calls: waits::lines_with_old_calls(change),
             old_waits: None,
             has_old_passed: false,
             has_same_program: change.has_same_program(),
@@ -466,6 +469,17 @@ mod tests {
         assert_eq!(lengths_before("check(1)", 2, 101), [Some(100)]);
         assert_eq!(lengths_before("check(1)\n\tsleep(d)", 3, 50), [None], "a wait beside it is still added");
         assert_eq!(lengths_before("sleep(d)", 2, 50), [None], "so is another wait in its place");
+    }
+
+    #[test]
+    fn an_edited_wait_that_no_old_run_has_reached_is_not_written_by_the_change() {
+        let new = OLD.replace("check()", "check(n - 1)");
+        let sources = |_: &str| Some(new.clone());
+        let timer = seen(&[r#""kind":"timer.set","task":1,"after":100,"src":"a.go:2""#]);
+        assert!(aim_at(&new).waits_of_change(&timer, &sources).is_empty(), "the old version has not run yet");
+        let aim = aim_at(&new).after_waits(&Schedule::of(0, true, &[], &sources), false, &sources);
+        let waits = aim.waits_of_change(&timer, &sources);
+        assert!(!waits[0].is_edited && aim.lengths_of_pauses(&waits).is_empty());
     }
 
     #[test]

@@ -8,7 +8,7 @@ use super::{Aim, Seen};
 use crate::change::Change;
 use crate::scenario::LONGEST_HOLD_NS;
 use crate::schedule::{MAX_PAUSE_NS, Schedule};
-use crate::source::{Anchor, Sources};
+use crate::source::{self, Anchor, Sources};
 use crate::test_code::is_test_code;
 
 /// A pause may be this many times as long as an added wait. That also outlasts a few retries with such a wait.
@@ -21,7 +21,7 @@ pub struct AddedWait {
     pub ns: u64,
     /// Its length in the old version, if a run of that has waited there.
     pub before_ns: Option<u64>,
-    /// Whether the change has written its line. Otherwise the change may call it, or edit its constant.
+    /// Whether the change has written its line. Otherwise the change may call it, or edit its constant or argument.
     pub is_edited: bool,
 }
 
@@ -30,6 +30,27 @@ fn shared_ends(old: &str, new: &str) -> usize {
     let start = old.bytes().zip(new.bytes()).take_while(|(old, new)| old == new).count();
     let end = old.bytes().rev().zip(new.bytes().rev()).take_while(|(old, new)| old == new).count();
     (start + end).min(old.len())
+}
+
+/// Returns the names of the functions that a line calls.
+fn calls(text: &str) -> Vec<&str> {
+    let is_separator = |c: char| !c.is_alphanumeric() && c != '_';
+    text.split_inclusive('(').filter_map(|part| part.strip_suffix('(')?.rsplit(is_separator).next()).collect()
+}
+
+/// Returns the lines that `change` has written in place of one with the same calls in that file. They add no wait.
+pub(super) fn lines_with_old_calls(change: &Change) -> Vec<String> {
+    let file_of = |at: &str| source::split(at).map(|(file, _)| file.to_owned());
+    let back = change.reversed();
+    let removed = Vec::from_iter(back.added_lines().map(|(at, text)| (file_of(&at), calls(text))));
+    let mut lines = Vec::new();
+    for (at, text) in change.added_lines() {
+        let called = calls(text);
+        if !called.is_empty() && removed.contains(&(file_of(&at), called)) {
+            lines.push(at);
+        }
+    }
+    lines
 }
 
 impl Aim {
@@ -66,7 +87,14 @@ impl Aim {
         for (at, ns) in self.added_waits(seen) {
             if *ns > 0 && !is_test_code(at, sources) {
                 let before_ns = self.old_waits.as_ref().and_then(|old| old.get(at)).copied();
-                waits.push(AddedWait { at: at.clone(), ns: *ns, before_ns, is_edited: self.added.contains(at) });
+                // The old version has this wait too, but no run has shown its length there.
+                let is_unmeasured = before_ns.is_none() && self.with_old_calls.contains(at);
+                let has_old_run = self.old_waits.is_some();
+                if is_unmeasured && !has_old_run {
+                    continue;
+                }
+                let is_edited = self.added.contains(at) && !is_unmeasured;
+                waits.push(AddedWait { at: at.clone(), ns: *ns, before_ns, is_edited });
             }
         }
         waits
