@@ -24,7 +24,7 @@ use std::time::Duration;
 use peerscope_explore::aim::{AddedWait, Aim};
 use peerscope_explore::change::Change;
 use peerscope_explore::network::Fault;
-use peerscope_explore::schedule::Schedule;
+use peerscope_explore::schedule::{Failure, Schedule};
 use peerscope_explore::search::Means;
 use peerscope_explore::steering::Strategy;
 use peerscope_explore::tuning::confirm as tuning;
@@ -35,6 +35,7 @@ use peerscope_run::supervisor::ns;
 use peerscope_run::target::{Run, Target, TestId};
 
 use super::campaign::Done;
+use super::identity::Owner;
 use super::judge::Policy;
 use super::judge::test::TestResult;
 use super::ledger::SetAside;
@@ -80,6 +81,8 @@ pub struct Evidence {
     pub saved: Vec<Saved>,
     /// Those of them that the new version has too.
     pub(crate) recurred: Vec<Recurred>,
+    /// What detectors have proved in the failed runs of the old version, as a root cause or beside one.
+    proved_in_old: Vec<Failure>,
     /// The open bugs that could not be measured, each with the reason.
     pub(crate) unmeasured: Vec<(u32, String)>,
     /// Whether the program is the same in both versions.
@@ -129,6 +132,15 @@ impl Evidence {
         self.recurred.iter().any(|recurred| recurred.saved.is_same_bug(saved))
     }
 
+    /// Whether a run of the old version has already had this `failure` of the new one, even beside another root cause.
+    pub(crate) fn is_proved_in_old(&self, failure: &Failure) -> bool {
+        let line = failure.at.as_deref();
+        self.proved_in_old.iter().any(|old| {
+            let shares_bug = Owner::of(old).shares_bug(&Owner::of(failure), failure.detector.as_deref(), line);
+            old.detector == failure.detector && is_at_same_code(old, failure) && shares_bug
+        })
+    }
+
     /// Whether the change to the tests is what has removed a failure, if that is gone.
     pub(crate) fn is_about_tests(&self, known: &Known) -> bool {
         let program_still_has_it = self.has_same_program || known.observed.fails_with_old_tests;
@@ -136,6 +148,18 @@ impl Evidence {
         let new_tests_suffice = self.passes_with_new_tests && !known.may_be_in_program();
         program_still_has_it || has_edited_assertion || new_tests_suffice
     }
+}
+
+/// Whether two failures, perhaps of different versions, are at one line of code. Its number may have changed.
+fn is_at_same_code(one: &Failure, other: &Failure) -> bool {
+    let [_, _, function, text] = one.identity();
+    let [_, _, other_function, other_text] = other.identity();
+    // Without the source of a line, only its number tells.
+    if text.is_none() {
+        return one.at == other.at;
+    }
+    let file_of = |failure: &Failure| Some(failure.at.as_ref()?.rsplit_once(':')?.0.to_owned());
+    file_of(one) == file_of(other) && function == other_function && text == other_text
 }
 
 /// The first run of each failure of the new version, with whether the old version is known to have that.

@@ -295,6 +295,15 @@ impl<'s> Steps<'s> {
     ///
     /// Those are the failures that were not known before. It skips one that has no schedule to try.
     fn look_in_old(&mut self, forms: &[Files], change: &Change) -> Result<(), Error> {
+        // The runs that the old version has had so far may already show a failure, beside their own root cause.
+        let Answer { evidence, failures, .. } = &mut self.answer;
+        for failure in failures.iter_mut().filter(|failure| !failure.is_known) {
+            let root = failure.saved.as_ref().and_then(Schedule::failure);
+            if root.is_some_and(|root| evidence.is_proved_in_old(root)) {
+                failure.is_in_old = Some(true);
+            }
+        }
+
         // If a test has failed in every run of the old version, that hides whatever would have come later in it.
         let test_of = |saved: &Schedule| saved.failure().map(|failure| failure.test.clone());
         let mut ended_early = Vec::new();
@@ -305,7 +314,7 @@ impl<'s> Steps<'s> {
         }
         let needs_look = |failure: &NewFailure| {
             let Some(saved) = &failure.saved else { return false };
-            !failure.is_known && !ended_early.contains(&test_of(saved))
+            !failure.is_known && failure.is_in_old.is_none() && !ended_early.contains(&test_of(saved))
         };
         if !self.answer.failures.iter().any(needs_look) || !self.may_go_on() {
             return Ok(());

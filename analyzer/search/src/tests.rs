@@ -14,6 +14,7 @@ use std::time::Duration;
 use peerscope_explore::change::Change;
 use peerscope_run::place::Place;
 use peerscope_run::target::{Meeting, Run, Target};
+use serde_json::json;
 
 use super::compare::{Comparison, Evidence};
 use super::fake::{Circumstances, Fake, FakeTest};
@@ -440,6 +441,23 @@ fn a_failure_is_found_in_another_version_however_it_happens_there() {
     assert!(has_failure(FakeTest::new("A", |now| now.seed.map(|_| 10))));
     assert!(has_failure(FakeTest::new("A", |now| (now.paused > Duration::from_millis(5)).then_some(10))));
     assert!(!has_failure(FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", race) }));
+}
+
+/// Returns a test in which two peers lead one term, whether or not it then fails by itself.
+fn with_two_leaders(failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
+    let mut test = FakeTest::new("A", failure);
+    test.more_events =
+        |_| Vec::from([0, 1].map(|peer| json!({"kind": "role", "peer": peer, "term": 1, "role": "leader"})));
+    test
+}
+
+#[test]
+fn a_finding_beside_the_failure_of_the_old_version_is_not_new() {
+    let evidence_of = |old: FakeTest| compare(&[old], &[FakeTest::new("A", passes)], &[]).0;
+    let alone = evidence_of(with_two_leaders(passes));
+    let two_leaders = alone.known[0].saved.failure().unwrap();
+    assert!(evidence_of(with_two_leaders(|_| Some(10))).is_proved_in_old(two_leaders));
+    assert!(!evidence_of(FakeTest::new("A", |_| Some(10))).is_proved_in_old(two_leaders));
 }
 
 #[test]

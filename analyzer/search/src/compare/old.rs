@@ -18,8 +18,8 @@ use super::{Comparison, Evidence, GeneralSearch, Known, Searched, share};
 use crate::campaign::Done;
 use crate::identity::{self, Owner};
 use crate::saved::{self, Counted, Examination, Saved};
-use crate::schedules;
 use crate::series::{Series, Tally, retry};
+use crate::{causes, schedules};
 
 /// If a search had this many runs of a test, and all failed alike, they stand for the directed ones.
 const CERTAIN_RUNS: u64 = 3;
@@ -330,12 +330,34 @@ fn number_bugs(all: &mut [Known], saved: &[Saved], session: &Session) {
     }
 }
 
+/// Returns all failures that detectors have proved in a run whose root cause is `root`.
+///
+/// A failed assertion is not among them, because any other error can lead to it.
+fn proved_in(done: &Done, root: &Failure, session: &Session) -> Vec<Failure> {
+    let sources = schedules::sources(session.source_root());
+    let mut proved = Vec::new();
+    for finding in done.outcome.reports.iter().flat_map(|report| &report.findings) {
+        if causes::is_assertion(finding.detector) || !causes::fails(finding, session.checks()) {
+            continue;
+        }
+        let detector = Some(finding.detector.to_owned());
+        let at = finding.src().map(str::to_owned);
+        let mut failure = Failure::new(root.test.clone(), detector, at, finding.title.clone(), &sources);
+        failure.package.clone_from(&root.package);
+        proved.push(failure);
+    }
+    proved
+}
+
 /// Moves what the runs of the old version have left in `series` to `evidence`: all failures, the runs that do not
 /// count, and the program's waits.
 fn take_results(series: &Series<'_>, evidence: &mut Evidence) -> Result<(), Error> {
     let session = series.target.session();
     for done in &series.ledger().failures {
         if let Some(schedule) = done.to_any_saved(session)? {
+            if let Some(root) = schedule.failure() {
+                evidence.proved_in_old.extend(proved_in(done, root, session));
+            }
             evidence.saved.push(Saved::new(String::new(), schedule, None));
         }
     }
