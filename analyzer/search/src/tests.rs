@@ -461,6 +461,16 @@ fn a_finding_beside_the_failure_of_the_old_version_is_not_new() {
 }
 
 #[test]
+fn an_assertion_that_still_fails_behind_another_cause_is_not_gone() {
+    let old = FakeTest::new("A", |_| Some(10));
+    let mut new = old.clone();
+    new.more_events = |_| vec![json!({"kind": "task.end", "task": 3, "how": "panic: boom", "src": "a.go:9"})];
+    let (evidence, failure) = compare(&[old], &[new], &[]);
+    assert!(failure.unwrap().0.starts_with("task-panicked"));
+    assert_eq!(fix::status(&evidence.known[0], &evidence), fix::Status::NotKnown(FixDoubt::BesideOtherCause));
+}
+
+#[test]
 fn a_test_that_cannot_be_simulated_is_compared_in_real_time() {
     let forks = |failure| [FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", failure) }];
     let (evidence, failure) = compare(&forks(|_| Some(10)), &forks(passes), &[]);

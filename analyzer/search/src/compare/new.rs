@@ -162,11 +162,25 @@ impl<'a> Runs<'a> {
         failures.any(|aim| self.series.cause_of(aim).is_some())
     }
 
+    /// Whether a failed run has the finding of `aim` anywhere in its report. Unlike in `shows`, an assertion counts.
+    fn has_finding_of(&self, aim: &Aim) -> bool {
+        let Some(failure) = &aim.failure else { return false };
+        let has_finding = |done: &Done| {
+            let mut findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+            done.verdict.may_have(failure) && findings.any(|finding| aim.is_same(Some(finding.detector), finding.src()))
+        };
+        self.series.ledger().failures.iter().any(has_finding)
+    }
+
     /// Marks each known failure that a run of the new version has had so far.
     fn note_recurrences(&self, all: &mut [Known]) {
         for (index, known) in all.iter_mut().enumerate() {
             known.has_same_symptom = self.series.cause_of(&self.aims[index]).is_some() || known.new.same.failed > 0;
             known.has_recurred = known.has_same_symptom || self.has_recurred(index);
+            // This stays set, because a later run can replace the one that has shown it.
+            if !known.has_same_symptom && self.has_finding_of(&self.aims[index]) {
+                known.observed.fails_beside_other_cause = true;
+            }
         }
     }
 

@@ -15,6 +15,8 @@ pub(crate) struct Observations {
     pub(crate) unchecked: Option<String>,
     /// Whether the new program has it with the old tests.
     pub(crate) fails_with_old_tests: bool,
+    /// Whether it is a failed assertion or a panic that a run of the new version has too, beside another root cause.
+    pub(crate) fails_beside_other_cause: bool,
     pub races: Races,
 }
 

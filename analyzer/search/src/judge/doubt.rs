@@ -30,6 +30,8 @@ pub enum FixDoubt<'a> {
     DataRace(&'a str),
     /// Another failure has recurred, which may have the same cause.
     OtherSymptom,
+    /// Its assertion or panic still happens, but only in runs with another root cause.
+    BesideOtherCause,
     /// Other failures have ended the runs before this one could happen.
     Hidden,
     TooFewRuns,

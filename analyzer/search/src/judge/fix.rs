@@ -34,7 +34,9 @@ pub fn status<'e>(known: &'e Known, evidence: &Evidence) -> Status<'e> {
     let is_symptom = |other: &Known| other.has_recurred && !known.is_other_bug_than(other);
     // Other failures have ended more than half of the runs too early to count for this one.
     let is_hidden = 2 * known.new.same.runs < known.new.any.runs;
-    if evidence.known.iter().any(is_symptom) {
+    if known.observed.fails_beside_other_cause {
+        Status::NotKnown(FixDoubt::BesideOtherCause)
+    } else if evidence.known.iter().any(is_symptom) {
         Status::NotKnown(FixDoubt::OtherSymptom)
     } else if known.is_gone() {
         Status::Gone

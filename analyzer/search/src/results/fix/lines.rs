@@ -86,7 +86,8 @@ fn of_recurred(recurred: &Recurred, answer: &Answer) -> Line {
     // The bug may now show in another way than in the old version.
     let missing_symptom = answer.evidence.known.iter().find(|known| {
         let was_tried = known.new.any.runs > 0;
-        known.is(&recurred.saved) && was_tried && !known.has_same_symptom
+        let still_happens = known.has_same_symptom || known.observed.fails_beside_other_cause;
+        known.is(&recurred.saved) && was_tried && !still_happens
     });
     let detail = missing_symptom.map(|known| format!("{} has not recurred so far", known.cause));
     Line { number, state: State::StillThere, cause: recurred.cause.clone(), detail }
@@ -106,6 +107,10 @@ fn of_known(known: &Known, answer: &Answer) -> Option<Line> {
         Status::Gone if answer.is_interrupted => (State::NotKnown, Some(format!("interrupted; {counts}"))),
         Status::Gone => (State::Gone, Some(counts)),
         Status::NotKnown(FixDoubt::TooFewRuns) => (State::NotKnown, Some(format!("too few runs; {counts}"))),
+        // The counts leave out those runs, so they would seem to contradict the reason.
+        Status::NotKnown(why @ FixDoubt::BesideOtherCause) => {
+            (State::NotKnown, Some(reasons::text(why, &answer.advice)))
+        }
         Status::NotKnown(why) => (State::NotKnown, Some(format!("{}; {counts}", reasons::text(why, &answer.advice)))),
     };
     Some(Line { number: known.bug, state, cause: known.cause.clone(), detail })

@@ -30,6 +30,7 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
         }
         StillInProgram => "only a change to the test has removed it, but the runs place the bug in the program".into(),
         OtherSymptom => "it did not recur, but may have the same cause as a failure that did".into(),
+        BesideOtherCause => "it still happens, but in runs that have another failure too".into(),
         Hidden => "another failure ends the runs before this one could happen".into(),
         EditedAssertion(at) => format!("the change edits the assertion at {at}"),
         DataRace(lines) => format!("the new version has a data race at {lines}; `go test -race` shows it"),
