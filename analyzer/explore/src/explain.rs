@@ -377,7 +377,7 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
     }
 }
 
-/// Says which execution of its line `event` is, unless it is the first.
+/// Says which operation at its line `event` is, unless it is the first. One execution of a line can have several.
 fn arrival(event: Event<'_>) -> String {
     let Some(nth) = event.field::<u64>("nth").filter(|nth| *nth > 1) else { return String::new() };
     let suffix = match (nth % 100, nth % 10) {
@@ -387,7 +387,7 @@ fn arrival(event: Event<'_>) -> String {
         (_, 3) => "rd",
         _ => "th",
     };
-    format!(" (the {nth}{suffix} time that line runs)")
+    format!(" (the {nth}{suffix} operation at that line)")
 }
 
 /// Rounds up to two significant digits, which is what the measurement of a margin has.

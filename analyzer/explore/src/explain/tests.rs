@@ -103,7 +103,7 @@ fn only_a_sleep_of_the_test_gets_advice() {
     assert_eq!(with_sleep("a.go:11").remedy, "");
     let alone = cause(&[pause], None);
     assert_eq!(alone.remedy, "");
-    assert!(alone.text.ends_with("late (the 12th time that line runs)"), "{}", alone.text);
+    assert!(alone.text.ends_with("late (the 12th operation at that line)"), "{}", alone.text);
 }
 
 #[test]
