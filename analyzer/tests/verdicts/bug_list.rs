@@ -262,5 +262,5 @@ fn a_sleep_does_not_fix_a_hang() {
     project.expect("commit", 0, "");
     let edit = r#"sed -i 's|// first|time.Sleep(150 * time.Millisecond)|; s|"sync"|"sync"; "time"|' pipe.go"#;
     let confirm = format!("{edit} && peerscope confirm --seed 1 {LIMITS} -- $TESTS -run Close");
-    project.expect(&confirm, 1, "^still fails: \nbut: the change adds a wait of 150 ms");
+    project.expect(&confirm, 1, "^still fails: \nbut: the change adds a wait of up to 150 ms");
 }

@@ -12,6 +12,8 @@ fn data_races_and_go_vet_are_mentioned() {
     let expected = "^not checked: data races\n^not checked: `go vet`( fails.* say/say.go:5|, which needs)\n^1 passed";
     project.expect(search, 0, expected);
     project.expect(&format!("{search} -vet=off"), 0, "not go vet");
+    let confirm = "commit && echo 'var _ int = \"\"' >> say/say.go && peerscope confirm -- go test ./say";
+    project.expect(confirm, 2, "does not build, or `go vet` rejects it; .* add -vet=off");
 }
 
 #[test]

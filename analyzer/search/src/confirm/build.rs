@@ -106,8 +106,7 @@ impl Setup {
         forms: &'f [Files],
         doc_tests: DocTests,
     ) -> Result<Result<(Version<'v>, &'f Files), NotBuilt>, Error> {
-        let error = Error::Other(format!("the {role} version does not build; fix the errors above"));
-        let mut not_built = NotBuilt { error, messages: None };
+        let mut not_built = NotBuilt { error: self.build_error(role), messages: None };
         let mut earlier_error = None;
         for form in forms {
             let entered = versions.enter(role, form, &self.command)?;
@@ -131,6 +130,14 @@ impl Setup {
             not_built.messages = Some(messages);
         }
         Ok(Err(not_built))
+    }
+
+    fn build_error(&self, role: &str) -> Error {
+        // Go reports a failure of `go vet` just as one of the compiler.
+        let is_vetted = go::is_test(&self.command) && !self.command.iter().any(|word| word == "-vet=off");
+        let failure = if is_vetted { "does not build, or `go vet` rejects it" } else { "does not build" };
+        let remedy = if is_vetted { ", or add -vet=off to skip those of `go vet`" } else { "" };
+        Error::Other(format!("the {role} version {failure}; fix the errors above{remedy}"))
     }
 
     /// Prepares the command in the working directory.

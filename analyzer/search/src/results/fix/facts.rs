@@ -43,13 +43,17 @@ fn of_waits(evidence: &Evidence) -> Vec<String> {
 }
 
 /// Says how long a wait of the new version is, and what the old version did at its line.
+///
+/// The length is that of a sleep or a timer. A wait for a timer can end sooner.
 fn describe_wait(AddedWait { at, ns, before_ns, is_edited }: &AddedWait) -> String {
     let now = duration::format(*ns);
     match before_ns {
         // The change need not be the cause: a run that no longer fails can call a helper with a longer time.
-        Some(before_ns) => format!("the longest wait at {at} was {}, and is {now} now", duration::format(*before_ns)),
-        None if *is_edited => format!("the change adds a wait of {now} at {at}"),
-        None => format!("the new version waits for {now} at {at}, which no run of the old version did"),
+        Some(before_ns) => {
+            format!("the longest sleep or timer at {at} was {}, and is {now} now", duration::format(*before_ns))
+        }
+        None if *is_edited => format!("the change adds a wait of up to {now} at {at}"),
+        None => format!("the new version waits for up to {now} at {at}, which no run of the old version did"),
     }
 }
 

@@ -97,8 +97,10 @@ fn of_recurred(recurred: &Recurred, answer: &Answer) -> Line {
 fn of_known(known: &Known, answer: &Answer) -> Option<Line> {
     let evidence = &answer.evidence;
     let (old, new) = known.counts();
-    // Directed runs hold up tasks at the lines of the failure. A failure of every run needs no such help.
-    let kind = if known.is_unconditional() { "" } else { "directed " };
+    // Directed runs hold up tasks at the lines of the failure. A failure of every run needs no such help, and
+    // a run in real time cannot get it.
+    let is_directed = !known.is_unconditional() && known.saved.is_simulated;
+    let kind = if is_directed { "directed " } else { "" };
     let counts = format!("old: {} of {} {kind}runs fail; new: {} of {}", old.failed, old.runs, new.failed, new.runs);
 
     let (state, detail) = match fix::status(known, evidence) {
