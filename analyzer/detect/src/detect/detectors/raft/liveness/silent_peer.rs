@@ -3,6 +3,7 @@
 //! It reports a leader that sends no heartbeats to a connected follower, or a connected majority that has no leader and
 //! starts no election. The finding shows what the task that should have sent the request did last.
 
+use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
@@ -162,6 +163,18 @@ fn report(
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let last = last_activity(trace, sender, failure)?;
     let task = words.task(last.task()?);
+    // A loop is not at fault if it keeps spawning tasks that never begin. A panic may have ended their pool's threads.
+    if let Some(spawn) = first_stalled_spawn(trace, last, since, failure, limit) {
+        let mut finding = limits::error(failure, failure, title);
+        finding.fix = cause_unknown("");
+        if let Some(panic) = last_panic(trace, failure) {
+            finding.witness(panic.id(), "a task panics");
+        }
+        finding.witness(spawn.id(), format!("from here on, {task} spawns tasks that do not begin"));
+        finding.witness(since.id(), "the silence begins");
+        finding.order_witnesses();
+        return Some(finding);
+    }
     let idle_ns = failure.ts().saturating_sub(last.ts());
     // A task that is still busy does not explain the silence, and neither does a sleep that has only just begun.
     let is_explained = match last.kind()? {
@@ -194,6 +207,35 @@ fn report(
     finding.witness(since.id(), "the silence begins");
     finding.order_witnesses();
     Some(finding)
+}
+
+/// The spawn in the silence from which no child of a sleeping task has begun, if they have had `limit` ns to do so.
+fn first_stalled_spawn<'t>(
+    trace: &'t Trace,
+    last: Event<'_>,
+    since: Event<'_>,
+    failure: Event<'_>,
+    limit: u64,
+) -> Option<Event<'t>> {
+    if last.kind() != Some(Kind::Sleep) {
+        return None;
+    }
+    let earlier = trace.task_events(last.task()?).before(last.id()).iter().rev().map(|id| trace.event(id));
+    let spawns = earlier.take_while(|it| it.id() > since.id()).filter(|it| it.kind() == Some(Kind::TaskSpawn));
+    let is_stalled = |spawn: &Event<'_>| {
+        let child = spawn.field("child").and_then(|child| trace.task_of(*spawn, child));
+        child.is_some_and(|child| trace.task_events(child).before(failure.id()).iter().next().is_none())
+    };
+    let first = spawns.take_while(is_stalled).last()?;
+    (failure.ts().saturating_sub(first.ts()) >= limit).then_some(first)
+}
+
+/// The last panic of a peer's task before the failure. It reads the log, because the facts omit those of killed peers.
+fn last_panic<'t>(trace: &'t Trace, failure: Event<'_>) -> Option<Event<'t>> {
+    let logs = trace.events_of(&[Kind::Log]).take_while(|it| it.id() < failure.id());
+    let panics = logs.filter(|it| it.topic() == Some(PANIC_TOPIC) && it.source() == failure.source());
+    let of_test = panics.filter(|it| it.test().is_none() || it.test() == failure.test());
+    of_test.filter(|it| it.peer().is_some() && it.task() != failure.task()).last()
 }
 
 /// Whether the task has woken from the sleep at this line during the silence.
@@ -289,6 +331,16 @@ mod tests {
         check_steps(&[(4_900_000_000, SLEEP)], "raft.go:80 task 2 is asleep when the test fails");
         let steps = [(4_600_000_000, SLEEP), (4_900_000_000, r#""kind":"sleep.end""#), (4_900_000_000, SLEEP)];
         check_steps(&steps, "raft.go:80 task 2 sleeps, and sends nothing when it wakes");
+    }
+
+    #[test]
+    fn a_loop_whose_tasks_never_begin_is_not_blamed() {
+        let panic = r#""kind":"log","topic":"panic","msg":"no receiver","src":"raft.go:60""#;
+        let spawn = r#""kind":"task.spawn","child":9,"src":"raft.go:75""#;
+        let steps = [(1_800_000_000, panic), (1_900_000_000, spawn), (1_900_000_000, SLEEP)];
+        let shown = "raft.go:60 a task panics
+            raft.go:75 from here on, task 2 spawns tasks that do not begin";
+        check_steps(&steps, shown);
     }
 
     #[test]
