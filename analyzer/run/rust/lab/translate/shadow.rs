@@ -212,7 +212,12 @@ impl<'a> Shadow<'a> {
     fn record(&mut self, step: &Step) {
         let writes = std::mem::take(&mut self.writes);
         let (request, user) = (self.calls.handled_by(self.actor.task), Actor { ts: self.actor.ts, ..step.begin });
+        let earlier = self.events.len();
         self.record_election(&writes, request, user);
+        let is_recorded = self.events.len() > earlier;
+        // A vote that has changed since the save must follow it, or the save would seem to drop it.
+        let has_changed_since_save = writes.saved.as_ref().is_some_and(|(_, _, saved, _)| *saved != self.vote());
+        let unsaved_vote = self.events.pop_if(|event| is_recorded && has_changed_since_save && event.kind == "vote");
         let has_log = self.layout.has(Key::Log);
         if has_log {
             self.record_log(&writes);
@@ -225,6 +230,7 @@ impl<'a> Shadow<'a> {
             fields.extend(has_log.then(|| ("last_index", last.into())));
             self.emit("persist", site, fields);
         }
+        self.events.extend(unsaved_vote);
         if has_log {
             self.record_progress(&writes, request.is_none().then_some(user));
             self.record_indexes(&writes);

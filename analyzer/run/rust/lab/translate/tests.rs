@@ -163,8 +163,8 @@ fn only_the_result_of_a_step_counts_but_a_save_has_the_values_of_its_time() {
     assert_eq!(
         run.events(&["commit", "vote", "persist"]),
         [
-            "1 vote for=2 src=grant",
             "1 persist durable_term=1 vote=Null last_index=0 src=save",
+            "1 vote for=2 src=grant",
             "1 vote for=Null src=clear"
         ]
     );
