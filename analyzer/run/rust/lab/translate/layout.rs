@@ -215,13 +215,16 @@ impl Layout {
                 &[Key::Next],
                 "next_index",
                 "nextIndex, because",
-                "requests do not begin at the mapped field",
+                "some requests do not begin at the last value seen in the mapped field",
             ),
         ];
         for (has_failed, keys, name, effect, why) in checks {
             if has_failed && layout.has(keys[0]) {
                 layout.wrong.extend(keys);
-                layout.gaps.push(format!("{effect} {why}; add `{name} = \"FIELD\"` under [rust] in peerscope.toml"));
+                // The right field fails too, if it changes unseen, or before another task sends the request.
+                let condition = if keys[0] == Key::Next { "if that is the wrong field, " } else { "" };
+                let remedy = format!("{condition}add `{name} = \"FIELD\"` under [rust] in peerscope.toml");
+                layout.gaps.push(format!("{effect} {why}; {remedy}"));
             }
         }
         if !layout.has_standard_votes {
