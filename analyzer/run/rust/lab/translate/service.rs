@@ -152,7 +152,8 @@ impl Service {
         // If every write is lost, only the reads can agree with the map.
         let is_empty = self.tables.values().all(|it| !it.has_changed) && self.has_empty_read && !self.has_other_read;
         if self.tables.is_empty() {
-            Some("`KvServer` has no map from `String` to `String`")
+            // It may have one that is not read, such as a field of a protobuf message.
+            Some("no map from `String` to `String` is seen in `KvServer`")
         } else if self.running.is_empty() {
             Some("no variable is seen to hold an `ApplyMsg`; bind the message to one, and match on that")
         } else if stores.peek().is_none() && !is_empty {
