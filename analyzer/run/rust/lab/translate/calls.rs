@@ -43,6 +43,11 @@ impl Call {
         })
     }
 
+    /// Where the reply was made. Empty if that is unknown.
+    pub(super) fn reply_site(&self) -> &str {
+        self.maker.as_ref().map_or("", |(_, site)| site.as_str())
+    }
+
     pub(super) fn is_granted(&self) -> bool {
         self.reply.iter().flatten().any(|field| *field == ("granted", true.into()))
     }

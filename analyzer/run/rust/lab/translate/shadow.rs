@@ -142,6 +142,9 @@ impl<'a> Shadow<'a> {
                 self.record(step);
             }
         }
+        if step.batches.is_empty() && position >= self.startup {
+            self.record_repeated_grant();
+        }
         if position + 1 == self.startup {
             self.record_start();
         }
@@ -244,6 +247,36 @@ impl<'a> Shadow<'a> {
         }
     }
 
+    /// Whether `call` asks for, or is granted, the vote that this peer has now.
+    fn shows_vote(&self, call: &Call) -> bool {
+        let is_own = call.sent.peer == self.actor.peer;
+        let is_granted = call.replied.is_some_and(|it| it.peer == self.actor.peer) && call.is_granted();
+        let is_for_it = Some(self.peers[call.sent.peer].position) == self.vote()
+            && call.argument("msg_term") == Some(self.fields.get(Key::Term));
+        call.purpose == Purpose::Vote && !call.method.contains("Pre") && (is_own || is_granted) && is_for_it
+    }
+
+    /// Whether this peer gets `call` later, and has a step for it that can record the vote.
+    ///
+    /// Without such a step, the grant would seem not to be stored at all.
+    fn has_later_step(&self, call: &Call) -> bool {
+        let is_later = |received: &Actor| received.peer == self.actor.peer && received.ts > self.actor.ts;
+        let Some(handler) = call.received.filter(is_later) else { return false };
+        self.peer.steps.all.iter().any(|step| step.handler.unwrap_or(step.begin.task) == handler.task)
+    }
+
+    /// Records a vote that is left from an earlier term, if the current handler grants it again.
+    fn record_repeated_grant(&mut self) {
+        let calls = self.calls;
+        let Some(request) = calls.handled_by(self.actor.task).filter(|call| self.shows_vote(call)) else { return };
+        let vote = self.vote();
+        let new = vote.map(|vote| (vote, self.state.term));
+        if self.layout.has(Key::Vote) && self.state.vote != new {
+            self.state.vote = new;
+            self.emit("vote", request.reply_site(), vec![("for", vote_value(vote))]);
+        }
+    }
+
     fn record_election(&mut self, writes: &Writes<'_>, request: Option<&Call>, user: Actor) {
         let (term, vote) = (self.fields.get(Key::Term), self.vote());
         let is_new_term = std::mem::replace(&mut self.state.term, term) != term;
@@ -252,15 +285,10 @@ impl<'a> Shadow<'a> {
             self.emit("term", term_site, Vec::new());
         }
         // A vote that is left from an earlier term counts only if a message shows that it was cast again.
-        let is_shown = |call: &Call| {
-            let is_own = call.sent.peer == self.actor.peer;
-            let is_granted = call.replied.is_some_and(|it| it.peer == self.actor.peer) && call.is_granted();
-            let is_for_it =
-                Some(self.peers[call.sent.peer].position) == vote && call.argument("msg_term") == Some(term);
-            call.purpose == Purpose::Vote && !call.method.contains("Pre") && (is_own || is_granted) && is_for_it
-        };
-        let casts =
-            writes.site(Key::Vote).is_some() || is_new_term && vote.is_some() && self.calls.all.iter().any(is_shown);
+        let is_cast_now = |call: &Call| self.shows_vote(call) && !self.has_later_step(call);
+        let keeps_vote = is_new_term && vote.is_some() && self.calls.all.iter().any(is_cast_now);
+        let is_granted_again = request.is_some_and(|call| self.shows_vote(call));
+        let casts = writes.site(Key::Vote).is_some() || keeps_vote || is_granted_again;
         let role = match self.layout.role(&self.fields) {
             role::NOT_LEADER if request.is_none() && casts && vote == Some(self.peer.position) => role::CANDIDATE,
             role::NOT_LEADER if request.is_none() && !is_new_term && self.state.role == role::CANDIDATE => {

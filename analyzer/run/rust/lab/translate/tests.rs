@@ -171,6 +171,30 @@ fn only_the_result_of_a_step_counts_but_a_save_has_the_values_of_its_time() {
 }
 
 #[test]
+fn a_vote_left_from_an_earlier_term_is_cast_when_it_is_granted() {
+    let mut run = Run::new(false, 0);
+    run.set(Key::Term, 1, "term");
+    run.set(Key::Vote, 1, "grant");
+    run.next_step();
+    run.set(Key::Term, 2, "term");
+    run.next_step();
+    (run.actor.peer, run.actor.task) = (2, 2);
+    run.set(Key::Term, 0, "new");
+    run.next_step();
+    run.set(Key::Term, 2, "term");
+    run.note(Kind::Send, &[1], &["", "0", "raft.request_vote", "a::Reply", "Args\tterm: 2"]);
+    run.next_step();
+    (run.actor.peer, run.actor.task) = (1, 11);
+    run.note(Kind::Receive, &[1], &[]);
+    run.actor.task = 1;
+    run.note(Kind::MakeReply, &[], &["reply", "Reply"]);
+    run.next_step();
+    run.actor.task = 11;
+    run.note(Kind::Reply, &[1, 1], &["Reply\tterm: 2\tvote_granted: true"]);
+    assert_eq!(run.events(&["vote"]), ["1 vote for=1 src=grant", "11 vote for=1 src=reply"]);
+}
+
+#[test]
 fn an_event_loop_works_for_the_only_waiting_handler() {
     for (waiting, task) in [(1, 11), (2, 1)] {
         let mut run = Run::new(false, 0);
