@@ -71,7 +71,7 @@ impl Question {
     pub fn reason(self) -> &'static str {
         match self {
             Question::MayHang => "a run may hang: it had taken far longer than the others when the search ended",
-            Question::Unchecked => "the check of its last run has not finished",
+            Question::Unchecked => "its last run had no result when the search ended",
             Question::FailedInBatch => {
                 "it failed among other tests, and the search ended before that was repeated alone"
             }

@@ -40,13 +40,14 @@ fn enter_gaps_of_checks(state: &mut State) {
     state.detectors.enter(&mut state.gaps);
 }
 
-/// Enters a gap for each run whose trace is still being checked.
+/// Enters a gap for each run that is still running, or whose trace is still being checked.
 fn enter_open_runs(state: &mut State) {
     for (folder, open) in &state.open {
         let test = &mut state.tests[open.test];
         let name = &test.id;
         let folder = quoted(folder);
-        let text = format!("the last run of {name}, whose check had not finished; see `peerscope check {folder}`");
+        let text =
+            format!("the last run of {name}, which had no result when the search ended; its files are in {folder}");
         state.gaps.add(Weight::Lesser, text);
         test.history.has_unchecked_run = true;
     }

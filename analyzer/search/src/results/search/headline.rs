@@ -116,8 +116,14 @@ pub(crate) fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
     let is_course_test = test.is_lab && !test.is_scenario;
     let is_panic_in_solution =
         detector == Some(TASK_PANICKED) && line.is_some_and(|line| !course::is_tester_file(line));
-    let is_choice_vague = deciding.is_none_or(|choice| choice.kind == CauseKind::Pause && choice.order.is_none());
-    is_course_test && is_panic_in_solution && is_choice_vague
+    is_course_test
+        && is_panic_in_solution
+        && deciding.is_none_or(|choice| is_vague(choice.kind, choice.order.is_some()))
+}
+
+/// Whether a deciding choice of this `kind` says little about a lab. All its tests draw random values.
+fn is_vague(kind: CauseKind, has_order: bool) -> bool {
+    kind == CauseKind::Random || kind == CauseKind::Pause && !has_order
 }
 
 /// Whether the request that has failed in `run` says more than its deciding choice.
@@ -210,4 +216,15 @@ pub(crate) fn with_cause(test: &Test, run: &Kept) -> String {
 /// Returns `count` with its `noun`, such as "1 run" or "2 runs".
 pub fn plural(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{CauseKind, is_vague};
+
+    #[test]
+    fn a_random_value_or_a_bare_pause_does_not_name_a_panic_in_a_lab() {
+        assert!(is_vague(CauseKind::Random, false) && is_vague(CauseKind::Pause, false));
+        assert!(!is_vague(CauseKind::Pause, true));
+    }
 }

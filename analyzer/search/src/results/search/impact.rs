@@ -166,7 +166,7 @@ pub(crate) fn of_all(summary: &Summary) -> Option<String> {
     let of_all = plural(finished as u64, "test");
     let mut line = match failed.len() {
         0 if finished == 0 => "No test of the lab has a result yet.".to_owned(),
-        0 => format!("Without added faults, no test has failed ({of_all} ran)."),
+        0 => format!("Without added faults, no test has failed its own checks ({of_all} ran)."),
         count => {
             format!("Without added faults, {count} of {of_all} failed: {}.", name_most_frequent(failed, MAX_NAMES))
         }
