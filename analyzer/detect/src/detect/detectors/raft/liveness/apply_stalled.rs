@@ -186,6 +186,7 @@ mod tests {
             apply_one_of_two(run);
             run.emit(0, "apply", json!({"index": 2}));
             run.emit(1, "snapshot", json!({"last_index": 1, "last_term": 1, "how": "installed"}));
+            run.store(1, 2..=2);
             run.commit(1, 2);
             run.append(10, 2, 0, true);
         });
