@@ -10,7 +10,7 @@ use rustc_hash::FxHashMap;
 use crate::detect::chains::section;
 use crate::detect::finding::Object;
 use crate::facts::raft::changes::Changes;
-use crate::facts::raft::exchanges::{last_of_request, reply_content};
+use crate::facts::raft::exchanges::reply_content;
 use crate::facts::raft::steps::{following, handled_rpc};
 use crate::facts::{Claim, Facts, Role};
 use crate::model::{EventId, PeerId, RpcId};
@@ -170,7 +170,8 @@ pub(crate) fn remembers_leader(facts: &Facts<'_>, vote: EventId, candidate: Peer
         None => success.is_some(),
     };
     // A candidate that wrongly sends entries before it is elected asks for no vote either.
-    let request = handled_rpc(facts, vote).map(|rpc| facts.rpcs().get(rpc));
-    let handles_entries = request.is_some_and(|request| last_of_request(trace, &request).is_some());
+    let has_entries = |request: &EventId| trace.event(*request).field::<u64>("count").is_some();
+    let handled = handled_rpc(facts, vote).map(|rpc| facts.rpcs().get(rpc));
+    let handles_entries = handled.is_some_and(|rpc| rpc.send.iter().chain(rpc.recvs).any(has_entries));
     (was_elected || handles_entries) && granted != Some(true)
 }

@@ -229,7 +229,7 @@ mod tests {
         check_ended(
             r#"
             {"ts":1,"peer":1,"task":1,"term":3,"kind":"vote","for":1}
-            {"ts":2,"peer":0,"task":3,"term":3,"kind":"rpc.send","rpc":1,"to":1,"method":"Append","prev_index":0,"count":0}
+            {"ts":2,"peer":0,"task":3,"term":3,"kind":"rpc.send","rpc":1,"to":1,"method":"Append","count":2}
             {"ts":3,"peer":1,"task":2,"term":3,"kind":"rpc.recv","rpc":1,"from":0,"method":"Append"}
             {"ts":4,"peer":1,"task":2,"term":3,"kind":"vote","for":0}
             {"ts":5,"peer":1,"task":2,"term":3,"kind":"rpc.reply","rpc":1,"to":0,"success":false}
