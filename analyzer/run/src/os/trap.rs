@@ -37,11 +37,11 @@ pub(super) fn is_ignored(signal: i32) -> bool {
 }
 
 /// The signals that are handled, each with its previous handler.
-pub(crate) struct Trap(Vec<(i32, libc::sighandler_t)>);
+pub struct Trap(Vec<(i32, libc::sighandler_t)>);
 
 impl Trap {
     /// Keeps `signals` from ending the process. An ignored one stays ignored, as `nohup` expects, except for SIGCHLD.
-    pub(crate) fn block(signals: &[i32]) -> Trap {
+    pub fn block(signals: &[i32]) -> Trap {
         let wanted = signals.iter().filter(|signal| **signal == libc::SIGCHLD || !is_ignored(**signal));
         // SAFETY: the handler only uses atomics.
         let install = |signal| unsafe { libc::signal(signal, handle as *const () as libc::sighandler_t) };

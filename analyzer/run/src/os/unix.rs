@@ -12,7 +12,7 @@ use std::time::Duration;
 pub use libc::{SIGCHLD, SIGHUP, SIGINT, SIGKILL, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, pid_t as ProcessId};
 use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus};
 
-pub(crate) use super::trap::Trap;
+pub use super::trap::Trap;
 use super::{JobState, trap};
 
 #[cfg(not(target_os = "linux"))]

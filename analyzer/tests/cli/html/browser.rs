@@ -25,7 +25,7 @@ fn pages_render_in_chromium() {
     let mut chromium = Command::new("chromium");
     chromium.args(FLAGS.split(' ')).arg(format!("--user-data-dir={}", folder.path("profile")));
     // Chromium's sandbox does not start as root.
-    #[cfg(unix)]
+    #[cfg(target_os = "linux")]
     chromium.args(rustix::process::geteuid().is_root().then_some("--no-sandbox"));
     let output = chromium.arg(folder.file("outer.html", outer)).output().expect("`chromium` is on PATH");
     let (dom, console) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
