@@ -483,6 +483,13 @@ mod tests {
     }
 
     #[test]
+    fn an_edited_wait_does_not_stand_for_a_new_one_with_the_same_call() {
+        let edited = OLD.replace("check()", "check(1)");
+        assert_eq!(aim_at(&edited.replace("Other() {", "Other() {\n\tcheck(2)")).with_old_calls, ["a.go:2"]);
+        assert!(aim_at(&edited.replace("\tpanic", "\tcheck(2)\n\tpanic")).with_old_calls.is_empty());
+    }
+
+    #[test]
     fn some_directed_runs_repeat_the_plan_that_found_the_failure() {
         let plan = |at: &str| {
             let rule = Rule { at: Some(at.into()), per_million: Some(123), duration_ns: 9, ..Rule::default() };

@@ -52,13 +52,18 @@ impl Change {
         self.touched().map(|(_, line)| line.function).collect()
     }
 
-    /// The lines that the change adds or edits, as "file:line" after the change, with their text.
-    pub(super) fn added_lines(&self) -> impl Iterator<Item = (String, &str)> {
+    /// The lines that the change adds or edits, each with its file, after the change.
+    pub(super) fn added(&self) -> impl Iterator<Item = (&String, Line<'_>)> {
         self.files.iter().flat_map(|(name, [before, after])| {
             let old = bodies(before);
             let is_new = move |line: &Line<'_>| old.get(&line.function).is_none_or(|body| !body.contains(&line.text));
-            code(after).filter(is_new).map(move |line| (format!("{name}:{}", line.number), line.text))
+            code(after).filter(is_new).map(move |line| (name, line))
         })
+    }
+
+    /// The same as "file:line", with their text.
+    pub(super) fn added_lines(&self) -> impl Iterator<Item = (String, &str)> {
+        self.added().map(|(name, line)| (format!("{name}:{}", line.number), line.text))
     }
 
     /// Those of them that are not test code.

@@ -8,7 +8,7 @@ use super::{Aim, Seen};
 use crate::change::Change;
 use crate::scenario::LONGEST_HOLD_NS;
 use crate::schedule::{MAX_PAUSE_NS, Schedule};
-use crate::source::{self, Anchor, Sources};
+use crate::source::{Anchor, Sources};
 use crate::test_code::is_test_code;
 
 /// A pause may be this many times as long as an added wait. That also outlasts a few retries with such a wait.
@@ -38,16 +38,27 @@ fn calls(text: &str) -> Vec<&str> {
     text.split_inclusive('(').filter_map(|part| part.strip_suffix('(')?.rsplit(is_separator).next()).collect()
 }
 
-/// Returns the lines that `change` has written in place of one with the same calls in that file. They add no wait.
+/// Returns the lines that `change` has written, by their file, their function and the calls that they make.
+fn written_calls(change: &Change) -> BTreeMap<(&String, String, Vec<&str>), Vec<String>> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for (file, line) in change.added() {
+        let called = calls(line.text);
+        if !called.is_empty() {
+            groups.entry((file, line.function, called)).or_default().push(format!("{file}:{}", line.number));
+        }
+    }
+    groups
+}
+
+/// Returns the lines that `change` has written in place of lines with the same calls. They add no wait.
 pub(super) fn lines_with_old_calls(change: &Change) -> Vec<String> {
-    let file_of = |at: &str| source::split(at).map(|(file, _)| file.to_owned());
     let back = change.reversed();
-    let removed = Vec::from_iter(back.added_lines().map(|(at, text)| (file_of(&at), calls(text))));
+    let removed = written_calls(&back);
     let mut lines = Vec::new();
-    for (at, text) in change.added_lines() {
-        let called = calls(text);
-        if !called.is_empty() && removed.contains(&(file_of(&at), called)) {
-            lines.push(at);
+    for (group, written) in written_calls(change) {
+        // If the function has more such lines than before, any of them may be the new one.
+        if removed.get(&group).is_some_and(|old| written.len() <= old.len()) {
+            lines.extend(written);
         }
     }
     lines
