@@ -172,6 +172,7 @@ pub(crate) fn remembers_leader(facts: &Facts<'_>, vote: EventId, candidate: Peer
     // A candidate that wrongly sends entries before it is elected asks for no vote either.
     let has_entries = |request: &EventId| trace.event(*request).field::<u64>("count").is_some();
     let handled = handled_rpc(facts, vote).map(|rpc| facts.rpcs().get(rpc));
-    let handles_entries = handled.is_some_and(|rpc| rpc.send.iter().chain(rpc.recvs).any(has_entries));
+    let of_candidate = handled.filter(|rpc| rpc.caller == Some(candidate));
+    let handles_entries = of_candidate.is_some_and(|rpc| rpc.send.iter().chain(rpc.recvs).any(has_entries));
     (was_elected || handles_entries) && granted != Some(true)
 }

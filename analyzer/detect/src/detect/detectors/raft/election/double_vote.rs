@@ -241,6 +241,23 @@ mod tests {
     }
 
     #[test]
+    fn a_vote_for_itself_counts_although_the_task_has_just_handled_entries() {
+        check_ended(
+            r#"
+            {"ts":1,"peer":1,"task":1,"term":3,"kind":"vote","for":0,"src":"r.rs:1"}
+            {"ts":2,"peer":0,"task":3,"term":3,"kind":"rpc.send","rpc":1,"to":1,"method":"Append","count":2}
+            {"ts":3,"peer":1,"task":1,"term":3,"kind":"rpc.recv","rpc":1,"from":0,"method":"Append"}
+            {"ts":4,"peer":1,"task":1,"term":3,"kind":"rpc.reply","rpc":1,"to":0,"success":true}
+            {"ts":5,"peer":1,"task":1,"term":3,"kind":"vote","for":1,"src":"r.rs:2"}
+
+            error double-vote: peer 1 votes for peer 0 and for peer 1 in term 3
+              r.rs:1 peer 1 votes for peer 0 in term 3
+              r.rs:2 peer 1 votes for itself in term 3
+            "#,
+        );
+    }
+
+    #[test]
     fn a_vote_that_is_only_refused_does_not_count() {
         let double = "error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3
               vote peer 2 votes for peer 0 in term 3
