@@ -71,7 +71,7 @@ pub(super) fn mismatch_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
     Some(Deviation::new(Harm::Unsafe, step.writes.log().unwrap_or(input.event), title, log_and_commit(cx, step)))
 }
 
-/// Whether the leader concludes from the reply that the logs match at `prev`. `None` if it records no progress.
+/// Whether the leader concludes from the reply that the logs match at `prev`. `None` if the trace does not show it.
 fn is_taken_as_match(cx: &Context<'_, '_>, step: &Step<'_>, input: &Handled<'_>, prev: u64) -> Option<bool> {
     let (trace, rpc) = (cx.facts.trace(), cx.facts.rpcs().get(input.rpc?));
     if !cx.facts.coverage().peer(input.sent?.peer).writes(Kind::Progress) {
@@ -81,9 +81,14 @@ fn is_taken_as_match(cx: &Context<'_, '_>, step: &Step<'_>, input: &Handled<'_>,
     let is_other_reply = |event: &Event<'_>| event.kind() == Some(Kind::ReplyUsed) && !rpc.used.contains(&event.id());
     let start = rpc.used.first().copied().or(rpc.return_);
     let later = std::iter::successors(start, |event| trace.next_in_line(*event)).map(|event| trace.event(event));
-    let mut handling = later.take_while(|event| event.kind() != Some(Kind::RpcSend) && !is_other_reply(event));
-    Some(handling.any(|event| {
-        let Some(body) = event.typed::<Progress<'_>>() else { return false };
+    let handling = later.take_while(|event| event.kind() != Some(Kind::RpcSend) && !is_other_reply(event));
+    let mut changes = handling.filter_map(|event| Some((event, event.typed::<Progress<'_>>()?))).peekable();
+    // The task may have passed the reply to an event loop.
+    let is_effect_unknown = rpc.return_.is_some() && rpc.used.is_empty() && changes.peek().is_none();
+    if is_effect_unknown {
+        return None;
+    }
+    Some(changes.any(|(event, body)| {
         let is_of_peer = body.of.and_then(|id| trace.peer_of(event, id)) == Some(step.peer);
         let is_past = body.next.is_some_and(|next| next.0 > prev) || body.matched.is_some_and(|it| it.0 >= prev);
         is_of_peer && is_past

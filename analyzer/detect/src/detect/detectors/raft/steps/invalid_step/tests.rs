@@ -189,6 +189,14 @@ fn a_success_after_which_the_leader_backs_up_is_a_rejection() {
 }
 
 #[test]
+fn a_success_counts_if_another_task_of_the_leader_handles_the_reply() {
+    check("error: peer 2 accepts a request with prevLogIndex=2, but its log ends at index 1", |run, bug| {
+        run.call(0, 2, request(2, (2, 2), 1, 0), &[], accepted(bug));
+        run.emit(0, "progress", json!({"task": 9, "of": 2, "next": if bug { 4 } else { 2 }}));
+    });
+}
+
+#[test]
 fn entries_are_stored_twice_or_not_at_all_or_changed() {
     check_quiet("error: peer 2 extends its log to index 5", |run, bug| {
         run.call(0, 2, request(2, (1, 1), 2, 0), &[append(2, &[2, 2])], accepted(true));
