@@ -179,12 +179,12 @@ fn report(
     // A task that is still busy does not explain the silence, and neither does a sleep that has only just begun.
     let is_explained = match last.kind()? {
         Kind::RpcSend | Kind::TaskEnd => true,
-        Kind::Sleep => has_woken(trace, last, since, failure) || idle_ns >= limit,
+        Kind::Sleep => has_woken(facts, last, since, failure) || idle_ns >= limit,
         _ => idle_ns >= LEADER_LIMIT,
     };
     let text = match last.kind()? {
         Kind::RpcSend => format!("{task} waits for the {} reply", last.field::<&str>("method").unwrap_or("RPC")),
-        Kind::Sleep if has_woken(trace, last, since, failure) => {
+        Kind::Sleep if has_woken(facts, last, since, failure) => {
             format!("{task} sleeps, and sends nothing when it wakes")
         }
         Kind::Sleep => format!("{task} is asleep when the test fails"),
@@ -239,9 +239,13 @@ fn last_panic<'t>(trace: &'t Trace, failure: Event<'_>) -> Option<Event<'t>> {
 }
 
 /// Whether the task has woken from the sleep at this line during the silence.
-fn has_woken(trace: &Trace, sleep: Event<'_>, since: Event<'_>, failure: Event<'_>) -> bool {
+fn has_woken(facts: &Facts<'_>, sleep: Event<'_>, since: Event<'_>, failure: Event<'_>) -> bool {
     let Some(task) = sleep.task() else { return false };
-    let is_over = sleep.field::<u64>("for").is_some_and(|ns| sleep.ts().saturating_add(ns) < failure.ts());
+    let trace = facts.trace();
+    let is_due = sleep.field::<u64>("for").is_some_and(|ns| sleep.ts().saturating_add(ns) < failure.ts());
+    // Where the end of a sleep is recorded, one without it has not ended, even if it is due.
+    let records_ends = sleep.peer().is_some_and(|peer| facts.coverage().peer(peer).writes(Kind::SleepEnd));
+    let is_over = is_due && !records_ends;
     let earlier = trace.task_events(task).before(sleep.id()).iter().rev().map(|id| trace.event(id));
     let mut in_silence = earlier.take_while(|it| it.id() > since.id());
     is_over || in_silence.any(|it| it.kind() == Some(Kind::Sleep) && it.src() == sleep.src())
@@ -331,6 +335,9 @@ mod tests {
         check_steps(&[(4_900_000_000, SLEEP)], "raft.go:80 task 2 is asleep when the test fails");
         let steps = [(4_600_000_000, SLEEP), (4_900_000_000, r#""kind":"sleep.end""#), (4_900_000_000, SLEEP)];
         check_steps(&steps, "raft.go:80 task 2 sleeps, and sends nothing when it wakes");
+        let other = r#""kind":"sleep","for":1000,"src":"raft.go:75""#;
+        let steps = [(4_000_000_000, other), (4_000_001_000, r#""kind":"sleep.end""#), (4_000_001_000, SLEEP)];
+        check_steps(&steps, "raft.go:80 task 2 is asleep when the test fails");
     }
 
     #[test]
