@@ -313,7 +313,10 @@ impl<'a> Shadow<'a> {
                 self.emit("vote", site, vec![("for", Value::Null)]);
             }
             if vote.is_some() {
-                self.emit("vote", writes.site(Key::Vote).unwrap_or(term_site), vec![("for", vote_value(vote))]);
+                // To grant the same vote again changes no field, so only the reply has a line.
+                let written = writes.site(Key::Vote).or(writes.site(Key::Term));
+                let site = written.or(request.map(Call::reply_site)).unwrap_or_default();
+                self.emit("vote", site, vec![("for", vote_value(vote))]);
             }
         }
     }

@@ -170,8 +170,8 @@ fn only_the_result_of_a_step_counts_but_a_save_has_the_values_of_its_time() {
     );
 }
 
-#[test]
-fn a_vote_left_from_an_earlier_term_is_cast_when_it_is_granted() {
+/// The votes of a peer that grants, in term 2, the vote that it has kept from term 1.
+fn votes_of_repeated_grant(saves: bool) -> Vec<String> {
     let mut run = Run::new(false, 0);
     run.set(Key::Term, 1, "term");
     run.set(Key::Vote, 1, "grant");
@@ -187,11 +187,21 @@ fn a_vote_left_from_an_earlier_term_is_cast_when_it_is_granted() {
     (run.actor.peer, run.actor.task) = (1, 11);
     run.note(Kind::Receive, &[1], &[]);
     run.actor.task = 1;
+    if saves {
+        run.note(Kind::Persist, &[], &["save"]);
+    }
     run.note(Kind::MakeReply, &[], &["reply", "Reply"]);
     run.next_step();
     run.actor.task = 11;
     run.note(Kind::Reply, &[1, 1], &["Reply\tterm: 2\tvote_granted: true"]);
-    assert_eq!(run.events(&["vote"]), ["1 vote for=1 src=grant", "11 vote for=1 src=reply"]);
+    run.events(&["vote"])
+}
+
+#[test]
+fn a_vote_left_from_an_earlier_term_is_cast_when_it_is_granted() {
+    for saves in [false, true] {
+        assert_eq!(votes_of_repeated_grant(saves), ["1 vote for=1 src=grant", "11 vote for=1 src=reply"], "{saves}");
+    }
 }
 
 #[test]
