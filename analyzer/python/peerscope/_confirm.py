@@ -19,5 +19,5 @@ def combine(answers: Sequence[dict[str, Any]]) -> dict[str, Any]:
     if evidence:
         failed, runs = (sum(it["old"][key] for it in evidence) for key in ("failed", "runs"))
         passed = sum(it["new"]["runs"] for it in evidence)
-        text += f"in all, old: {failed} of {runs} directed runs fail; new: 0 of {passed}\n"
+        text += f"in all, old: {failed} of {runs} runs fail; new: 0 of {passed}\n"
     return first | {"workers": workers, "text": text}

@@ -142,7 +142,7 @@ def test_one_failure_outweighs_the_other_workers() -> None:
     fixed = {"answer": "fixed", "subject": "", "evidence": evidence, "text": ""}
     failing, unknown = (fixed | {"answer": it, "evidence": None} for it in ("still fails", "not shown"))
     assert _confirm.combine([fixed, failing, unknown])["answer"] == "still fails"
-    assert "old: 40 of 120 directed runs fail; new: 0 of 600" in _confirm.combine([unknown, fixed, fixed])["text"]
+    assert "old: 40 of 120 runs fail; new: 0 of 600" in _confirm.combine([unknown, fixed, fixed])["text"]
 
 
 RUST_TESTS = """
