@@ -249,8 +249,9 @@ mod tests {
             {"ts":3,"peer":1,"task":1,"term":3,"kind":"rpc.recv","rpc":1,"from":0,"method":"Append"}
             {"ts":4,"peer":1,"task":1,"term":3,"kind":"rpc.reply","rpc":1,"to":0,"success":true}
             {"ts":5,"peer":1,"task":1,"term":3,"kind":"vote","for":1,"src":"r.rs:2"}
+            {"ts":6,"peer":0,"task":4,"term":3,"kind":"role","role":"leader"}
 
-            error double-vote: peer 1 votes for peer 0 and for peer 1 in term 3
+            error double-vote: peer 1 votes for peer 0 and for itself in term 3
               r.rs:1 peer 1 votes for peer 0 in term 3
               r.rs:2 peer 1 votes for itself in term 3
             "#,
