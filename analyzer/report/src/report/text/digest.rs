@@ -11,7 +11,7 @@ mod tests;
 use std::io::{self, Write};
 
 use self::relatives::Relatives;
-use self::room::{Parts, Priority};
+use self::room::{Link, Parts, Priority};
 use super::steps::{EventNumbers, Steps, stamp};
 use super::{MAX_TITLE, WIDTH, finding, has_proven_error};
 use crate::detect::finding::{Severity, TEST_FAILED};
@@ -157,7 +157,7 @@ impl Digest<'_> {
             } else if are_context {
                 (Priority::Nearby(distance), Priority::Quote(distance))
             } else {
-                (Priority::Step(distance), Priority::Quote(distance))
+                (Priority::Step(distance, Link::Direct), Priority::Quote(distance))
             };
             parts.add(Priority::LeadUp, |pen| steps.write_lead_up(pen, index))?;
             if index == blamed && note.detector == TEST_FAILED && witness.text.contains(message(note)) {
@@ -190,11 +190,12 @@ impl Digest<'_> {
         match request {
             Some(request) => line(parts, Priority::Essential, Ink::Strong, request)?,
             None if provenance.places.is_empty() => {}
-            None => line(parts, Priority::Step(0), Ink::Strong, "values from a replay of this run:")?,
+            None => line(parts, Priority::Step(0, Link::Direct), Ink::Strong, "values from a replay of this run:")?,
         }
-        add_places(parts, prioritize(provenance.places.iter().map(|place| (place.rank, place))))?;
+        let ranked = provenance.places.iter().map(|place| (place.rank, place));
+        add_places(parts, prioritize(ranked, Link::Direct))?;
         if let Some(health) = &provenance.raft {
-            line(parts, Priority::Step(1), Ink::Faint, health)?;
+            line(parts, Priority::Step(1, Link::Direct), Ink::Faint, health)?;
         }
         for message in &provenance.log {
             line(parts, Priority::LeadUp, Ink::Faint, &format!("last logged: {message}"))?;
@@ -247,7 +248,7 @@ fn add_places(parts: &mut Parts, places: Vec<(Priority, &Place)>) -> io::Result<
 }
 
 /// Gives each place the priority of its rank.
-fn prioritize<'p>(places: impl Iterator<Item = (usize, &'p Place)>) -> Vec<(Priority, &'p Place)> {
+fn prioritize<'p>(places: impl Iterator<Item = (usize, &'p Place)>, link: Link) -> Vec<(Priority, &'p Place)> {
     let mut prioritized = Vec::new();
     let mut has_line_of_test = false;
     for (rank, place) in places {
@@ -255,7 +256,7 @@ fn prioritize<'p>(places: impl Iterator<Item = (usize, &'p Place)>) -> Vec<(Prio
         let is_first_of_test = place.src.contains("_test.go:") && !has_line_of_test;
         has_line_of_test |= is_first_of_test;
         let rank = if is_first_of_test { rank.min(1) } else { rank };
-        let priority = if rank == 0 { Priority::Essential } else { Priority::Step(rank) };
+        let priority = if rank == 0 { Priority::Essential } else { Priority::Step(rank, link) };
         prioritized.push((priority, place));
     }
     prioritized
@@ -263,7 +264,7 @@ fn prioritize<'p>(places: impl Iterator<Item = (usize, &'p Place)>) -> Vec<(Prio
 
 /// The same for the lines of a `stall`. One that the `values` above it show about as soon must not displace a new line.
 fn prioritize_stall<'p>(stall: &'p [Place], values: &[Place]) -> Vec<(Priority, &'p Place)> {
-    let mut places = prioritize(stall.iter().enumerate());
+    let mut places = prioritize(stall.iter().enumerate(), Link::Stall);
     for (rank, (priority, place)) in places.iter_mut().enumerate() {
         let is_repeated = values.iter().any(|above| above.src == place.src && above.rank <= rank + 1);
         if is_repeated {

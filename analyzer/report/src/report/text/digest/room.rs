@@ -9,8 +9,8 @@ use crate::report::style::{Pen, Style};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
     Essential,
-    /// A witness, or a statement that led to the failure.
-    Step(usize),
+    /// A witness, a statement that led to the failure, or a line of a stall.
+    Step(usize, Link),
     /// More about a line that another part shows.
     Repeated,
     /// An event shortly before a failure of unknown cause.
@@ -19,6 +19,14 @@ pub(super) enum Priority {
     Quote(usize),
     /// What happened between the witnesses. A part of that would mislead, so all of it is dropped at once.
     LeadUp,
+}
+
+/// How a step belongs to the failure. This decides between two steps at one distance if only one of them fits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Link {
+    Direct,
+    /// The line only runs, or no longer runs, since the run stalled.
+    Stall,
 }
 
 /// What a part counts as if it is dropped.

@@ -1,6 +1,6 @@
 //! Digests of small traces, with and without enough room.
 
-use super::{Digest, LeftOut, Place, Priority, prioritize_stall};
+use super::{Digest, LeftOut, Link, Parts, Place, Priority, add_places, prioritize, prioritize_stall};
 use crate::report::{self, FindingNote, Options, Report, Style};
 use crate::testing::trace_from_jsonl;
 
@@ -107,7 +107,23 @@ fn a_line_of_a_stall_that_the_values_show_gives_way_to_new_lines() {
     let values = [place(10, 0), place(11, 1), place(12, 5)];
     let stall = [place(11, 0), place(12, 0), place(13, 0)];
     let priorities = Vec::from_iter(prioritize_stall(&stall, &values).into_iter().map(|(priority, _)| priority));
-    assert_eq!(priorities, [Priority::Repeated, Priority::Step(1), Priority::Step(2)]);
+    assert_eq!(priorities, [Priority::Repeated, Priority::Step(1, Link::Stall), Priority::Step(2, Link::Stall)]);
+}
+
+#[test]
+fn a_statement_is_kept_if_only_the_line_of_a_stall_at_its_distance_does_not_fit() {
+    let values = [place(10, 0), place(11, 1)];
+    let stall = [place(20, 0), place(21, 0)];
+    let mut parts = Parts::new(Style::Plain);
+    add_places(&mut parts, prioritize(values.iter().enumerate(), Link::Direct)).expect("the values");
+    add_places(&mut parts, prioritize_stall(&stall, &values)).expect("the stall");
+    let write = |room: usize| {
+        let mut text = Vec::new();
+        parts.write(&mut text, room).expect("a digest");
+        String::from_utf8(text).expect("UTF-8")
+    };
+    let text = write(write(usize::MAX).lines().count() - 1);
+    assert!(text.contains("a.go:11") && !text.contains("a.go:21"), "{text}");
 }
 
 #[test]
