@@ -70,10 +70,12 @@ impl Known {
     fn edited_test(&self, change: &Change) -> Option<String> {
         let at = self.saved.failure()?.at.as_deref()?;
         let edits = change.edits_around(at);
+        // A detector or a rule can blame any line of a test.
+        let failing = if self.proved_by().is_some() { "line" } else { "assertion" };
         let what = if change.edits_assertion(at) {
-            "assertion"
+            failing.to_owned()
         } else if !edits.is_empty() {
-            "test around the assertion"
+            format!("test around the {failing}")
         } else {
             return None;
         };

@@ -205,7 +205,7 @@ impl Known {
     }
 
     /// Returns the detector that has proved it. A failed assertion or a panic has none.
-    pub(super) fn proved_by(&self) -> Option<&str> {
+    pub(crate) fn proved_by(&self) -> Option<&str> {
         self.saved.failure()?.detector.as_deref().filter(|detector| !causes::is_assertion(detector))
     }
 

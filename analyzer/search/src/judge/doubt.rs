@@ -17,6 +17,8 @@ pub enum FixDoubt<'a> {
     MissingTest(&'a str),
     SkippedTest,
     EditedAssertion(&'a str),
+    /// The same for the line of a test that a detector or a rule blames, which is no assertion.
+    EditedBlamedLine(&'a str),
     /// The runs of the new version lack the events or the faults that the failure needs. It holds that gap.
     Unchecked(&'a str),
     /// The runs place the bug in the program, and only a change to the tests has removed it.
@@ -88,7 +90,8 @@ pub fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> 
     // edit.
     let needs_its_assertion = seen.removes_assertion || known.is_in_program || known.is_unconditional();
     if needs_its_assertion && let Some(at) = &seen.edited_assertion {
-        return Some(FixDoubt::EditedAssertion(at));
+        let is_assertion = known.proved_by().is_none();
+        return Some(if is_assertion { FixDoubt::EditedAssertion(at) } else { FixDoubt::EditedBlamedLine(at) });
     }
     match &seen.races {
         Races::Found(lines) => Some(FixDoubt::DataRace(lines)),

@@ -33,6 +33,7 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
         BesideOtherCause => "it still happens, but in runs that have another failure too".into(),
         Hidden => "another failure ends the runs before this one could happen".into(),
         EditedAssertion(at) => format!("the change edits the assertion at {at}"),
+        EditedBlamedLine(at) => format!("the change edits the test at {at}, where the failure was detected"),
         DataRace(lines) => format!("the new version has a data race at {lines}; `go test -race` shows it"),
         TooFewRuns => {
             format!("the failure did not recur, but the runs are too few to tell the versions apart; {advice}")
