@@ -106,6 +106,13 @@ impl Change {
         renamed.collect()
     }
 
+    /// Returns the files that have a function of this name before the change, but not after it.
+    pub(super) fn files_losing(&self, function: &str) -> Vec<String> {
+        let has_it = |text: &str| bodies(text).contains_key(function);
+        let losing = self.files.iter().filter(|(_, [before, after])| has_it(before) && !has_it(after));
+        losing.map(|(name, _)| name.clone()).collect()
+    }
+
     /// Returns the names of the files.
     pub fn names(&self) -> Vec<String> {
         self.files.keys().cloned().collect()

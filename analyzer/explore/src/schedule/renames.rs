@@ -1,18 +1,33 @@
 //! Keeps a schedule valid when its files or functions get other names.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::Path;
 
-use super::{Schedule, Sources};
+use super::{Package, Schedule, Sources};
 use crate::change::Change;
 use crate::source::{self, split};
 
 impl Schedule {
     /// Adapts it to the version after `change`, which has these `sources`.
     pub fn follow_change(&mut self, change: &Change, sources: Sources<'_>) {
+        let left = self.files_losing_test(change);
         for (old, new) in change.renamed_functions() {
             self.rename_function(&old, &new);
         }
+        let entered = self.files_losing_test(&change.reversed());
+        if let Some(failure) = &mut self.failure {
+            // Only the name can identify a test that has moved. A deleted test keeps its package, so that no test of the same
+            // name stands in for it.
+            failure.package.take_if(|package| has_moved_out(package, &left, &entered));
+        }
         self.follow_renames(sources, |_| change.names());
+    }
+
+    /// Returns the files from which `change` takes a function with the name of the test that has failed.
+    fn files_losing_test(&self, change: &Change) -> Vec<String> {
+        let test = self.failure.as_ref().and_then(|failure| failure.test.as_deref());
+        test.map(|name| change.files_losing(&name[function_in(name)])).unwrap_or_default()
     }
 
     /// Moves each line whose function has left its file to the one of `candidates` that has it, if there is exactly one.
@@ -57,14 +72,29 @@ impl Schedule {
             names.extend(failure.test.iter_mut().chain(&mut failure.others).chain(&mut failure.rows));
         }
         for name in names {
-            // The name of a test can have modules before its function, or subtests after it.
-            let end = name.find('/').unwrap_or(name.len());
-            let start = name[..end].rfind("::").map_or(0, |at| at + 2);
-            if name[start..end] == *old {
-                name.replace_range(start..end, new);
+            let function = function_in(name);
+            if name[function.clone()] == *old {
+                name.replace_range(function, new);
             }
         }
     }
+}
+
+/// Returns where the function is in the name of a test, which can have modules before it, or subtests after it.
+fn function_in(name: &str) -> Range<usize> {
+    let end = name.find('/').unwrap_or(name.len());
+    name[..end].rfind("::").map_or(0, |at| at + 2)..end
+}
+
+/// Whether a test that has `left` some files and `entered` others has gone from `package` to another one.
+fn has_moved_out(package: &Package, left: &[String], entered: &[String]) -> bool {
+    let directory = Path::new(if package.directory == "." { "" } else { &package.directory });
+    if package.target.is_some() {
+        // In Rust, any file below the directory can be a target of its own.
+        return left.iter().any(|file| Path::new(file).starts_with(directory)) && !entered.is_empty();
+    }
+    let is_inside = |file: &String| Path::new(file).parent() == Some(directory);
+    left.iter().any(is_inside) && !entered.is_empty() && !entered.iter().any(is_inside)
 }
 
 #[cfg(test)]
@@ -89,5 +119,37 @@ mod tests {
             assert_eq!(compared.failure().unwrap().test.as_deref(), Some(expected));
             assert_eq!(accepted, compared);
         }
+    }
+
+    /// Whether a failure of `test` in `package` keeps that, if the file `from` becomes the file `to` with another text.
+    fn keeps_package(package: Package, test: &str, from: (&str, &str), to: (&str, &str)) -> bool {
+        let failure = Failure::new(Some(test.into()), None, None, String::new(), &|_| None);
+        let mut saved = Schedule::of(1, true, &[], &|_| None).with_failure(failure).in_package(Some(package));
+        let mut change = Change::default();
+        change.add(from.0.into(), from.1.into(), String::new());
+        change.add(to.0.into(), String::new(), to.1.into());
+        saved.follow_change(&change, &|_| None);
+        saved.failure().unwrap().package.is_some()
+    }
+
+    #[test]
+    fn a_go_test_leaves_its_package_only_if_it_moves_to_another_directory() {
+        let keeps = |directory: &str, from: &str, to: (&str, &str)| {
+            keeps_package(Package::new(directory.into(), None), "TestOld/row", (from, OLD), to)
+        };
+        assert!(!keeps("a", "a/a_test.go", ("b/a_test.go", OLD)));
+        assert!(!keeps(".", "a_test.go", ("b/a_test.go", OLD)));
+        assert!(!keeps("a", "a/a_test.go", ("b/a_test.go", &OLD.replace("Old", "New"))));
+        assert!(keeps("a", "a/a_test.go", ("a/b_test.go", OLD)));
+        assert!(keeps("a", "a/a_test.go", ("b/a_test.go", "")), "the test was deleted");
+        assert!(keeps("a", "c/a_test.go", ("b/a_test.go", OLD)), "another test of that name has moved");
+    }
+
+    #[test]
+    fn a_rust_test_leaves_its_target_with_its_file() {
+        let text = "#[test]\nfn ready() {\n    panic!();\n}\n";
+        let keeps = |to| keeps_package(Package::new(".".into(), Some("a".into())), "ready", ("tests/a.rs", text), to);
+        assert!(!keeps(("tests/b.rs", text)));
+        assert!(keeps(("tests/b.rs", "")));
     }
 }
