@@ -117,7 +117,7 @@ fn an_open_bug_keeps_its_run_also_under_nodes() {
 #[ignore = "needs Go"]
 fn a_note_names_the_loop_that_it_counts_and_the_line_that_a_branch_skips() {
     let project = Project::new(folder("retries"));
-    let rounds = "the loop at box_test.go:10 went round 5 times in 5(\\.0+)? s";
+    let rounds = "the loop at box_test.go:10 went round 5 times in 5\\.00[0-9] s";
     project.expect("peerscope test --simulate --seed 1 -o run -- $TESTS", 1, rounds);
     project.expect("peerscope why run box.go:15", 0, "so line 10 did not run \\(a way to line 15\\)");
 }
