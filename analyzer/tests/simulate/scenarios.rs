@@ -27,7 +27,7 @@ fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
 
     fs::write(directory.path().join("lib.rs"), include_str!("scenarios/ideal.rs")).unwrap();
     run(&search.replace("-n 4", "-n 20"), &[]).expect(0, &["0 of 20 scenarios failed"]);
-    run(search, &[("IDEAL_BUG", "index")]).expect(1, &["has returned index 2 for command 1", "3 peers"]);
+    run(search, &[("IDEAL_BUG", "index")]).expect(1, &["has returned index 2 for command 1", "peer 2: role unknown"]);
     run(search, &[("IDEAL_BUG", "blocks")]).expect(1, &["peer 0 has blocked the test for 30s"]);
 
     // Our own delays end before they can fail a correct cluster.
