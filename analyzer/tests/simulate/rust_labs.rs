@@ -82,6 +82,7 @@ fn check_busy_senders(lab: &Lab) {
     };
     run("node.send_entries(&rf, peer);").expect(0, &["1 passed"]);
     run("node.broadcast(&rf);").expect(1, &["root cause: too-many-requests", "stopped for too many RPCs"]);
+    fs::write(&path, source).unwrap();
 }
 
 fn updates() -> bool {
