@@ -118,6 +118,8 @@ pub struct Shares {
     time: Duration,
     /// Whether only first runs may begin.
     pub only_first: bool,
+    /// Whether the next first run would also be that of many other tests. It is then worth the time of the suspended runs.
+    pub is_next_for_many: bool,
     /// The time of first runs, of further runs of tests that had few, and of all others.
     spent_on_first: Duration,
     spent_on_few: Duration,
@@ -235,14 +237,19 @@ impl Shares {
         self.spent_early / self.workers.max(1) as u32
     }
 
+    /// Returns the test that is next to begin its first run, among those that can run beside others.
+    pub fn next_to_begin(&self) -> Option<usize> {
+        let waiting = self.open().filter(|(_, it)| it.finished == 0 && it.too_short.is_none() && !it.is_exclusive);
+        waiting.min_by_key(|(_, it)| it.rank).map(|(test, _)| test)
+    }
+
     fn first_run(&self, left: Duration) -> Option<Turn> {
         let begun = self.tests.iter().filter(|it| it.finished == 0 && it.running > 0).count();
-        let waiting = self.open().filter(|(_, it)| it.finished == 0 && it.too_short.is_none() && !it.is_exclusive);
-        let (test, share) = waiting.min_by_key(|(_, it)| it.rank)?;
-        let slice = if share.is_awaited { self.longest_slice() } else { tuning::FIRST_SLICE };
+        let test = self.next_to_begin()?;
+        let slice = if self.tests[test].is_awaited { self.longest_slice() } else { tuning::FIRST_SLICE };
         let limit = if self.only_first { tuning::LONGEST_FIRST_RUN } else { Duration::MAX };
         let has_room = begun < self.workers + tuning::SUSPENDED;
-        let has_time = self.only_first || self.fits_beside_suspended(left);
+        let has_time = self.only_first || self.is_next_for_many || self.fits_beside_suspended(left);
         (has_room && has_time).then_some(Turn { test, limit, slice: Some(slice) })
     }
 
@@ -431,6 +438,21 @@ mod tests {
     #[test]
     fn some_long_tests_finish_if_not_all_can() {
         assert!(finished(&[(15_000 * MS, Ending::New); 9]).iter().filter(|runs| **runs > 0).count() >= 2);
+    }
+
+    #[test]
+    fn only_a_first_run_for_many_tests_begins_at_the_cost_of_a_suspended_one() {
+        let mut shares = Shares::new(8000 * MS, 1);
+        (0..3).for_each(|_| shares.add(1.0, None));
+        let [Some(Grant::Start(first)), Some(Grant::Start(second))] = [(); 2].map(|()| shares.next(8000 * MS)) else {
+            panic!("two first runs must begin");
+        };
+        shares.end(first, Ending::New, 3000 * MS, 3000 * MS);
+        shares.suspend(second.test, 2, 250 * MS);
+
+        assert_eq!(shares.first_run(4750 * MS), None);
+        shares.is_next_for_many = true;
+        assert_eq!(shares.first_run(4750 * MS).map(|turn| turn.test), Some(2));
     }
 
     #[test]

@@ -179,7 +179,7 @@ impl Strategy for Suite<'_> {
             if let Some(examination) = start::examination(context, &mut state, Demand::Busy) {
                 return Ok(examination);
             }
-            let turn = match start::grant(&context.clock, &mut state, now) {
+            let turn = match start::grant(context, &mut state, now) {
                 Some(Grant::Start(turn)) => turn,
                 Some(Grant::Resume(number, end)) => return Ok(Next::Resume(number, end)),
                 None => return Ok(start::examination(context, &mut state, Demand::Idle).unwrap_or(Next::Wait)),

@@ -6,7 +6,6 @@ use peerscope_explore::shares::{Ending, Grant, Turn};
 use peerscope_explore::tuning::suite as tuning;
 
 use super::backlog::{Demand, Moment};
-use super::clock::Clock;
 use super::context::Context;
 use super::kind::RunKind;
 use super::shared::{batch, plain, survey, together};
@@ -20,7 +19,10 @@ use crate::verdict::Postponed;
 /// Returns which entry may run `now`, if any may. After the end of the search, only a failure can still get a run.
 ///
 /// Such a run repeats a failure from a batch, or a run that has had a second bug.
-pub(super) fn grant(clock: &Clock<'_>, state: &mut State, now: Duration) -> Option<Grant> {
+pub(super) fn grant(context: &Context<'_>, state: &mut State, now: Duration) -> Option<Grant> {
+    let clock = &context.clock;
+    let next = state.shares.next_to_begin();
+    state.shares.is_next_for_many = next.is_some_and(|index| survey::is_due(context, state, index));
     if now < clock.end()
         && let Some(grant) = state.shares.next(clock.end() - now)
     {

@@ -24,21 +24,13 @@ use crate::suite::{jobs, needs, neighbors};
 /// Returns a survey, which gives many tests their first run in one process, in place of the first run of the test at `index`.
 /// `number` is that of the run.
 ///
-/// Returns `None` unless many tests are waiting, and a process for each would take too much of the time.
+/// Returns `None` unless one is due.
 pub(in crate::suite) fn job(context: &Context<'_>, state: &mut State, index: usize, number: usize) -> Option<Job> {
-    if !is_allowed(context, state, index) {
+    if !is_due(context, state, index) {
         return None;
     }
     let binary = state.tests[index].id.binary;
     let start = time_of_start(state, binary)?;
-    let waiting = state.entries_of(binary).filter(|test| is_waiting(test)).count();
-    if waiting < tuning::SURVEY_TESTS {
-        return None;
-    }
-    let time_of_all_starts = start * waiting as u32;
-    if time_of_all_starts < context.part_of_time(tuning::SURVEY_SHARE) {
-        return None;
-    }
 
     let mut names = take_waiting_tests(state, binary);
     let surveys = state.surveys.entry(binary).or_default();
@@ -51,6 +43,19 @@ pub(in crate::suite) fn job(context: &Context<'_>, state: &mut State, index: usi
     let seed = context.options.seed;
     let plan = Plan::new(context.screening_provoker(), seed, choices::all(seed));
     Some(Job { test: names.pop(), others: names, plan: Some(plan), ..job })
+}
+
+/// Whether the first run of the test at `index` is to be a survey: many tests are waiting, and a process for each would take
+/// too much of the time.
+pub(in crate::suite) fn is_due(context: &Context<'_>, state: &State, index: usize) -> bool {
+    if !is_allowed(context, state, index) {
+        return false;
+    }
+    let binary = state.tests[index].id.binary;
+    let Some(start) = time_of_start(state, binary) else { return false };
+    let waiting = state.entries_of(binary).filter(|test| is_waiting(test)).count();
+    let time_of_all_starts = start * waiting as u32;
+    waiting >= tuning::SURVEY_TESTS && time_of_all_starts >= context.part_of_time(tuning::SURVEY_SHARE)
 }
 
 /// Whether a survey may take the place of the next run of the test at `index`.
