@@ -24,7 +24,7 @@ impl Schedule {
         self.follow_renames(sources, |_| change.names());
     }
 
-    /// Returns the files from which `change` takes a function with the name of the test that has failed.
+    /// Returns the files that have the function of the failed test before `change`, but not after it.
     fn files_losing_test(&self, change: &Change) -> Vec<String> {
         let test = self.failure.as_ref().and_then(|failure| failure.test.as_deref());
         test.map(|name| change.files_losing(&name[function_in(name)])).unwrap_or_default()

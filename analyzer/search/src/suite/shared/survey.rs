@@ -24,7 +24,7 @@ use crate::suite::{jobs, needs, neighbors};
 /// Returns a survey, which gives many tests their first run in one process, in place of the first run of the test at `index`.
 /// `number` is that of the run.
 ///
-/// Returns `None` unless one is due.
+/// Returns `None` if the test is to run alone. [`is_due`] decides that.
 pub(in crate::suite) fn job(context: &Context<'_>, state: &mut State, index: usize, number: usize) -> Option<Job> {
     if !is_due(context, state, index) {
         return None;
