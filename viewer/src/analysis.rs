@@ -1,5 +1,6 @@
 //! Queries over a loaded trace: search, causal past, wait-for graph and statistics.
 
+pub(crate) mod durations;
 pub(crate) mod filter;
 pub mod found;
 pub mod past;

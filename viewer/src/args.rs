@@ -105,7 +105,7 @@ struct Options {
     /// Start at finding:ID, event:N or time:T (12.5us, 3ms, 1.5s; ns without a unit)
     #[arg(long, value_name = "POSITION", value_parser = position, requires = "traces")]
     at: Option<At>,
-    /// Start with a sequence diagram, the timeline, the log by peer, or both runs (keys: Y, 9, Shift+Y)
+    /// Start with a sequence diagram, the timeline, the log, or both runs (keys: Y, 9, Shift+Y)
     #[arg(long, requires = "traces")]
     view: Option<View>,
     /// Show only the events that match, as in `peerscope log --where` (key: /)

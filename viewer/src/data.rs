@@ -7,4 +7,5 @@ pub mod lane;
 pub mod lanes;
 pub mod run;
 pub mod scene;
+pub(crate) mod syntax;
 pub mod words;

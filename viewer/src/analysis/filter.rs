@@ -1,5 +1,5 @@
 //! The user's filter, and what it leaves of a run. A filter is a query as for `peerscope log --where`, without the peers
-//! and topics that are switched off.
+//! and topics that are switched off, and without the other terms if one is chosen.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,11 +29,12 @@ pub(crate) struct Filter {
     pub(crate) query: Query,
     /// For each [`Facet`], the toggles that are off. Their names stay valid when the run is reloaded.
     pub(crate) hidden: [BTreeSet<String>; 2],
+    pub(crate) term: Option<u64>,
 }
 
 impl Filter {
     pub(crate) fn is_empty(&self) -> bool {
-        self.query.is_empty() && self.hidden.iter().all(BTreeSet::is_empty)
+        self.query.is_empty() && self.term.is_none() && self.hidden.iter().all(BTreeSet::is_empty)
     }
 
     /// Starts applying it on another thread. The log and the counts are limited to `test`.
@@ -83,6 +84,8 @@ pub(crate) struct Filtered {
     pub(crate) has_own_lines: bool,
     /// For each [`Facet`].
     pub(crate) toggles: [Vec<Toggle>; 2],
+    /// All terms of the run, in ascending order.
+    pub(crate) terms: Vec<u64>,
     /// Why nothing matches.
     pub(crate) hint: Option<String>,
 }
@@ -94,7 +97,8 @@ struct Tally<'r> {
     names: [String; 2],
     is_on: [bool; 2],
     is_in_log: bool,
-    /// How many of its events match the query.
+    /// Whether any of its events matches the query, and how many of them do in the chosen term.
+    is_matched: bool,
     hits: usize,
 }
 
@@ -106,12 +110,20 @@ impl Filtered {
             let names = [peer_name(trace, class.peer), names::name(&class.topic)];
             let is_on = [0, 1].map(|facet| !filter.hidden[facet].contains(&names[facet]));
             let is_in_test = test.zip(class.test).is_none_or(|(picked, own)| picked == own);
-            Tally { class, names, is_on, is_in_log: is_in_test && !(class.is_plumbing && query.is_empty()), hits: 0 }
+            let is_in_log = is_in_test && !(class.is_plumbing && query.is_empty());
+            Tally { class, names, is_on, is_in_log, is_matched: false, hits: 0 }
         }));
-        hits.iter().for_each(|event| tallies[classes.of(*event)].hits += 1);
+        let is_in_term =
+            |event| filter.term.is_none_or(|term| trace.event(event).term().is_some_and(|it| it.0 == term));
+        for event in hits {
+            let tally = &mut tallies[classes.of(*event)];
+            tally.is_matched = true;
+            tally.hits += usize::from(is_in_term(*event));
+        }
         let select = |wanted: fn(&Tally<'_>) -> bool| {
             let is_kept = Vec::from_iter(tallies.iter().map(|it| it.hits > 0 && it.is_on == [true; 2] && wanted(it)));
-            let events = Vec::from_iter(hits.iter().copied().filter(|event| is_kept[classes.of(*event)]));
+            let events =
+                Vec::from_iter(hits.iter().copied().filter(|event| is_kept[classes.of(*event)] && is_in_term(*event)));
             let kept = classes.all.iter().zip(&is_kept).filter(|(_, is_kept)| **is_kept);
             (events, BTreeSet::from_iter(kept.filter_map(|(class, _)| class.peer)))
         };
@@ -119,6 +131,7 @@ impl Filtered {
         let matches = (!filter.is_empty()).then(|| select(|_| true)).map(|(events, peers)| Matches::new(events, peers));
         let hint = match &matches {
             Some(_) if hits.is_empty() => run.facts(|facts| hints(query, facts, query.has_text().then(|| run.texts()))),
+            Some(_) if tallies.iter().all(|it| it.hits == 0) => Some("all matches are in other terms".into()),
             Some(all) if all.events.is_empty() => {
                 Some("all matches have a peer or a topic that is switched off".into())
             }
@@ -133,8 +146,9 @@ impl Filtered {
             found,
             all_lines: log(select(|it| it.is_in_log)),
             own_lines: log(select(|it| it.is_in_log && it.class.is_own)),
-            has_own_lines: tallies.iter().any(|it| it.is_in_log && it.class.is_own && it.hits > 0),
+            has_own_lines: tallies.iter().any(|it| it.is_in_log && it.class.is_own && it.is_matched),
             toggles: [Facet::Peer, Facet::Topic].map(|facet| toggles(trace, &tallies, facet)),
+            terms: trace.terms().into_iter().collect(),
             hint,
         }
     }

@@ -186,7 +186,7 @@ pub enum Command {
     ToggleEvents,
     /// Show or hide the wait-for graph.
     ToggleWaiting,
-    /// Show or hide the log in a column for each peer.
+    /// Switch between the log and the timeline.
     ToggleLog,
     /// Shows or hides the cluster state.
     ToggleCluster,
@@ -253,7 +253,7 @@ const fn with(modifiers: Modifiers, key: Key) -> KeyboardShortcut {
 }
 
 /// Ctrl and Shift, or Cmd and Shift.
-const COMMAND_SHIFT: Modifiers = Modifiers::COMMAND.plus(Modifiers::SHIFT);
+pub(super) const COMMAND_SHIFT: Modifiers = Modifiers::COMMAND.plus(Modifiers::SHIFT);
 
 macro_rules! named {
     ($($name:literal $title:literal $command:ident [$($keys:expr),*])+) => {
@@ -313,7 +313,7 @@ pub const NAMED: &[Named] = named! {
     "toggle-events" "Events" ToggleEvents [key(Key::Num3)]
     "toggle-waiting" "Wait-for graph" ToggleWaiting [key(Key::Num4)]
     "toggle-statistics" "Statistics" ToggleStatistics [key(Key::Num5)]
-    "toggle-log" "Log by peer" ToggleLog [key(Key::Num6)]
+    "toggle-log" "Log" ToggleLog [key(Key::Num6)]
     "toggle-cluster" "Cluster state" ToggleCluster [key(Key::Num7)]
     "toggle-arrows" "Messages" ToggleArrows [key(Key::R)]
     "toggle-heartbeats" "Routine heartbeats" ToggleHeartbeats [with(Modifiers::SHIFT, Key::R)]

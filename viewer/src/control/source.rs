@@ -5,6 +5,7 @@ use eframe::egui::{Key, KeyboardShortcut, Modifiers};
 use peerscope_report::report::values::StepId;
 
 use crate::analysis::filter::Facet;
+use crate::control::command::COMMAND_SHIFT;
 use crate::control::tab::Tab;
 use crate::data::comparison::Position;
 
@@ -41,6 +42,8 @@ impl View {
 /// A change of the tabs, the main view, the filter, the source pane or the selected statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SourceCommand {
+    /// Asks for a folder of traces or logs, and opens it.
+    AskForFolder,
     /// Shows or hides the pane.
     Toggle,
     /// Switches between the story and the timeline.
@@ -74,6 +77,10 @@ pub(crate) enum SourceCommand {
     ToggleInternals,
     /// Switches the log between the user's lines and all events.
     ToggleOwnLines,
+    /// Switches the log between one column and a column for each peer.
+    ToggleColumns,
+    /// Restricts the filter to one term, or to none.
+    KeepTerm(Option<u64>),
     /// Switches the peer or topic with this index on or off.
     Switch(Facet, usize),
     /// Switches all others off.
@@ -109,11 +116,16 @@ pub(crate) enum SourceCommand {
     CancelReplay,
 }
 
-/// How many of [`SOURCE_COMMANDS`] are in the Show menu. The others are in the Code menu.
-pub(crate) const IN_SHOW_MENU: usize = 6;
+/// How many of [`SOURCE_COMMANDS`] are in the File menu, and then in the Show menu. The others are in the Code menu.
+pub(crate) const IN_FILE_MENU: usize = 1;
+pub(crate) const IN_SHOW_MENU: usize = 7;
 
-/// The title, command and keys of each entry in the menus and the help. A key with Shift precedes the same key without.
-pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] = &[
+/// A title, its command and its keys.
+pub(crate) type Entry = (&'static str, SourceCommand, &'static [KeyboardShortcut]);
+
+/// The entries in the menus and the help. A key with Shift precedes the same key without.
+pub(crate) const SOURCE_COMMANDS: &[Entry] = &[
+    ("Open a folder…", SourceCommand::AskForFolder, &[KeyboardShortcut::new(COMMAND_SHIFT, Key::O)]),
     ("Failing and passing run", SourceCommand::ToggleComparison, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::Y)]),
     ("Story or timeline", SourceCommand::ToggleStory, &[key(Key::Y)]),
     ("Diagram of the time range", SourceCommand::DrawRange, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::Z)]),
@@ -124,6 +136,7 @@ pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] 
         SourceCommand::ToggleOwnLines,
         &[KeyboardShortcut::new(Modifiers::SHIFT, Key::L)],
     ),
+    ("One column or one per peer in the log", SourceCommand::ToggleColumns, &[alt(Key::L)]),
     ("Source pane", SourceCommand::Toggle, &[key(Key::Num8)]),
     ("Close the list of executions", SourceCommand::CloseExecutions, &[shift_alt(Key::E)]),
     ("List the executions of the line", SourceCommand::ListExecutions, &[alt(Key::E)]),

@@ -85,7 +85,7 @@ pub struct Settings {
     pub waiting: bool,
     /// Whether the statistics on the durations of calls, waits and holds are shown.
     pub statistics: bool,
-    /// Whether the log is shown, with one column per peer.
+    /// Whether the user has switched the log on. A run without a story then opens on it.
     pub log: bool,
     /// Whether the arrows of messages are shown.
     pub arrows: bool,
@@ -377,7 +377,7 @@ impl State {
             Command::ToggleEvents => self.settings.events ^= true,
             Command::ToggleWaiting => self.settings.waiting ^= true,
             Command::ToggleStatistics => self.settings.statistics ^= true,
-            Command::ToggleLog => self.settings.log ^= true,
+            Command::ToggleLog => return self.toggle_log(loaded),
             Command::ToggleCluster => self.cluster = Some(!self.shows_cluster(loaded?)),
             Command::Count(counted) => self.counted = *counted,
             Command::ShowFound(found) => self.found = found.clone(),

@@ -15,15 +15,16 @@ pub(crate) enum Tab {
     Events,
     Waiting,
     Statistics,
-    /// A second log, for use beside the timeline.
-    LogByPeer,
     Cluster,
     Source,
+    /// A tab that earlier releases had. It is removed from a stored layout, and never shown.
+    #[serde(rename = "LogByPeer")]
+    Retired,
 }
 
 impl Tab {
     /// In the order of the menu.
-    pub(crate) const ALL: [Tab; 12] = [
+    pub(crate) const ALL: [Tab; 11] = [
         Tab::Story,
         Tab::Timeline,
         Tab::Log,
@@ -33,7 +34,6 @@ impl Tab {
         Tab::Events,
         Tab::Waiting,
         Tab::Statistics,
-        Tab::LogByPeer,
         Tab::Cluster,
         Tab::Source,
     ];
@@ -49,9 +49,9 @@ impl Tab {
             Tab::Events => "Events",
             Tab::Waiting => "Wait-for graph",
             Tab::Statistics => "Statistics",
-            Tab::LogByPeer => "Log by peer",
             Tab::Cluster => "Cluster state",
             Tab::Source => "Source",
+            Tab::Retired => "",
         }
     }
 
@@ -60,16 +60,16 @@ impl Tab {
         match self {
             Tab::Story => "A sequence diagram of the finding, the event or the time range",
             Tab::Timeline => "Roles, messages, tasks and locks over time",
-            Tab::Log => "The log, with a column for each peer",
+            Tab::Log => "What the peers have printed, in one column or in one for each",
             Tab::Comparison => "The failing run beside a passing one",
             Tab::Findings => "The bugs that were found, and what could not be checked",
             Tab::Details => "The fields of the selected event",
             Tab::Events => "A table of all events that match the filter",
             Tab::Waiting => "Which task waits for which, at the selected event",
-            Tab::Statistics => "The durations of calls, and of waits for locks, with their holders",
-            Tab::LogByPeer => "The log, below the timeline",
+            Tab::Statistics => "The slowest calls, and the longest holds of locks and waits for them",
             Tab::Cluster => "Each peer's Raft variables and log, at the selected event",
             Tab::Source => "The code of the selected event or finding",
+            Tab::Retired => "",
         }
     }
 }

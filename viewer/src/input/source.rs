@@ -1,24 +1,29 @@
 //! Reads and caches the source files that a trace refers to, for the source pane. As with the code excerpts in reports,
 //! only small files under one root folder are read.
 
+mod syntax;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use peerscope_report::report::escape::clip;
+use peerscope_report::report::escape::{clip, escape};
 use peerscope_report::report::source_place;
 use peerscope_trace::model::Trace;
 
+use self::syntax::Language;
+use crate::data::syntax::Syntax;
 use crate::data::words::names;
 
 /// The maximum number of bytes read from a file, even if it grows after it was found.
 const MAX_BYTES: u64 = 4 << 20;
 /// Longer lines are clipped to this many characters.
 const MAX_LINE: usize = 240;
+const TAB: &str = "    ";
 /// The number of files that stay in memory.
 const MAX_CACHED: usize = 32;
 /// The numbers of events, and of files in them, that are searched for a readable source when a run opens.
@@ -84,7 +89,7 @@ impl Sources {
         let mut bytes = Vec::new();
         File::open(&path).ok()?.take(MAX_BYTES).read_to_end(&mut bytes).ok()?;
         let is_changed = self.trace_file.as_deref().and_then(|trace| is_modified_after(&path, trace));
-        Some(SourceFile::new(String::from_utf8_lossy(&bytes).into_owned(), is_changed == Some(true)))
+        Some(SourceFile::new(name, String::from_utf8_lossy(&bytes).into_owned(), is_changed == Some(true)))
     }
 }
 
@@ -102,15 +107,18 @@ pub(crate) struct SourceFile {
     text: String,
     /// The byte offset at which each line starts.
     starts: Vec<u32>,
+    language: Option<Language>,
+    /// The syntax of each byte, computed when the file is first shown.
+    syntax: OnceLock<Vec<Syntax>>,
     /// Whether it was modified after the run.
     pub(crate) is_changed: bool,
 }
 
 impl SourceFile {
-    fn new(text: String, is_changed: bool) -> SourceFile {
+    fn new(name: &str, text: String, is_changed: bool) -> SourceFile {
         let breaks = text.match_indices('\n').map(|(at, _)| at + 1);
         let starts = [0].into_iter().chain(breaks).filter(|at| *at < text.len()).map(|at| at as u32).collect();
-        SourceFile { text, starts, is_changed }
+        SourceFile { text, starts, language: Language::of_file(name), syntax: OnceLock::new(), is_changed }
     }
 
     /// The number of lines.
@@ -120,7 +128,29 @@ impl SourceFile {
 
     /// Returns a line, counted from 1, for display: clipped, with tabs expanded and control characters escaped.
     pub(crate) fn line(&self, number: usize) -> String {
-        names::safe(&clip(self.raw(number), MAX_LINE).replace('\t', "    "), MAX_LINE)
+        names::safe(&clip(self.raw(number), MAX_LINE).replace('\t', TAB), MAX_LINE)
+    }
+
+    /// Returns the text of [`SourceFile::line`] in parts, each with its syntax.
+    pub(crate) fn colored_line(&self, number: usize) -> Vec<(String, Syntax)> {
+        let shown = self.line(number);
+        let Some(language) = self.language else { return vec![(shown, Syntax::Plain)] };
+        let syntax = self.syntax.get_or_init(|| language.classify(&self.text));
+        let Range { mut start, end } = self.bytes_of(number);
+        // The rest of a long line is clipped.
+        let end = self.text.floor_char_boundary(end.min(start + MAX_LINE * char::MAX.len_utf8()));
+        let mut rest = shown.as_str();
+        let mut parts = Vec::new();
+        for run in syntax[start..end].chunk_by(PartialEq::eq) {
+            let length = escape(&self.text[start..start + run.len()].replace('\t', TAB)).len();
+            let (part, after) = rest.split_at(rest.ceil_char_boundary(length));
+            parts.push((part.to_owned(), run[0]));
+            start += run.len();
+            rest = after;
+        }
+        parts.push((rest.to_owned(), Syntax::Plain));
+        parts.retain(|(part, _)| !part.is_empty());
+        parts
     }
 
     /// Whether a line has this text, apart from its indentation.
@@ -136,11 +166,17 @@ impl SourceFile {
     }
 
     fn raw(&self, number: usize) -> &str {
-        let Some(start) = number.checked_sub(1).and_then(|index| self.starts.get(index)) else { return "" };
+        &self.text[self.bytes_of(number)]
+    }
+
+    /// Where a line is in the text, without its line break.
+    fn bytes_of(&self, number: usize) -> Range<usize> {
+        let Some(start) = number.checked_sub(1).and_then(|index| self.starts.get(index)) else { return 0..0 };
+        let start = *start as usize;
         let end = self.starts.get(number).map_or(self.text.len(), |end| *end as usize);
-        let line = &self.text[*start as usize..end];
+        let line = &self.text[start..end];
         let line = line.strip_suffix('\n').unwrap_or(line);
-        line.strip_suffix('\r').unwrap_or(line)
+        start..start + line.strip_suffix('\r').unwrap_or(line).len()
     }
 }
 
@@ -152,16 +188,29 @@ mod tests {
 
     #[test]
     fn lines_are_plain_text_of_bounded_length() {
-        let file = SourceFile::new(format!("\tone\r\n\n\x1b[2J\u{202e}\n{}", "é".repeat(10_000)), false);
+        let file = SourceFile::new("a.go", format!("\tone\r\n\n\x1b[2J\u{202e}\n{}", "é".repeat(10_000)), false);
         assert_eq!(file.len(), 4);
         assert_eq!([0, 1, 2, 3, 5].map(|line| file.line(line)), ["", "    one", "", "\\u{1b}[2J\\u{202e}", ""]);
         assert_eq!(file.line(4).chars().count(), MAX_LINE);
-        assert_eq!(SourceFile::new(String::new(), false).len(), 0);
+        assert_eq!(SourceFile::new("a.go", String::new(), false).len(), 0);
+    }
+
+    #[test]
+    fn colors_continue_across_lines_and_change_no_text() {
+        let text = format!("\t/* \x1b\n\t*/ go\r\n\n{}\n{}", "1 é ".repeat(1_000), "\u{1F600}".repeat(1_000));
+        let file = SourceFile::new("a.go", text.clone(), false);
+        let parts = [("    */", Syntax::Comment), (" ", Syntax::Plain), ("go", Syntax::Keyword)];
+        assert_eq!(file.colored_line(2), parts.map(|(text, syntax)| (text.to_owned(), syntax)));
+        for line in 0..7 {
+            assert_eq!(String::from_iter(file.colored_line(line).into_iter().map(|(text, _)| text)), file.line(line));
+        }
+        let other = SourceFile::new("a.txt", text, false);
+        assert_eq!(other.colored_line(2), [("    */ go".to_owned(), Syntax::Plain)]);
     }
 
     #[test]
     fn a_function_extends_to_the_next_one() {
-        let file = SourceFile::new("package p\nfunc a() {\n\tgo func() {}()\n}\nfunc b() {\n}\n".into(), false);
+        let file = SourceFile::new("a.go", "package p\nfunc a() {\n\tgo func() {}()\n}\nfunc b() {\n}\n".into(), false);
         assert_eq!([1, 3, 5].map(|line| file.function_around(line)), [1..2, 2..5, 5..usize::MAX]);
     }
 

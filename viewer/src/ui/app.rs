@@ -130,6 +130,8 @@ pub struct App {
     asking: Option<Asking>,
     saving: Saving,
     wants_dialog: bool,
+    /// Whether the last native dialog that was requested is for a folder.
+    pub(crate) wants_folder: bool,
     is_styled: bool,
     /// Whether to wait for background work instead of showing partial results, as screenshots must.
     is_patient: bool,
@@ -172,6 +174,7 @@ impl App {
             asking: None,
             saving: Saving::No,
             wants_dialog: false,
+            wants_folder: false,
             is_styled: false,
             is_patient: false,
         }
@@ -306,7 +309,8 @@ impl App {
         if *command == Command::Back && self.stays_on_axis() {
             return;
         }
-        if bar::toggled_by(command).is_some_and(|tab| self.uncovers(context, tab)) {
+        // The log's key switches the main view, which is never out of sight.
+        if bar::toggled_by(command).is_some_and(|tab| tab != Tab::Log && self.uncovers(context, tab)) {
             return;
         }
         match self.state.apply(command, self.loaded.as_ref()) {
@@ -501,7 +505,7 @@ impl App {
         let has_toggles = self.has_toggles();
         let search = self.search.as_ref();
         let Some(loaded) = &self.loaded else {
-            let failure = panes::start_screen(ui, &self.state, search, progress, commands).err();
+            let failure = panes::start_screen(ui, &self.state, search, progress, commands, source_commands).err();
             self.message = failure.map(|why| Message::refused(&why)).or(self.message.take());
             return;
         };

@@ -3,6 +3,7 @@
 
 pub mod bar;
 pub(crate) mod causes;
+mod choice;
 pub mod cluster;
 pub(crate) mod comparison;
 pub mod details;

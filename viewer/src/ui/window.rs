@@ -122,7 +122,7 @@ impl Window {
     /// Opens the native file dialog when it is requested, and handles its result.
     fn dialog(&mut self, context: &Context) {
         if self.app.takes_dialog() && self.dialog.is_none() {
-            self.dialog = Some(show_dialog(context.clone()));
+            self.dialog = Some(show_dialog(context.clone(), self.app.wants_folder));
         }
         let Some(dialog) = &self.dialog else { return };
         let answer = match dialog.try_recv() {
@@ -146,11 +146,16 @@ fn stored_layout(storage: &dyn Storage) -> Layout {
 }
 
 /// Shows the native file dialog on its own thread, because it blocks until it is closed.
-fn show_dialog(context: Context) -> Receiver<Option<Vec<PathBuf>>> {
+fn show_dialog(context: Context, is_for_folder: bool) -> Receiver<Option<Vec<PathBuf>>> {
     let (answer, answers) = mpsc::channel();
     thread::spawn(move || {
-        let dialog = rfd::FileDialog::new().set_title("Open traces as one run");
-        let paths = dialog.add_filter("Peerscope traces", &["pscope", "jsonl"]).pick_files();
+        let dialog = rfd::FileDialog::new();
+        let paths = if is_for_folder {
+            dialog.set_title("Open a folder as one run").pick_folder().map(|folder| vec![folder])
+        } else {
+            // A log can have any name, so there is no filter.
+            dialog.set_title("Open traces or logs as one run").pick_files()
+        };
         // Sending fails only if the window was closed.
         let _ = answer.send(paths);
         context.request_repaint();
@@ -216,8 +221,19 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_layout_is_kept_whole() {
-        assert_eq!(after_a_session(FIRST_LAYOUT), FIRST_LAYOUT.trim());
+    fn a_stored_layout_is_kept_apart_from_its_second_log() {
+        let kept = FIRST_LAYOUT.trim().replace("LogByPeer,", "");
+        assert_eq!(after_a_session(FIRST_LAYOUT), kept);
+        let in_front = FIRST_LAYOUT.replace("Some(Source)", "Some(LogByPeer)");
+        assert_eq!(after_a_session(&in_front), kept.replace("Some(Source)", "Some(Events)"));
+        let alone = kept.replace("(1.0,Group([Log]", "(1.0,Group([LogByPeer],Some(LogByPeer))),(1.0,Group([Log]");
+        assert_eq!(after_a_session(&alone), kept);
+    }
+
+    #[test]
+    fn a_log_of_one_column_is_stored() {
+        let merged = after_a_session(FIRST_LAYOUT).replace("[Story])", "[Story],is_log_merged:true)");
+        assert!(after_a_session(&merged).ends_with("is_log_merged:true)"));
     }
 
     #[test]

@@ -182,3 +182,14 @@ fn dropped_files_are_opened() {
     assert!(viewer.app().loaded.is_some());
     assert!(viewer.0.query_all_by_label_contains("lab.jsonl").next().is_some(), "the bar names the file");
 }
+
+#[test]
+fn a_dropped_folder_of_logs_is_opened() {
+    let folder = super::newcomer::folder_of_logs();
+    let mut viewer = Viewer::empty();
+    viewer.0.run_ok();
+    viewer.0.input_mut().dropped_files = vec![Arc::new(Dropped(folder.path("logs")))];
+    viewer.0.step();
+    viewer.settle();
+    super::newcomer::assert_has_both_logs(&mut viewer);
+}

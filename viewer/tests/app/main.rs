@@ -17,6 +17,7 @@ mod keyboard;
 mod lanes;
 mod log;
 mod mouse;
+mod newcomer;
 mod panels;
 mod pictures;
 mod recent;

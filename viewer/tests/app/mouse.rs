@@ -106,6 +106,7 @@ fn go_from_the_statistics_to_all_of_the_longest_wait() {
     viewer.0.get_by_label("Panels").click();
     viewer.0.run_ok();
     viewer.click("Statistics");
+    viewer.click("Histograms");
     viewer.0.get_by_label_contains("the longest 49 ms, held by task 2").scroll_to_me();
     viewer.0.run_ok();
     viewer.click("the longest 49 ms, held by task 2");

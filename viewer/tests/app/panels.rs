@@ -36,6 +36,7 @@ fn copied(viewer: &Viewer) -> Option<String> {
 fn statistics_link_to_the_events_that_they_count() {
     let mut viewer = open(TWO_LEADERS);
     viewer.press(Key::Num5);
+    click(&mut viewer, "Histograms");
     viewer.0.get_by_label("1 wait unfinished");
     viewer.0.get_by_label("1 hold; 1 more unfinished");
     click(&mut viewer, "1 call of 20 µs to 50 µs");
@@ -61,7 +62,7 @@ fn statistics_link_to_the_events_that_they_count() {
 }
 
 #[test]
-fn the_log_has_a_column_for_each_peer() {
+fn the_key_of_the_log_switches_to_it_and_back() {
     let mut viewer = open(TWO_LEADERS);
     viewer.press(Key::Num6);
     viewer.press(Key::Num0);

@@ -161,3 +161,37 @@ fn keys_step_on_from_a_statement_of_the_story() {
     viewer.press(Key::F8);
     assert!(shows(&viewer, "Source: shop.go:28"));
 }
+
+#[test]
+fn a_click_on_a_line_stays_in_the_story_and_in_the_log() {
+    let (_folder, mut of_statement) = replay_with_story(|_| vec![("src/main.rs:5".to_owned(), 0)]);
+    of_statement.click(": code0()");
+    let mut of_event = Viewer::laptop(&TWO_LEADERS.replace("raft.rs:", "src/args.rs:"));
+    of_event.press(Key::Period);
+    let mut in_log = Viewer::laptop(TRACE);
+    in_log.tab("Log");
+    in_log.click("peer 0: hello");
+    for (mut viewer, row) in [(of_statement, ": code0()"), (of_event, "step 1: "), (in_log, "peer 0: hello")] {
+        let title = viewer.0.get_by_label_contains("Source: ").value().expect("a title");
+        let (file, line) = title.rsplit_once(':').expect("a line");
+        let above = line.parse::<usize>().expect("a number") - 1;
+        viewer.0.get_by_label(&format!("line {above}")).click();
+        viewer.0.run_ok();
+        viewer.settle();
+        assert!(shows(&viewer, &format!("{file}:{above}")), "{row}");
+        assert_eq!(viewer.shows("Close list"), row == ": code0()", "only the replay has executions");
+        assert!(viewer.shows(row) && !viewer.shows("Filter lanes"), "{row}");
+    }
+}
+
+#[test]
+fn the_source_is_painted_in_colors() {
+    let mut viewer = Viewer::laptop(TRACE);
+    select_hello(&mut viewer);
+    let line = viewer.0.output().shapes.iter().find_map(|clipped| match &clipped.shape {
+        eframe::egui::Shape::Text(text) if text.galley.text() == NEARBY_LINE => Some(&text.galley.job),
+        _ => None,
+    });
+    let colors = line.expect("it is painted").sections.iter().map(|section| section.format.color);
+    assert_eq!(std::collections::HashSet::<_>::from_iter(colors).len(), 3, "keywords, a type and the rest");
+}

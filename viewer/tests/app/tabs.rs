@@ -36,7 +36,7 @@ fn drag(viewer: &mut Viewer, from: Pos2, to: Pos2) {
 #[test]
 fn every_tab_closes_and_opens_again_in_its_place() {
     let mut viewer = Viewer::laptop(TWO_LEADERS);
-    for title in ["Events", "Wait-for graph", "Statistics", "Log by peer", "Cluster state", "Source", "Details"] {
+    for title in ["Events", "Wait-for graph", "Statistics", "Cluster state", "Source", "Details"] {
         assert_eq!(tab(&viewer, title), None);
         choose(&mut viewer, "Panels", title);
         assert!(tab(&viewer, title).is_some(), "{title}");
@@ -70,9 +70,9 @@ fn the_plus_of_a_group_opens_a_tab_there() {
     viewer.0.run_ok();
     viewer.click("Statistics");
     assert_eq!(tab(&viewer, "Statistics").unwrap().top(), log.top());
-    assert!(viewer.shows("1 wait unfinished"));
+    assert!(viewer.shows("Sort by duration"));
     viewer.tab("Story");
-    assert!(viewer.shows("step 1: ") && !viewer.shows("1 wait unfinished"));
+    assert!(viewer.shows("step 1: ") && !viewer.shows("Sort by duration"));
 }
 
 #[test]
@@ -80,9 +80,9 @@ fn a_key_shows_a_covered_tab_before_it_closes_it() {
     let mut viewer = Viewer::laptop(TWO_LEADERS);
     viewer.press(Key::Num5);
     viewer.press(Key::Num3);
-    assert!(!viewer.shows("1 wait unfinished"));
+    assert!(!viewer.shows("Sort by duration"));
     viewer.press(Key::Num5);
-    assert!(viewer.shows("1 wait unfinished"));
+    assert!(viewer.shows("Sort by duration"));
     viewer.press(Key::Num5);
     assert!(tab(&viewer, "Statistics").is_none() && tab(&viewer, "Events").is_some());
 }

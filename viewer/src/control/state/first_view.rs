@@ -31,9 +31,10 @@ impl State {
         let has_statements = story.iter().flat_map(|story| &story.steps).any(|step| step.kind == StepKind::Statement);
         let is_diagnosed = self.finding.is_some() && !self.is_at_failed_test(loaded);
         let has_story = story.is_some_and(|story| self.has_more_than_the_failure(&story, loaded));
+        let wants_log = self.settings.log || loaded.run.has_own_lines();
         if compared.is_some() && !is_diagnosed && !has_statements {
             self.preferred = View::Comparison;
-        } else if !has_story && loaded.run.has_own_lines() && !self.settings.waiting {
+        } else if !has_story && wants_log && !self.settings.waiting {
             self.preferred = View::Log;
         } else {
             // Without a story, this shows the timeline.

@@ -7,6 +7,7 @@ use peerscope_trace::model::{Dense, EventId};
 
 use super::navigation::Step;
 use super::{Effect, Loaded, State};
+use crate::analysis::filter::Filter;
 use crate::analysis::statements::{event_of, statement_of};
 use crate::control::source::{SourceCommand, View};
 
@@ -116,6 +117,14 @@ impl State {
                 self.wants_own_lines = Some(!self.shows_own_lines(loaded?));
                 return None;
             }
+            (SourceCommand::ToggleColumns, _) => {
+                self.tabs.is_log_merged ^= true;
+                return None;
+            }
+            (SourceCommand::KeepTerm(term), _) => {
+                self.set_filter(Filter { term: *term, ..self.filter.clone() });
+                return None;
+            }
             (
                 SourceCommand::Switch(facet, _) | SourceCommand::Solo(facet, _) | SourceCommand::SwitchAllOn(facet),
                 _,
@@ -134,9 +143,10 @@ impl State {
             }
             (SourceCommand::NextExecution, _) => return self.step_to_execution(loaded?, true),
             (SourceCommand::PreviousExecution, _) => return self.step_to_execution(loaded?, false),
-            // These only start or end a process, which the application does.
+            // These only show a dialog, or start or end a process, which the application does.
             (
-                SourceCommand::ListVisibleRange
+                SourceCommand::AskForFolder
+                | SourceCommand::ListVisibleRange
                 | SourceCommand::CloseExecutions
                 | SourceCommand::Evaluate(_)
                 | SourceCommand::ReplayExecutions

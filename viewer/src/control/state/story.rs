@@ -56,6 +56,7 @@ impl State {
         self.touched = true;
         self.tabs.raised.push(view.tab());
         self.tabs.is_alone |= view.is_wide();
+        self.settings.log &= view == View::Log;
         if view == View::Story {
             return self.show_story(loaded);
         }
@@ -145,7 +146,6 @@ impl State {
         }
         let filters = matches!(command, ToggleSearch | NextHit | PreviousHit | ShowFound(_));
         let stays = match (self.preferred, command) {
-            (View::Log, ToggleLog) => false,
             (View::Log, MeasureSince | PickTest(_) | Mark(_) | GoTo(_) | Fit | ToggleFollow) => true,
             (View::Log, NextBookmark | PreviousBookmark | CameFrom | LedTo) => true,
             (View::Log, _) if filters => true,
@@ -178,7 +178,8 @@ fn needs_timeline(command: &Command) -> bool {
     let groups = matches!(command, NextGrouping | GroupFindings(_) | ToggleFindingGroup(_));
     let toggles =
         matches!(command, ToggleFindings | ToggleDetails | ToggleEvents | ToggleLog | ToggleCluster | ToggleWaiting);
+    let counts = matches!(command, ToggleStatistics | Count(_));
     let covers = matches!(command, ToggleHelp | ToggleLegend | TogglePalette | NextTheme);
     let leaves = matches!(command, AskForFiles | Open(_) | Reload | SavePicture | Copy | OpenSource | Quit);
-    !(selects || steps || groups || toggles || covers || leaves)
+    !(selects || steps || groups || toggles || counts || covers || leaves)
 }

@@ -24,18 +24,26 @@ pub(crate) struct Tabs {
     pub(crate) raised: Vec<Tab>,
     /// Whether a wide main view hides the panels.
     pub(crate) is_alone: bool,
+    /// Whether the log has one column for all peers, rather than one for each.
+    pub(crate) is_log_merged: bool,
 }
 
 impl Default for Tabs {
     fn default() -> Tabs {
-        Tabs { closed: BTreeSet::new(), pinned: BTreeSet::new(), raised: vec![Tab::Timeline], is_alone: true }
+        Tabs {
+            closed: BTreeSet::new(),
+            pinned: BTreeSet::new(),
+            raised: vec![Tab::Timeline],
+            is_alone: true,
+            is_log_merged: false,
+        }
     }
 }
 
 impl Tabs {
     /// What carries over to another run.
     pub(super) fn for_next_run(&self) -> Tabs {
-        let mut next = Tabs { closed: self.closed.clone(), ..Tabs::default() };
+        let mut next = Tabs { closed: self.closed.clone(), is_log_merged: self.is_log_merged, ..Tabs::default() };
         next.raised.extend(&self.raised);
         next
     }
@@ -63,12 +71,12 @@ impl State {
             Tab::Events => self.settings.events,
             Tab::Waiting => self.settings.waiting,
             Tab::Statistics => self.settings.statistics,
-            Tab::LogByPeer => self.settings.log && self.main_view(loaded) != View::Log,
             Tab::Cluster => {
                 let is_chosen = self.cluster.is_some();
                 self.shows_cluster(loaded) && (is_chosen || self.story_leaves_room(1, loaded, height))
             }
             Tab::Source => self.shows_source && (is_pinned || self.has_source_to_show(loaded, height)),
+            Tab::Retired => false,
         }
     }
 
@@ -100,8 +108,7 @@ impl State {
         self.tabs.raised.push(tab);
         let Some(view) = View::of(tab) else {
             self.tabs.is_alone = false;
-            let is_second_log = tab == Tab::LogByPeer && self.main_view(loaded) == View::Log;
-            return if is_second_log { self.show(View::Timeline, loaded) } else { None };
+            return None;
         };
         if self.main_view(loaded) == view {
             return None;
@@ -110,6 +117,16 @@ impl State {
         // A click on a tab must not move the tab away from under the pointer.
         self.tabs.is_alone = false;
         effect
+    }
+
+    /// Switches between the log and the timeline. The other panels stay.
+    pub(super) fn toggle_log(&mut self, loaded: Option<&Loaded>) -> Option<Effect> {
+        let Some(loaded) = loaded else {
+            self.settings.log ^= true;
+            return None;
+        };
+        self.settings.log = self.main_view(loaded) != View::Log;
+        self.open_tab(if self.settings.log { Tab::Log } else { Tab::Timeline }, loaded)
     }
 
     /// Closes a tab. Another view takes the place of the main view.
@@ -146,7 +163,7 @@ impl State {
             Tab::Events => self.settings.events = is_open,
             Tab::Waiting => self.settings.waiting = is_open,
             Tab::Statistics => self.settings.statistics = is_open,
-            Tab::LogByPeer => self.settings.log = is_open,
+            Tab::Retired => {}
             Tab::Cluster => self.cluster = Some(is_open),
             Tab::Source => self.shows_source = is_open,
             Tab::Story | Tab::Timeline | Tab::Log | Tab::Comparison if is_open => _ = self.tabs.closed.remove(&tab),

@@ -8,6 +8,7 @@ use super::navigation::Step;
 use super::stepping::Stepped;
 use super::{Effect, Loaded, State};
 use crate::control::source::View;
+use crate::control::tab::Tab;
 use crate::input::ask::counts::Counts;
 use crate::input::ask::{Request, Scope};
 use crate::input::source::split;
@@ -21,13 +22,15 @@ pub(super) struct Visited {
     pub(super) execution: Option<(usize, i64)>,
     /// The row of the statement in the finding's story.
     pub(super) row: Option<usize>,
+    /// Whether the user chose the line, rather than that statement.
+    pub(super) is_chosen: bool,
     pub(super) event: Option<EventId>,
 }
 
 impl State {
     /// Whether the source pane shows a line that the user chose, rather than that of an event or a statement.
     pub(crate) fn is_visiting(&self) -> bool {
-        self.visited.as_ref().is_some_and(|visited| visited.row.is_none())
+        self.visited.as_ref().is_some_and(|visited| visited.is_chosen)
     }
 
     /// The selected step of the finding's story, if it has no event of its own.
@@ -58,7 +61,7 @@ impl State {
         // The story's file may be left over from another replay.
         let is_recorded = |statement: &_| loaded.run.replay().is_some_and(|replay| replay.step(*statement).src == src);
         self.stepped = step.statement().filter(is_recorded).map(|statement| Stepped { statement, event: self.event });
-        self.visited = Some(Visited { src, execution: None, row: Some(row), event: self.event });
+        self.visited = Some(Visited { src, execution: None, row: Some(row), is_chosen: false, event: self.event });
         self.moment = None;
         self.touched = true;
         self.went(loaded);
@@ -92,16 +95,18 @@ impl State {
     pub(super) fn select_line(&mut self, line: usize, loaded: &Loaded) {
         let Some(src) = self.source_location(loaded) else { return };
         let Some((file, _)) = split(&src) else { return };
-        self.visited = Some(Visited { src: format!("{file}:{line}"), execution: None, row: None, event: self.event });
+        // The story is shown only while one of its steps is selected, so that step stays selected.
+        let row = self.visited.as_ref().and_then(|visited| visited.row);
+        let src = format!("{file}:{line}");
+        self.visited = Some(Visited { src, execution: None, row, is_chosen: true, event: self.event });
     }
 
-    /// Shows the source pane, which has the list, and the timeline, which has its marks.
+    /// Shows the source pane, which has the list. The main view stays.
     pub(super) fn show_executions(&mut self, loaded: &Loaded) -> Option<Effect> {
         if self.source_location(loaded).is_none() {
             return Some(Effect::Say("select an event that has a source location"));
         }
-        self.shows_source = true;
-        self.show(View::Timeline, loaded)
+        self.open_tab(Tab::Source, loaded)
     }
 
     /// Selects the execution after or before the selected one, or else after or before the selected event.
@@ -144,7 +149,8 @@ impl State {
             self.center(loaded, place);
         }
         let src = list.listed.src.clone();
-        self.visited = Some(Visited { src, execution: Some((index, execution.ts)), row: None, event: self.event });
+        let execution = Some((index, execution.ts));
+        self.visited = Some(Visited { src, execution, row: None, is_chosen: true, event: self.event });
         self.stepped = None;
         self.moment = None;
         self.shows_source = true;

@@ -1,8 +1,9 @@
-//! Defines the color of each peer in the log panel, and the colors that highlight search matches and executions.
+//! Defines the color of each peer in the log panel, the colors of source code, and those of search matches and executions.
 
 use eframe::egui::Color32;
 
 use super::{Palette, rgb};
+use crate::data::syntax::Syntax;
 
 /// The peers' colors in the dark and the light theme, used cyclically in the same order as in the terminal: cyan,
 /// magenta, green, yellow, blue, red.
@@ -22,6 +23,19 @@ impl Palette {
         self.pick(dark, light)
     }
 
+    /// The color of a part of a line of source.
+    pub(crate) fn syntax(&self, syntax: Syntax) -> Color32 {
+        match syntax {
+            Syntax::Plain => self.text(),
+            Syntax::Comment => self.text_weak(),
+            Syntax::Keyword => self.pick(rgb(0xCBA3F7), rgb(0x7A2FB8)),
+            Syntax::String => self.pick(rgb(0x9CCF85), rgb(0x25691E)),
+            Syntax::Constant => self.pick(rgb(0xF2AE72), rgb(0x964000)),
+            Syntax::Type => self.pick(rgb(0x6CCFCB), rgb(0x08666E)),
+            Syntax::Function => self.pick(rgb(0x8DB9FF), rgb(0x1F50AB)),
+        }
+    }
+
     /// The color of the dots that mark search matches.
     pub fn found(&self) -> Color32 {
         self.pick(rgb(0x4DE3FF), rgb(0x006D86))
@@ -37,6 +51,19 @@ impl Palette {
 mod tests {
     use super::*;
     use crate::render::colors::contrast;
+
+    #[test]
+    fn source_is_legible_on_a_plain_a_selected_and_a_hovered_line() {
+        use Syntax::*;
+        for palette in [Palette::new(true), Palette::new(false)] {
+            for ground in [palette.panel(), palette.selection_background(), palette.hovered()] {
+                for syntax in [Plain, Comment, Keyword, String, Constant, Type, Function] {
+                    let got = contrast(palette.syntax(syntax), ground);
+                    assert!(got >= 4.5, "{syntax:?} on {ground:?}: {got}");
+                }
+            }
+        }
+    }
 
     #[test]
     fn peer_colors_are_legible_on_all_backgrounds() {

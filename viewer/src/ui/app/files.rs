@@ -1,4 +1,4 @@
-//! Lets the user open traces by dropping files on the window, by typing a path, or with the native file dialog.
+//! Lets the user open traces, logs and folders by dropping them on the window, by typing a path, or with the native file dialog.
 
 use std::path::PathBuf;
 
@@ -47,7 +47,7 @@ pub(super) enum Answer {
     /// It was closed.
     Closed,
     /// The user requested the native file dialog.
-    Dialog,
+    Dialog { is_for_folder: bool },
     /// The user entered this path.
     Open(PathBuf),
 }
@@ -60,13 +60,19 @@ pub(super) fn expand_home(path: &str) -> PathBuf {
 }
 
 impl App {
+    /// Requests the native dialog, which chooses either files or a folder.
+    pub(super) fn browse(&mut self, is_for_folder: bool) {
+        self.wants_dialog = true;
+        self.wants_folder = is_for_folder;
+    }
+
     /// Shows the "Open a trace" dialog while it is open.
     pub(super) fn ask(&mut self, context: &Context, commands: &mut Vec<Command>) {
         let Some(asking) = &mut self.asking else { return };
         match asking.show(context) {
             Answer::None => {}
             Answer::Closed => self.asking = None,
-            Answer::Dialog => self.wants_dialog = true,
+            Answer::Dialog { is_for_folder } => self.browse(is_for_folder),
             Answer::Open(path) => {
                 self.asking = None;
                 commands.push(Command::Open(vec![path]));
@@ -87,7 +93,7 @@ impl Asking {
         let modal = Modal::new(Id::unique("open")).show(context, |ui| {
             ui.set_width(480.0);
             ui.heading("Open a trace");
-            let label = ui.label("Path of a .pscope or .jsonl file, or of a folder of them");
+            let label = ui.label("Path of a trace or a log, or of a folder of them");
             let field = ui.add(TextEdit::singleline(&mut self.path).desired_width(f32::INFINITY));
             let field = field.labelled_by(label.id);
             if !self.focused {
@@ -96,7 +102,7 @@ impl Asking {
             }
             let enter = field.lost_focus() && ui.input(|input| input.key_pressed(eframe::egui::Key::Enter));
             if self.no_dialog {
-                ui.label("No file selected. If no file dialog appeared, type the path instead.");
+                ui.label("Nothing was selected. If no file dialog appeared, type the path instead.");
             }
             let mut answer = Answer::None;
             ui.horizontal(|ui| {
@@ -105,7 +111,10 @@ impl Asking {
                     answer = Answer::Open(expand_home(path));
                 }
                 if ui.button("Browse…").clicked() {
-                    answer = Answer::Dialog;
+                    answer = Answer::Dialog { is_for_folder: false };
+                }
+                if ui.button("Browse for a folder…").clicked() {
+                    answer = Answer::Dialog { is_for_folder: true };
                 }
                 if ui.button("Cancel").clicked() {
                     answer = Answer::Closed;

@@ -54,9 +54,9 @@ impl Panes<'_> {
         }
         self.source_notice(ui);
         let diagram = dock.front_of(self.state.main_view(self.loaded).tab());
-        let has_log = dock.is_in_front(Tab::Log) || dock.is_in_front(Tab::LogByPeer);
+        let has_log = dock.is_in_front(Tab::Log);
         // They are inside a tab, so that no tab moves when they appear.
-        let above_toggles = if dock.is_in_front(Tab::Log) { Some(Tab::Log) } else { diagram };
+        let above_toggles = if has_log { Some(Tab::Log) } else { diagram };
         let mut measured = Measured::default();
         let mut from_tabs = Vec::new();
         dock.show(ui, is_alone, &mut from_tabs, &mut |ui, tab| {
@@ -102,7 +102,7 @@ impl Panes<'_> {
             Tab::Timeline => {
                 measured.strip = Some(timeline::show_all(ui, state, loaded, self.commands, self.source_commands));
             }
-            Tab::Log | Tab::LogByPeer => log::show(ui, state, loaded, self.commands),
+            Tab::Log => log::show(ui, state, loaded, self.commands),
             Tab::Comparison => comparison::show(ui, state, loaded, self.commands, self.source_commands),
             Tab::Findings => self.findings(ui),
             Tab::Details if state.settings.findings => {
@@ -118,6 +118,7 @@ impl Panes<'_> {
                 cluster::show(ui, content.as_ref(), loaded, self.commands);
             }
             Tab::Source => source::show(ui, state, loaded, self.commands, self.source_commands),
+            Tab::Retired => {}
         });
         area
     }
@@ -152,7 +153,7 @@ impl Panes<'_> {
 /// Diagrams and tables reach to the edges of their tabs.
 fn margin(tab: Tab) -> Margin {
     match tab {
-        Tab::Story | Tab::Timeline | Tab::Log | Tab::LogByPeer | Tab::Comparison | Tab::Events => Margin::ZERO,
+        Tab::Story | Tab::Timeline | Tab::Log | Tab::Comparison | Tab::Events | Tab::Retired => Margin::ZERO,
         Tab::Findings | Tab::Details => Margin::symmetric(8, 4),
         Tab::Waiting | Tab::Statistics | Tab::Cluster | Tab::Source => Margin::symmetric(8, 2),
     }
@@ -165,12 +166,13 @@ pub(super) fn start_screen(
     search: Option<&Search>,
     progress: Option<Progress>,
     commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
 ) -> Result<(), String> {
     if let Some(search) = search {
         let panel = Panel::left("causes").resizable(false).exact_size(CAUSES_WIDTH.min(ui.available_width() / 2.0));
         panel.show(ui, |ui| scrolled(ui, |ui| causes::show(ui, search, commands)));
     }
-    CentralPanel::default().show(ui, |ui| welcome::show(ui, state, progress, commands)).inner
+    CentralPanel::default().show(ui, |ui| welcome::show(ui, state, progress, commands, source_commands)).inner
 }
 
 fn scrolled(ui: &mut Ui, content: impl FnOnce(&mut Ui)) {

@@ -57,7 +57,7 @@ impl App {
 
     /// Starts a search if its inputs have changed, and takes the result of one that has finished.
     pub(super) fn refilter(&mut self, context: &Context) {
-        let is_wanted = self.has_toggles() || self.state.settings.log;
+        let is_wanted = self.has_toggles();
         let (Some(loaded), Searching { started, running, .. }) = (&mut self.loaded, &mut self.searching) else {
             return;
         };

@@ -36,6 +36,9 @@ impl App {
             if *command == SourceCommand::Toggle && self.uncovers(context, Tab::Source) {
                 continue;
             }
+            if *command == SourceCommand::AskForFolder {
+                self.browse(true);
+            }
             if *command == SourceCommand::ResetLayout {
                 self.dock = Dock::default();
             }

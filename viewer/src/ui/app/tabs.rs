@@ -15,16 +15,21 @@ use crate::control::tab::Tab;
 pub(crate) struct Layout {
     plan: Plan,
     closed: BTreeSet<Tab>,
+    /// Earlier releases did not store it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_log_merged: bool,
 }
 
 impl App {
     pub(crate) fn layout(&self) -> Layout {
-        Layout { plan: self.dock.plan(), closed: self.state.tabs.closed.clone() }
+        let tabs = &self.state.tabs;
+        Layout { plan: self.dock.plan(), closed: tabs.closed.clone(), is_log_merged: tabs.is_log_merged }
     }
 
     pub(crate) fn restore(&mut self, layout: Layout) {
         self.dock = Dock::new(layout.plan);
         self.state.restore_closed_tabs(layout.closed);
+        self.state.tabs.is_log_merged = layout.is_log_merged;
     }
 
     /// Call it before a key toggles `tab`. If the tab is only out of sight, this shows it and returns `true`, and the key

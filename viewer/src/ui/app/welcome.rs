@@ -8,6 +8,7 @@ use peerscope_detect::detect::registry;
 use peerscope_report::report::explain;
 
 use crate::control::command::Command;
+use crate::control::source::SourceCommand;
 use crate::control::state::State;
 use crate::input::load::Progress;
 use crate::input::remedy;
@@ -19,6 +20,7 @@ pub(super) fn show(
     state: &State,
     progress: Option<Progress>,
     commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
 ) -> Result<(), String> {
     let height = ui.available_height();
     let recent = &state.settings.recent;
@@ -37,6 +39,9 @@ pub(super) fn show(
         if ui.button(RichText::new("Open a trace…").size(15.0)).clicked() {
             commands.push(Command::AskForFiles);
         }
+        if ui.button(RichText::new("Open a folder of traces or logs…").size(15.0)).clicked() {
+            source_commands.push(SourceCommand::AskForFolder);
+        }
         if ui.button("Open a sample: a Raft that counts a stale vote").clicked() {
             commands.push(Command::Open(vec![write_sample()?]));
         }
@@ -46,7 +51,7 @@ pub(super) fn show(
             recent.iter().for_each(|recent| bar::recent(ui, recent, commands));
             ui.add_space(8.0);
         }
-        ui.label("or drop .pscope or .jsonl files here");
+        ui.label("or drop traces, logs or a folder here");
         ui.label("or pass them on the command line:");
         ui.monospace("peerscope-viewer run.pscope");
         ui.add_space(16.0);

@@ -14,7 +14,7 @@ use peerscope_trace::vocabulary::Body;
 
 use crate::control::command::{Command, NAMED, Named, sign};
 use crate::control::recent::Recent;
-use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
+use crate::control::source::{IN_FILE_MENU, SOURCE_COMMANDS, SourceCommand};
 use crate::control::state::{Loaded, State, Theme, Told, told};
 use crate::control::tab::Tab;
 use crate::data::words::{self, names};
@@ -123,7 +123,7 @@ const TOGGLES: [(Tab, Command); 7] = [
     (Tab::Events, Command::ToggleEvents),
     (Tab::Waiting, Command::ToggleWaiting),
     (Tab::Statistics, Command::ToggleStatistics),
-    (Tab::LogByPeer, Command::ToggleLog),
+    (Tab::Log, Command::ToggleLog),
     (Tab::Cluster, Command::ToggleCluster),
 ];
 
@@ -158,7 +158,7 @@ pub(crate) fn show_all(
                 super::source::menu(ui, state, source_commands);
                 ui.menu_button("Panels", |ui| fitted(ui, |ui| panels(ui, state, loaded, source_commands)));
             }
-            ui.menu_button(*title, |ui| fitted(ui, |ui| menu(ui, names, state, commands)));
+            ui.menu_button(*title, |ui| fitted(ui, |ui| menu(ui, names, state, commands, source_commands)));
         }
         ui.separator();
         if let Some(loaded) = loaded {
@@ -222,7 +222,13 @@ fn key_of(tab: Tab) -> Option<&'static KeyboardShortcut> {
     NAMED.iter().find(|named| toggled_by(&named.command) == Some(tab))?.keys.first()
 }
 
-fn menu(ui: &mut Ui, names: &[&str], state: &State, commands: &mut Vec<Command>) {
+fn menu(
+    ui: &mut Ui,
+    names: &[&str],
+    state: &State,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) {
     for name in names {
         let Some(named) = NAMED.iter().find(|named| named.name == *name) else {
             ui.separator();
@@ -234,7 +240,11 @@ fn menu(ui: &mut Ui, names: &[&str], state: &State, commands: &mut Vec<Command>)
             commands.push(named.command.clone());
             ui.close();
         }
-        if named.command == Command::AskForFiles && !state.settings.recent.is_empty() {
+        if named.command != Command::AskForFiles {
+            continue;
+        }
+        super::source::entries(ui, state, &SOURCE_COMMANDS[..IN_FILE_MENU], source_commands);
+        if !state.settings.recent.is_empty() {
             ui.menu_button("Open recent", |ui| {
                 state.settings.recent.iter().for_each(|one| recent(ui, one, commands));
             });

@@ -20,8 +20,9 @@ const MOUSE: &[(&str, &str)] = &[
     ("drag a peer's name", "move the peer"),
     ("hover", "describe a block, arrow or lane"),
     ("click a value", "go to the statement that wrote it"),
-    ("click a source line", "list its executions, and mark them with squares"),
-    ("drop files", "open them as one run"),
+    ("click a source line", "in a simulated run: list and mark its executions"),
+    ("click a heading", "in the statistics: sort by that column"),
+    ("drop files or a folder", "open them as one run"),
 ];
 
 /// The window width from which two columns are used, and the dialog's width with one and two columns, in points.

@@ -1,5 +1,5 @@
-//! The log by peer, as a panel or in the whole window. It has the text, order and colors of `peerscope log --columns`.
-//! A line starts in its peer's column, runs on to the right edge, and wraps there.
+//! The log. It has the text, order and colors of `peerscope log --columns`. A line starts in its peer's column, runs on
+//! to the right edge, and wraps there. The user can also choose one column for all peers.
 //!
 //! If not all peers fit, it shows the columns around the selected event's peer. Shift and the mouse wheel scroll to the
 //! others.
@@ -33,6 +33,8 @@ const LETTER: f32 = 7.0;
 /// The most characters of a topic, and the most lines of one event. Its tooltip and its details have the rest.
 const MAX_TOPIC: usize = 10;
 const MAX_LINES: usize = 4;
+/// The most characters of a peer's name beside a single column.
+const MAX_PEER: usize = 24;
 /// The last column is this much wider, because its lines cannot run on.
 const LAST_EXTRA: f32 = 1.0;
 
@@ -43,6 +45,8 @@ struct Columns {
     peers: Vec<PeerId>,
     /// The column index of each peer.
     places: Vec<usize>,
+    /// The number of characters of the longest name.
+    longest_name: usize,
     first: usize,
     /// The wheel movement that has not yet added up to a whole column, in points.
     rest: f32,
@@ -92,18 +96,22 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Columns>>>(id)));
     let mut columns = kept.lock().unwrap_or_else(PoisonError::into_inner);
     if columns.peers != peers {
-        *columns = Columns::new(peers.to_vec());
+        let longest_name = peers.iter().map(|peer| peer_name(trace, Some(*peer)).chars().count()).max().unwrap_or(0);
+        *columns = Columns { longest_name, ..Columns::new(peers.to_vec()) };
     }
     let last = loaded.scene.time.end / 1_000_000;
-    let topics = area.left() + MARKS + (last.to_string().len() + 4) as f32 * LETTER + GAP;
-    let left = topics + width_of_topics(loaded) + GAP;
+    let terms = area.left() + MARKS + (last.to_string().len() + 4) as f32 * LETTER + GAP;
+    let topics = terms + width_of_terms(loaded);
+    let names = topics + width_of_topics(loaded) + GAP;
+    let is_merged = state.tabs.is_log_merged;
+    let left = if is_merged { names + columns.longest_name.min(MAX_PEER) as f32 * LETTER + 2.0 * GAP } else { names };
     let width = (area.right() - left).max(LEAST);
     let turned = if ui.rect_contains_pointer(area) { ui.input(|input| input.smooth_scroll_delta().x) } else { 0.0 };
     let selected = state.event.filter(|event| events.binary_search(event).is_ok());
     let selected = selected.and_then(|event| Some((event, trace.event(event).peer()?)));
-    let visible = columns.visible(((width / LEAST) as usize).max(1), turned, selected);
+    let visible = if is_merged { 0..0 } else { columns.visible(((width / LEAST) as usize).max(1), turned, selected) };
     let wide = width / (visible.len() as f32 + LAST_EXTRA);
-    let page = Page { loaded, palette, columns: &columns, visible, topics, left, width, wide };
+    let page = Page { loaded, palette, columns: &columns, visible, is_merged, terms, topics, names, left, width, wide };
     let (list, painter) = (List(Some(events)), ui.painter().clone());
     let height = |event| (page.text(&painter, event).1.size().y + 4.0).round().max(ROW);
     let Some(rows) = Rows::new(ui, id, state, loaded, list, &height) else { return };
@@ -124,6 +132,12 @@ fn headline(ui: &mut Ui, state: &State, loaded: &Loaded) {
     Panel::top("finding above the log").show(ui, |ui| ui.add(Label::new(job).truncate()));
 }
 
+/// The terms get a column if the run has any.
+fn width_of_terms(loaded: &Loaded) -> f32 {
+    let Some(last) = loaded.filtered.as_ref().and_then(|filtered| filtered.terms.last()) else { return 0.0 };
+    last.to_string().len().max("term".len()) as f32 * LETTER + 2.0 * GAP
+}
+
 /// The topics get a column if the user's lines have several.
 fn width_of_topics(loaded: &Loaded) -> f32 {
     let topics = loaded.filtered.iter().flat_map(|it| &it.toggles[Facet::Topic as usize]).filter(|it| it.has_lines);
@@ -137,8 +151,12 @@ struct Page<'c> {
     palette: Palette,
     columns: &'c Columns,
     visible: Range<usize>,
-    /// The left edge of the topics, in points.
+    /// Whether all peers share one column. None of theirs is visible then, and each line has its peer's name.
+    is_merged: bool,
+    /// The left edges of the terms, the topics and those names, in points.
+    terms: f32,
     topics: f32,
+    names: f32,
     /// The left edge of the first column, their total width, and the width of each, in points.
     left: f32,
     width: f32,
@@ -154,7 +172,8 @@ impl Page<'_> {
         let (trace, palette) = (self.loaded.run.trace(), self.palette);
         let middle = area.top() + ROW / 2.0;
         ui.painter().rect_filled(area.with_max_y(area.top() + ROW), 0.0, palette.panel());
-        self.margin(ui, area, "ms", "topic");
+        self.margin(ui, area, "ms", "term", "topic");
+        self.name(ui, area, "peer", palette.text_weak());
         let test_of = |peer: &PeerId| trace.peers().scope(*peer).test;
         let has_tests = self.columns.peers.first().map(test_of) != self.columns.peers.last().map(test_of);
         for place in self.visible.clone() {
@@ -165,7 +184,7 @@ impl Page<'_> {
             }
             line(ui, pos2(self.column(place), middle), &title, self.wide - GAP, palette.peer(peer.index()));
         }
-        if self.visible.len() < self.columns.peers.len() {
+        if !self.is_merged && self.visible.len() < self.columns.peers.len() {
             let more = format!("← {}   {} →", self.visible.start, self.columns.peers.len() - self.visible.end);
             ui.painter().text(pos2(area.right(), middle), Align2::RIGHT_CENTER, more, font(), palette.text_weak());
         }
@@ -174,11 +193,21 @@ impl Page<'_> {
     }
 
     /// Writes the cells to the left of the peers.
-    fn margin(&self, ui: &Ui, area: Rect, time: &str, topic: &str) {
+    fn margin(&self, ui: &Ui, area: Rect, time: &str, term: &str, topic: &str) {
         let (middle, color) = (area.top() + ROW / 2.0, self.palette.text_weak());
-        ui.painter().text(pos2(self.topics - GAP, middle), Align2::RIGHT_CENTER, time, font(), color);
-        if self.left - self.topics > 2.0 * GAP {
-            line(ui, pos2(self.topics, middle), topic, self.left - self.topics - GAP, color);
+        ui.painter().text(pos2(self.terms - GAP, middle), Align2::RIGHT_CENTER, time, font(), color);
+        if self.topics > self.terms {
+            ui.painter().text(pos2(self.topics - 1.5 * GAP, middle), Align2::RIGHT_CENTER, term, font(), color);
+        }
+        if self.names - self.topics > 2.0 * GAP {
+            line(ui, pos2(self.topics, middle), topic, self.names - self.topics - GAP, color);
+        }
+    }
+
+    /// Writes a peer's name, if all peers share one column.
+    fn name(&self, ui: &Ui, area: Rect, name: &str, color: Color32) {
+        if self.is_merged && !self.columns.peers.is_empty() {
+            line(ui, pos2(self.names, area.top() + ROW / 2.0), name, self.left - self.names - GAP, color);
         }
     }
 
@@ -195,6 +224,7 @@ impl Page<'_> {
             None if self.columns.peers.is_empty() => (self.left, text, self.palette.text()),
             // An event without a peer, such as one of the test or the network, spans all columns.
             None => (self.left, format!("-- {text}"), self.palette.text_strong()),
+            Some(_) if self.is_merged => (self.left, text, self.palette.text()),
             Some((peer, place)) if self.visible.contains(&place) => {
                 (self.column(place), text, self.palette.peer(peer.index()))
             }
@@ -213,7 +243,11 @@ impl Page<'_> {
         let response = row.ground(ui, id, area, &label, commands);
         let time = events::time(facts, row.loaded.scene.clock_times(trace), row.event);
         let topic = if matches!(event.kind(), None | Some(Kind::Log)) { topic(event) } else { "" };
-        self.margin(ui, area, &time, &names::name(topic));
+        let term = event.term().map(|term| term.to_string()).unwrap_or_default();
+        self.margin(ui, area, &time, &term, &names::name(topic));
+        if let Some(peer) = event.peer() {
+            self.name(ui, area, &peer_name(trace, Some(peer)), self.palette.peer(peer.index()));
+        }
         let (left, text) = self.text(ui.painter(), row.event);
         for place in self.visible.clone() {
             let (peer, x) = (self.columns.peers[place], self.column(place) - GAP / 2.0);

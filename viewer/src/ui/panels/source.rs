@@ -13,7 +13,7 @@ mod tests;
 use eframe::egui::{Align, Button, Frame, Label, Layout, Margin, Panel, Response, RichText, Ui, vec2};
 
 use crate::control::command::{Command, sign};
-use crate::control::source::{IN_SHOW_MENU, SOURCE_COMMANDS, SourceCommand};
+use crate::control::source::{Entry, IN_FILE_MENU, IN_SHOW_MENU, SOURCE_COMMANDS, SourceCommand};
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::input::source::{SourceFile, split};
@@ -78,18 +78,20 @@ pub(crate) fn show(
 
 /// The Show and Code menus of the menu bar.
 pub(crate) fn menu(ui: &mut Ui, state: &State, commands: &mut Vec<SourceCommand>) {
-    let (views, code) = SOURCE_COMMANDS.split_at(IN_SHOW_MENU);
-    for (name, entries) in [("Show", views), ("Code", code)] {
-        ui.menu_button(name, |ui| {
-            for (title, command, keys) in entries {
-                let is_on = *command == SourceCommand::Toggle && state.shows_source;
-                let button = Button::new(*title).shortcut_text(sign(&keys[0], ui.ctx().os().is_mac())).selected(is_on);
-                if ui.add(button).clicked() {
-                    commands.push(command.clone());
-                    ui.close();
-                }
-            }
-        });
+    let (views, code) = SOURCE_COMMANDS[IN_FILE_MENU..].split_at(IN_SHOW_MENU);
+    ui.menu_button("Show", |ui| entries(ui, state, views, commands));
+    ui.menu_button("Code", |ui| entries(ui, state, code, commands));
+}
+
+/// Shows these entries in an open menu.
+pub(super) fn entries(ui: &mut Ui, state: &State, entries: &[Entry], commands: &mut Vec<SourceCommand>) {
+    for (title, command, keys) in entries {
+        let is_on = *command == SourceCommand::Toggle && state.shows_source;
+        let button = Button::new(*title).shortcut_text(sign(&keys[0], ui.ctx().os().is_mac())).selected(is_on);
+        if ui.add(button).clicked() {
+            commands.push(command.clone());
+            ui.close();
+        }
     }
 }
 

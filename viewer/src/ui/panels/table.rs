@@ -1,4 +1,4 @@
-//! A virtualized list with one row per event, on which the event table, the log and the executions are built.
+//! A virtualized list with one row per event, on which the tables, the log and the executions are built.
 //!
 //! It stores only the index of the first visible row and lays out only the rows that fit, so ten million events cost as
 //! much as twenty. An egui scroll area would be 180 million points high, and its `f32` offset would move in steps of 16

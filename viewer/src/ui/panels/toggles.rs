@@ -1,10 +1,11 @@
-//! The part of the filter that is above the main view: a toggle with a count for each peer and topic, and why nothing matches.
+//! The part of the filter that is above the main view: a toggle with a count for each peer and topic, the choice of a
+//! term, and why nothing matches. Above the log, it also has the log's switches.
 
 use eframe::egui::text::LayoutJob;
 use eframe::egui::{Button, FontId, RichText, ScrollArea, Stroke, TextFormat, Ui, vec2};
 use peerscope_trace::model::Dense;
 
-use super::search;
+use super::{choice, search};
 use crate::analysis::filter::{Facet, Filtered, Toggle};
 use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
@@ -28,7 +29,12 @@ pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, has_log: bool, c
         ui.horizontal_wrapped(|ui| {
             if has_log {
                 scope(ui, filtered, counts_lines, commands);
+                columns(ui, state, commands);
             }
+            if let Some(term) = choice::term(ui, state.filter.term, &filtered.terms) {
+                commands.push(SourceCommand::KeepTerm(term));
+            }
+            ui.add_space(12.0);
             row(ui, state, filtered, Facet::Peer, counts_lines, commands);
         });
         ui.horizontal_wrapped(|ui| row(ui, state, filtered, Facet::Topic, counts_lines, commands));
@@ -47,6 +53,18 @@ fn scope(ui: &mut Ui, filtered: &Filtered, is_own: bool, commands: &mut Vec<Sour
         let text = RichText::new(format!("{title} ({})", names::grouped(log.events.len()))).size(TEXT);
         if ui.selectable_label(is_on, text).on_hover_text("Choose what the log lists (Shift+L)").clicked() && !is_on {
             commands.push(SourceCommand::ToggleOwnLines);
+        }
+    }
+    ui.add_space(12.0);
+}
+
+/// Shows the choice between one column and a column for each peer.
+fn columns(ui: &mut Ui, state: &State, commands: &mut Vec<SourceCommand>) {
+    for (title, is_merged) in [("Column per peer", false), ("One column", true)] {
+        let is_on = is_merged == state.tabs.is_log_merged;
+        let label = ui.selectable_label(is_on, RichText::new(title).size(TEXT));
+        if label.on_hover_text("Choose how the log is laid out (Alt+L)").clicked() && !is_on {
+            commands.push(SourceCommand::ToggleColumns);
         }
     }
     ui.add_space(12.0);

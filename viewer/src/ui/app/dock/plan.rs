@@ -24,7 +24,7 @@ impl Default for Plan {
         let group = |tabs: &[Tab]| Plan::Group(tabs.to_vec(), tabs.first().copied());
         let sidebar = Plan::Column(vec![(0.9, group(&[Tab::Findings])), (1.1, group(&[Tab::Details]))]);
         let views = group(&[Tab::Story, Tab::Timeline, Tab::Log, Tab::Comparison]);
-        let tables = group(&[Tab::Events, Tab::Waiting, Tab::Statistics, Tab::LogByPeer]);
+        let tables = group(&[Tab::Events, Tab::Waiting, Tab::Statistics]);
         let bottom = Plan::Row(vec![(1.0, tables), (1.0, group(&[Tab::Source]))]);
         let middle = Plan::Column(vec![(1.6, views), (0.7, group(&[Tab::Cluster])), (0.9, bottom)]);
         Plan::Row(vec![(0.64, sidebar), (1.86, middle)])
@@ -81,6 +81,7 @@ impl Plan {
     /// Returns a stored plan that is fit for use, or `None` if it is damaged. Tabs that are newer than the plan join
     /// the timeline's group.
     pub(super) fn checked(mut self) -> Option<Plan> {
+        self.remove(Tab::Retired);
         let tabs = self.tabs();
         let count = |tab: Tab| tabs.iter().filter(|other| **other == tab).count();
         let has_duplicate = Tab::ALL.into_iter().any(|tab| count(tab) > 1);
@@ -90,6 +91,22 @@ impl Plan {
         let missing = Tab::ALL.into_iter().filter(|tab| count(*tab) == 0);
         self.group_of(Tab::Timeline)?.extend(missing);
         Some(self)
+    }
+
+    /// Removes a tab, and any part that this leaves empty.
+    fn remove(&mut self, tab: Tab) {
+        match self {
+            Plan::Group(tabs, front) => {
+                tabs.retain(|other| *other != tab);
+                if *front == Some(tab) {
+                    *front = tabs.first().copied();
+                }
+            }
+            Plan::Row(parts) | Plan::Column(parts) => parts.retain_mut(|(_, part)| {
+                part.remove(tab);
+                !part.tabs().is_empty()
+            }),
+        }
     }
 
     fn tabs(&self) -> Vec<Tab> {

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use eframe::egui::text::LayoutJob;
 use eframe::egui::{
-    Align, Align2, Button, FontId, Id, Label, Layout, Rect, Response, RichText, ScrollArea, Sense, TextWrapMode, Ui,
-    Vec2, WidgetInfo, accesskit::Role, vec2,
+    Align, Align2, Button, FontId, Id, Label, Layout, Rect, Response, RichText, ScrollArea, Sense, TextFormat,
+    TextWrapMode, Ui, Vec2, WidgetInfo, accesskit::Role, vec2,
 };
 use peerscope_report::report::FindingNote;
 use peerscope_report::report::values::{Step, StepId, Value};
@@ -74,6 +75,8 @@ pub(super) struct Lines<'a> {
     finding: Option<&'a FindingNote>,
     /// Whether the line is that of the selected event, in a file that has changed since.
     is_line_stale: bool,
+    /// Only a simulated run can be asked when a line ran.
+    has_executions: bool,
     has_count_column: bool,
     counts: Option<&'a Counts>,
     shown: Shown,
@@ -131,6 +134,7 @@ impl<'a> Lines<'a> {
             line,
             finding,
             is_line_stale,
+            has_executions: loaded.has_simulated_clock() || loaded.run.replay().is_some(),
             has_count_column,
             counts,
             shown: Shown { selection, size, place, ..shown },
@@ -182,9 +186,9 @@ impl<'a> Lines<'a> {
         }
         right_click::offer(&ground, || Target::Line(number));
         let mut is_clicked = ground.clicked();
-        let text = self.file.line(number);
         let numbers = (self.file.len().ilog10() + 1) as f32 * DIGIT + 8.0;
         if is_below {
+            let text = self.file.line(number);
             let indentation = (text.len() - text.trim_start().len()) as f32 * DIGIT;
             let counts = if self.has_count_column { counts::WIDTH } else { 0.0 };
             ui.allocate_space(vec2(MARGIN + counts + numbers + indentation, ROW));
@@ -193,10 +197,13 @@ impl<'a> Lines<'a> {
             if self.has_count_column {
                 is_clicked |= counts::cell(ui, number, self.counts.and_then(|it| it.of(number)), ROW).clicked();
             }
-            is_clicked |= self.code(ui, number, numbers, text).clicked();
+            is_clicked |= self.code(ui, number, numbers).clicked();
         }
         if is_clicked {
-            source_commands.extend([SourceCommand::SelectLine(number), SourceCommand::ListExecutions]);
+            source_commands.push(SourceCommand::SelectLine(number));
+            if self.has_executions {
+                source_commands.push(SourceCommand::ListExecutions);
+            }
         }
         let statement =
             self.shown.statements.get(&number).filter(|_| is_below || !self.shown.wrapped.contains(&number));
@@ -212,19 +219,19 @@ impl<'a> Lines<'a> {
     }
 
     /// A line's number, in a column of this width, and its text.
-    fn code(&self, ui: &mut Ui, number: usize, width: f32, text: String) -> Response {
-        let (palette, is_selected) = (Palette::of(ui.visuals()), self.is_selected(number));
-        let color = match is_selected {
-            true => palette.text_strong(),
-            false if text.trim_start().starts_with("//") => palette.text_weak(),
-            false => palette.text(),
-        };
+    fn code(&self, ui: &mut Ui, number: usize, width: f32) -> Response {
+        let palette = Palette::of(ui.visuals());
+        let is_selected = self.is_selected(number);
         let (area, response) = ui.allocate_exact_size(vec2(width, ROW), Sense::hover());
         response.widget_info(|| WidgetInfo::selected(Role::Label, true, is_selected, format!("line {number}")));
-        let number_color = if is_selected { color } else { palette.text_weak() };
+        let number_color = if is_selected { palette.text_strong() } else { palette.text_weak() };
         let right = area.right_center() - vec2(8.0, 0.0);
         ui.painter().text(right, Align2::RIGHT_CENTER, number, FontId::monospace(12.0), number_color);
-        ui.add(Label::new(RichText::new(text).font(FontId::monospace(12.0)).color(color)))
+        let mut job = LayoutJob::default();
+        for (text, syntax) in self.file.colored_line(number) {
+            job.append(&text, 0.0, TextFormat::simple(FontId::monospace(12.0), palette.syntax(syntax)));
+        }
+        ui.add(Label::new(job))
     }
 
     /// The number of the selected finding's last witness on this line, as on the timeline.

@@ -1,0 +1,246 @@
+//! Lists the calls, lock holds or lock waits of a run with their durations, sorted by one column.
+//!
+//! Listing and sorting read the whole run, so they are done once for each choice of the user, and not in a frame.
+
+mod cells;
+#[cfg(test)]
+mod tests;
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+
+use peerscope_detect::facts::{Facts, WaitOn};
+use peerscope_trace::model::{Dense, EventId, LockId, RpcId};
+use peerscope_trace::value::Id;
+use peerscope_trace::vocabulary::Kind;
+
+pub(crate) use self::cells::Column;
+use crate::analysis::statistics::{Clock, Wish};
+
+/// The operations that a table lists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Listing {
+    /// RPCs and spans.
+    Calls,
+    Holds,
+    Waits,
+}
+
+/// The order of a table's rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Order {
+    pub(crate) column: Column,
+    pub(crate) is_descending: bool,
+}
+
+impl Default for Order {
+    /// The longest first.
+    fn default() -> Order {
+        Order { column: Column::Duration, is_descending: true }
+    }
+}
+
+impl Order {
+    /// The order after a click on the heading of `column`.
+    pub(crate) fn after_click(self, column: Column) -> Order {
+        let is_descending = if column == self.column { !self.is_descending } else { column == Column::Duration };
+        Order { column, is_descending }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Subject {
+    Rpc(RpcId),
+    /// One stay of a task in a span, from `span.enter` to `span.exit`.
+    Span,
+    Hold(LockId),
+    Wait(LockId),
+}
+
+/// What the trace shows of an operation's end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum End {
+    At(EventId),
+    /// It is known to last up to this event, and not known to end.
+    After(EventId),
+    /// It is not known to end, nor to continue. The reply to a call may just not be recorded.
+    Missing,
+    /// It has ended, but the trace does not show when it began or ended.
+    Untimed,
+}
+
+impl End {
+    /// The last event up to which the operation is known to last.
+    pub(crate) fn event(self) -> Option<EventId> {
+        match self {
+            End::At(event) | End::After(event) => Some(event),
+            End::Missing | End::Untimed => None,
+        }
+    }
+
+    pub(crate) fn is_unfinished(self) -> bool {
+        matches!(self, End::After(_) | End::Missing)
+    }
+}
+
+/// A row of a table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Operation {
+    pub(crate) subject: Subject,
+    pub(crate) begin: EventId,
+    pub(crate) end: End,
+    /// The time from `begin` to the event of `end`.
+    ns: Option<u64>,
+}
+
+/// The rows of a table, in order.
+pub(crate) struct Durations {
+    pub(crate) rows: Vec<Operation>,
+    pub(crate) unfinished: usize,
+    /// The row that began last, whose time has the most digits.
+    pub(crate) latest: Option<Operation>,
+}
+
+impl Durations {
+    /// Lists the operations that `wish` selects.
+    pub(crate) fn new(facts: &Facts<'_>, listing: Listing, wish: &Wish, order: Order) -> Durations {
+        let mut list = List { facts, wish, rows: Vec::new() };
+        match listing {
+            Listing::Calls => {
+                list.add_rpcs();
+                list.add_spans();
+            }
+            Listing::Holds => list.add_holds(),
+            Listing::Waits => list.add_waits(),
+        }
+        let mut rows = list.rows;
+        sort(&mut rows, facts, order, wish.clock);
+        let unfinished = rows.iter().filter(|row| row.end.is_unfinished()).count();
+        let latest = rows.iter().max_by_key(|row| row.begin).copied();
+        Durations { rows, unfinished, latest }
+    }
+}
+
+/// The rows that have been found so far.
+struct List<'f, 't> {
+    facts: &'f Facts<'t>,
+    wish: &'f Wish,
+    rows: Vec<Operation>,
+}
+
+impl List<'_, '_> {
+    fn add_rpcs(&mut self) {
+        for rpc in self.facts.rpcs().all() {
+            let Some(begin) = rpc.first_step() else { continue };
+            let end = match rpc.return_ {
+                None => End::Missing,
+                // If two requests share an id, the return may belong to either.
+                Some(_) if rpc.send.is_none() || rpc.ambiguous => End::Untimed,
+                Some(end) => End::At(end),
+            };
+            self.add(Subject::Rpc(rpc.id), begin, end);
+        }
+    }
+
+    fn add_spans(&mut self) {
+        // A task may enter a span that it is already in, so each has a stack.
+        let mut entered: HashMap<_, Vec<EventId>> = HashMap::new();
+        for event in self.facts.trace().events_of(&[Kind::SpanEnter, Kind::SpanExit]) {
+            let key = (event.source(), event.line(), event.field::<Id<'_>>("span"));
+            let mut stack = entered.remove(&key).unwrap_or_default();
+            if event.kind() == Some(Kind::SpanEnter) {
+                stack.push(event.id());
+            } else if let Some(begin) = stack.pop() {
+                self.add(Subject::Span, begin, End::At(event.id()));
+            } else {
+                self.add(Subject::Span, event.id(), End::Untimed);
+            }
+            if !stack.is_empty() {
+                entered.insert(key, stack);
+            }
+        }
+        for begin in entered.into_values().flatten() {
+            self.add(Subject::Span, begin, End::Missing);
+        }
+    }
+
+    fn add_holds(&mut self) {
+        for hold in self.facts.holds().all() {
+            let end = match self.end_of(hold.release, hold.lost) {
+                // A later acquire proves only that the lock was released at some time before it.
+                End::At(end) if self.facts.trace().event(end).kind() != Some(Kind::LockRelease) => End::Untimed,
+                end => end,
+            };
+            self.add(Subject::Hold(hold.lock), hold.acquire, end);
+        }
+    }
+
+    fn add_waits(&mut self) {
+        for wait in self.facts.waits().all() {
+            if let WaitOn::Lock(lock) = wait.on {
+                self.add(Subject::Wait(lock), wait.begin, self.end_of(wait.end, wait.lost));
+            }
+        }
+    }
+
+    /// The end of a hold or a wait, which is not known to continue once it is `lost`.
+    fn end_of(&self, end: Option<EventId>, lost: Option<EventId>) -> End {
+        match (end, lost) {
+            (_, Some(lost)) => End::After(lost),
+            (Some(end), None) => End::At(end),
+            (None, None) => End::After(EventId::from_index(self.facts.trace().len() - 1)),
+        }
+    }
+
+    fn add(&mut self, subject: Subject, begin: EventId, end: End) {
+        let Wish { events, peer, term, .. } = self.wish;
+        let first = self.facts.trace().event(begin);
+        let is_in_range = events.as_ref().is_none_or(|events| events.contains(&begin.0));
+        let is_of_peer = peer.is_none_or(|peer| first.peer() == Some(peer));
+        let is_in_term = term.is_none_or(|term| first.term().is_some_and(|own| own.0 == term));
+        if is_in_range && is_of_peer && is_in_term {
+            self.rows.push(Operation { subject, begin, end, ns: self.length(begin, end) });
+        }
+    }
+
+    fn length(&self, begin: EventId, end: End) -> Option<u64> {
+        let at = |event| match self.wish.clock {
+            Clock::Real => Some(self.facts.trace().event(event).ts()),
+            Clock::Simulated => self.facts.trace().event(event).sim(),
+        };
+        Some(at(end.event()?)?.saturating_sub(at(begin)?))
+    }
+}
+
+/// Rows that are equal in the column have the longest first. Those without a duration are last in both directions.
+fn sort(rows: &mut [Operation], facts: &Facts<'_>, order: Order, clock: Clock) {
+    rows.sort_unstable_by_key(|row| (Reverse(row.ns), row.begin));
+    match (order.column, order.is_descending) {
+        (Column::Duration, true) => {}
+        (Column::Duration, false) => rows.sort_unstable_by_key(|row| (row.ns.is_none(), row.ns, row.begin)),
+        (Column::Start, true) => rows.sort_unstable_by_key(|row| Reverse(row.begin)),
+        (Column::Start, false) => rows.sort_unstable_by_key(|row| row.begin),
+        (column, is_descending) => sort_by_text(rows, is_descending, |row| column.text(facts, row, clock)),
+    }
+}
+
+/// A stable sort that keeps each distinct text in memory once, because millions of rows share a few of them.
+fn sort_by_text(rows: &mut [Operation], is_descending: bool, text: impl Fn(&Operation) -> String) {
+    let mut groups: HashMap<String, Vec<Operation>> = HashMap::new();
+    for row in rows.iter() {
+        groups.entry(text(row)).or_default().push(*row);
+    }
+    let mut groups = Vec::from_iter(groups);
+    groups.sort_unstable_by(|(one, _), (other, _)| natural(one).cmp(&natural(other)));
+    if is_descending {
+        groups.reverse();
+    }
+    for (place, row) in rows.iter_mut().zip(groups.into_iter().flat_map(|(_, group)| group)) {
+        *place = row;
+    }
+}
+
+/// A key that puts `peer 2` before `peer 10`.
+fn natural(text: &str) -> (&str, usize, &str) {
+    (text.trim_end_matches(|letter: char| letter.is_ascii_digit()), text.len(), text)
+}
