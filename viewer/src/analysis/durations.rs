@@ -17,6 +17,9 @@ use peerscope_trace::vocabulary::Kind;
 pub(crate) use self::cells::Column;
 use crate::analysis::statistics::{Clock, Wish};
 
+/// The number of rows by which the widths of the columns are chosen.
+const SAMPLE: usize = 200;
+
 /// The operations that a table lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Listing {
@@ -97,8 +100,9 @@ pub(crate) struct Operation {
 pub(crate) struct Durations {
     pub(crate) rows: Vec<Operation>,
     pub(crate) unfinished: usize,
-    /// The row that began last, whose time has the most digits.
-    pub(crate) latest: Option<Operation>,
+    /// For each of [`Column::ALL`], the characters of its longest text in a sample of the rows. The order does not
+    /// change them.
+    letters: [usize; Column::ALL.len()],
 }
 
 impl Durations {
@@ -114,10 +118,22 @@ impl Durations {
             Listing::Waits => list.add_waits(),
         }
         let mut rows = list.rows;
+        rows.sort_unstable_by_key(|row| (Reverse(row.ns), row.begin));
+        // The row that began last has the time with the most digits.
+        let sample = rows.iter().take(SAMPLE).chain(rows.iter().max_by_key(|row| row.begin));
+        let sample = Vec::from_iter(sample);
+        let letters = Column::ALL.map(|column| {
+            let texts = sample.iter().map(|row| column.text(facts, row, wish.clock));
+            texts.map(|text| text.chars().count()).max().unwrap_or(0)
+        });
         sort(&mut rows, facts, order, wish.clock);
         let unfinished = rows.iter().filter(|row| row.end.is_unfinished()).count();
-        let latest = rows.iter().max_by_key(|row| row.begin).copied();
-        Durations { rows, unfinished, latest }
+        Durations { rows, unfinished, letters }
+    }
+
+    /// About how many characters the texts of a column need.
+    pub(crate) fn letters(&self, column: Column) -> usize {
+        self.letters[column as usize]
     }
 }
 
@@ -212,9 +228,9 @@ impl List<'_, '_> {
     }
 }
 
-/// Rows that are equal in the column have the longest first. Those without a duration are last in both directions.
+/// Sorts `rows`, which have the longest first and keep that order where their texts are equal. Sorted by duration, those
+/// without one are last in both directions.
 fn sort(rows: &mut [Operation], facts: &Facts<'_>, order: Order, clock: Clock) {
-    rows.sort_unstable_by_key(|row| (Reverse(row.ns), row.begin));
     match (order.column, order.is_descending) {
         (Column::Duration, true) => {}
         (Column::Duration, false) => rows.sort_unstable_by_key(|row| (row.ns.is_none(), row.ns, row.begin)),

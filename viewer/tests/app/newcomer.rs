@@ -118,6 +118,21 @@ fn who_held_the_lock_longest() {
 }
 
 #[test]
+fn a_narrow_table_still_names_the_holder() {
+    let run = RUN.replace(r#""lock":"state""#, r#""src":"src/main.rs:5","lock":"Mutex<HashMap<String, Vec<u8>>>""#);
+    let mut viewer = Viewer::laptop(&run);
+    choose(&mut viewer, "Panels");
+    choose(&mut viewer, "Statistics");
+    viewer.click("Lock holds");
+    let place = |viewer: &Viewer| viewer.0.get_by_label_contains("50 ms, Mutex<").rect();
+    let before = place(&viewer);
+    viewer.click("50 ms, Mutex<");
+    assert!(place(&viewer).width() < 0.6 * before.width(), "the source has opened beside it");
+    assert_eq!(place(&viewer).min, before.min, "the row stays under the pointer");
+    assert!(viewer.shows("peer 0, applier, released"));
+}
+
+#[test]
 fn the_log_switches_between_one_column_and_a_column_per_peer() {
     let mut viewer = Viewer::laptop(RUN);
     viewer.tab("Log");

@@ -24,6 +24,19 @@ pub(crate) enum Column {
 }
 
 impl Column {
+    /// From left to right, as they are declared.
+    pub(crate) const ALL: [Column; 9] = [
+        Column::Duration,
+        Column::Name,
+        Column::Peer,
+        Column::Callee,
+        Column::Task,
+        Column::Outcome,
+        Column::Term,
+        Column::Start,
+        Column::Source,
+    ];
+
     /// The text of this column in `row`, escaped for display.
     pub(crate) fn text(self, facts: &Facts<'_>, row: &Operation, clock: Clock) -> String {
         let trace = facts.trace();

@@ -2,8 +2,10 @@
 
 use eframe::egui::{Button, RichText, ScrollArea, Ui, vec2};
 
+/// The width of a list, in points.
+const WIDTH: f32 = 200.0;
 /// The height of an entry, in points, and the number of entries visible at once.
-const CHOICE: f32 = 20.0;
+const CHOICE: f32 = 22.0;
 const MOST_CHOICES: f32 = 14.0;
 
 /// Shows the choice of one of `terms` or of any, and returns what the user chose.
@@ -21,13 +23,15 @@ pub(super) fn term(ui: &mut Ui, now: Option<u64>, terms: &[u64]) -> Option<Optio
 pub(super) fn choice(ui: &mut Ui, now: &str, count: usize, name: impl Fn(usize) -> String) -> Option<usize> {
     let list = |ui: &mut Ui| {
         let mut chosen = None;
-        ui.set_min_width(170.0);
+        ui.set_width(WIDTH);
+        ui.spacing_mut().item_spacing.y = 0.0;
         let area = ScrollArea::vertical().max_height(CHOICE * MOST_CHOICES);
         area.show_rows(ui, CHOICE, count, |ui, rows| {
             for number in rows {
                 let name = name(number);
-                let button =
-                    Button::selectable(name == now, name.as_str()).min_size(vec2(ui.available_width(), CHOICE));
+                let button = Button::selectable(name == now, name.as_str())
+                    .truncate()
+                    .min_size(vec2(ui.available_width(), CHOICE));
                 if ui.add(button).clicked() {
                     chosen = Some(number);
                 }

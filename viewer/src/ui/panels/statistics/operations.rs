@@ -4,8 +4,6 @@
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Color32, FontId, Id, Rect, Sense, Ui, WidgetInfo, accesskit::Role, pos2};
 use peerscope_detect::facts::Facts;
-use peerscope_trace::model::Trace;
-use peerscope_trace::vocabulary::Kind;
 
 use crate::analysis::durations::{Column, Durations, Listing, Operation, Order, Subject};
 use crate::control::command::Command;
@@ -14,24 +12,28 @@ use crate::render::colors::Palette;
 use crate::time::timescale::Span;
 use crate::ui::panels::table::{MARKS, ROW, Row, Rows};
 
-/// The gap between columns, and the width of a digit, in points.
+/// The gap between columns, the average width of a character, and the width of a heading's arrow, in points.
 const GAP: f32 = 10.0;
-const DIGIT: f32 = 7.0;
-/// The most that a column of names gets of any spare width, in points.
-const MOST_SPARE: f32 = 170.0;
-
-/// The columns from left to right.
-const COLUMNS: [Column; 9] = [
+const LETTER: f32 = 6.5;
+const ARROW: f32 = 10.0;
+/// Names are truncated to this width, in points, before a column is left out.
+const NARROW: f32 = 84.0;
+/// The most that a column gets beyond what its texts need, in points.
+const MOST_SPARE: f32 = 24.0;
+/// The most important first. The tooltip has those that do not fit.
+const BY_IMPORTANCE: [Column; 9] = [
     Column::Duration,
     Column::Name,
+    Column::Outcome,
     Column::Peer,
     Column::Callee,
     Column::Task,
-    Column::Outcome,
-    Column::Term,
     Column::Start,
     Column::Source,
+    Column::Term,
 ];
+/// The columns from this index on get only the space that the names leave.
+const FIRST_OPTIONAL: usize = 6;
 
 /// A column with its position on the screen, in points.
 struct Placed {
@@ -57,7 +59,7 @@ impl Table<'_> {
         let version = id.with((self.listing, self.order)).value();
         let rows = Rows::around(ui, id, self.durations.rows.len(), (version, 0));
         self.loaded.run.facts(|facts| {
-            let columns = self.place(facts, rows.area);
+            let columns = self.place(rows.area);
             let clicked = self.heading(ui, id, rows.area.with_max_y(rows.area.top() + ROW), &columns);
             for (index, area) in rows.lines() {
                 self.row(ui, facts, &self.durations.rows[index], (id.with(index), area), &columns, commands);
@@ -66,48 +68,48 @@ impl Table<'_> {
         })
     }
 
-    /// The columns that the run has data for, the most important first.
-    fn by_importance(&self, trace: &Trace) -> Vec<Column> {
-        use Column::*;
-        let has_data = |column: &Column| match column {
-            Peer => !trace.peers().is_empty(),
-            Callee => self.listing == Listing::Calls && trace.count_of(&[Kind::RpcSend, Kind::RpcRecv]) > 0,
-            Task => !trace.tasks().is_empty(),
-            Term => trace.has_terms(),
-            _ => true,
-        };
-        [Duration, Name, Outcome, Peer, Callee, Task, Start, Source, Term].into_iter().filter(has_data).collect()
+    /// The width that shows a column's heading and its texts in full, in points.
+    fn full_width(&self, column: Column) -> f32 {
+        let heading = self.title(column).len() as f32 * LETTER + ARROW;
+        heading.max(self.durations.letters(column) as f32 * LETTER).ceil()
     }
 
-    /// Lays out as many columns as fit in `area`.
-    fn place(&self, facts: &Facts<'_>, area: Rect) -> Vec<Placed> {
-        let latest = self.durations.latest.map(|row| self.text(facts, &row, Column::Start)).unwrap_or_default();
-        let least = |column: Column| match column {
-            Column::Duration => 76.0,
-            Column::Name | Column::Task | Column::Source => 86.0,
-            Column::Peer | Column::Callee => 46.0,
-            Column::Outcome => 70.0,
-            Column::Term => 44.0,
-            Column::Start => latest.chars().count().max(8) as f32 * DIGIT,
-        };
-        let spare = |shown: &[Column]| area.width() - MARKS - shown.iter().map(|it| least(*it) + GAP).sum::<f32>();
-        let mut shown = self.by_importance(facts.trace());
-        while shown.len() > 2 && spare(&shown) < 0.0 {
-            shown.pop();
-        }
-        let weight = |column: Column| match column {
-            Column::Name | Column::Task => 1.0,
-            Column::Source => 0.5,
-            Column::Peer | Column::Callee => 0.25,
-            _ => 0.0,
-        };
-        let share = (spare(&shown) / shown.iter().map(|it| weight(*it)).sum::<f32>()).clamp(0.0, MOST_SPARE);
-        let mut left = area.left() + MARKS;
+    /// Lays out the columns that fit in `area`, and that have any text.
+    fn place(&self, area: Rect) -> Vec<Placed> {
+        let (main, optional) = BY_IMPORTANCE.split_at(FIRST_OPTIONAL);
+        let has_text = |column: &&Column| self.durations.letters(**column) > 0;
+        let mut room = area.width() - MARKS;
         let mut placed = Vec::new();
-        for column in COLUMNS.into_iter().filter(|column| shown.contains(column)) {
-            let width = (least(column) + share * weight(column)).floor();
-            placed.push(Placed { column, left, width });
-            left += width + GAP;
+        // 1. The main columns, with their names truncated.
+        for &column in main.iter().filter(has_text) {
+            let width = self.full_width(column).min(NARROW);
+            if width > room {
+                break;
+            }
+            placed.push(Placed { column, left: 0.0, width });
+            room -= width + GAP;
+        }
+        // 2. The rest of those names.
+        for Placed { column, width, .. } in &mut placed {
+            let more = (self.full_width(*column) - *width).min(room.max(0.0));
+            *width += more;
+            room -= more;
+        }
+        // 3. The other columns.
+        for &column in optional.iter().filter(has_text) {
+            let width = self.full_width(column);
+            if width <= room {
+                placed.push(Placed { column, left: 0.0, width });
+                room -= width + GAP;
+            }
+        }
+        // 4. Their positions, with some of what is left between them.
+        placed.sort_by_key(|placed| placed.column as usize);
+        let spare = (room / placed.len().max(1) as f32).clamp(0.0, MOST_SPARE).floor();
+        let mut left = area.left() + MARKS;
+        for column in &mut placed {
+            column.left = left;
+            left += column.width + GAP + spare;
         }
         placed
     }
@@ -174,6 +176,8 @@ impl Table<'_> {
         let label = Vec::from_iter(texts.iter().map(String::as_str).filter(|text| !text.is_empty())).join(", ");
         let row = Row { state: self.state, loaded: self.loaded, event: operation.begin };
         let response = row.ground(ui, id, area, &label, commands);
+        let with_text = Column::ALL.into_iter().filter(|column| self.durations.letters(*column) > 0);
+        let mut is_shortened = columns.len() < with_text.count();
         for (placed, text) in columns.iter().zip(texts) {
             let color = match placed.column {
                 Column::Duration | Column::Outcome if operation.end.is_unfinished() => ui.visuals().warn_fg_color,
@@ -181,18 +185,20 @@ impl Table<'_> {
                 Column::Term | Column::Start | Column::Source => palette.text_weak(),
                 _ => palette.text(),
             };
-            paint(ui, area, placed, text, color);
+            is_shortened |= paint(ui, area, placed, text, color);
         }
         // A click with Shift measures from the previous selection, as in the other lists.
         if response.clicked() && !ui.input(|input| input.modifiers.shift) {
             self.go_to(operation, commands);
         }
-        response.on_hover_ui(|ui| drop(ui.label(self.in_full(facts, operation))));
+        if is_shortened {
+            response.on_hover_ui_at_pointer(|ui| drop(ui.label(self.in_full(facts, operation))));
+        }
     }
 
     /// All cells of a row, including those that do not fit.
     fn in_full(&self, facts: &Facts<'_>, operation: &Operation) -> String {
-        let cells = COLUMNS.map(|column| (self.title(column), self.text(facts, operation, column)));
+        let cells = Column::ALL.map(|column| (self.title(column), self.text(facts, operation, column)));
         let lines = cells.iter().filter(|(_, text)| !text.is_empty()).map(|(title, text)| format!("{title}: {text}"));
         Vec::from_iter(lines).join("\n")
     }
@@ -214,12 +220,14 @@ impl Table<'_> {
     }
 }
 
-/// Paints one cell of the row in `area`. Numbers are aligned to the right.
-fn paint(ui: &Ui, area: Rect, placed: &Placed, text: String, color: Color32) {
+/// Paints one cell of the row in `area`. Numbers are aligned to the right. Returns whether it is truncated.
+fn paint(ui: &Ui, area: Rect, placed: &Placed, text: String, color: Color32) -> bool {
     let mut job = LayoutJob::simple_singleline(text, FontId::proportional(12.0), color);
     job.wrap = TextWrapping::truncate_at_width(placed.width + GAP / 2.0);
     let galley = ui.painter().layout_job(job);
     let is_number = matches!(placed.column, Column::Duration | Column::Term | Column::Start);
     let indent = if is_number { placed.width - galley.size().x } else { 0.0 };
+    let is_truncated = galley.elided;
     ui.painter().galley(pos2(placed.left + indent, area.center().y - galley.size().y / 2.0), galley, color);
+    is_truncated
 }
