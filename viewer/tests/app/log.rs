@@ -3,7 +3,7 @@
 use eframe::egui::Key;
 use peerscope_trace::model::EventId;
 
-use super::common::{COMMIT, TWO_LEADERS, Viewer};
+use super::common::{COMMIT, Folder, TWO_LEADERS, Viewer};
 
 #[test]
 fn the_log_fills_the_window_with_the_lines_of_five_peers() {
@@ -64,4 +64,18 @@ fn a_line_of_slog_is_listed_with_its_attributes_but_a_note_of_the_runtime_is_not
     );
     viewer.press(Key::Num9);
     assert_eq!(viewer.rows(), ["peer 0: decided 3 (value=tea)"]);
+}
+
+#[test]
+fn a_run_opens_on_the_log_if_the_settings_have_it_on() {
+    let folder = Folder::new();
+    let events = (0..30).map(|ts| format!("{{\"ts\":{ts},\"peer\":0,\"kind\":\"timer.stop\"}}\n"));
+    let run = folder.file("run.jsonl", format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{}", String::from_iter(events)));
+    let mut viewer = Viewer::open(&[&run], None);
+    assert!(!viewer.shows("One column"));
+    viewer.0.state_mut().state.settings.log = true;
+    viewer.load(&[&run], None);
+    assert!(viewer.shows("One column"));
+    viewer.tab("Timeline");
+    assert!(!viewer.app().state.settings.log);
 }
