@@ -54,6 +54,8 @@ pub(crate) enum SourceCommand {
     ToggleComparison,
     /// Goes to other events of that comparison.
     Compare(Position),
+    NextDifference,
+    PreviousDifference,
     Show(View),
     /// Opens a tab, and brings it to the front.
     Open(Tab),
@@ -118,7 +120,7 @@ pub(crate) enum SourceCommand {
 
 /// How many of [`SOURCE_COMMANDS`] are in the File menu, and then in the Show menu. The others are in the Code menu.
 pub(crate) const IN_FILE_MENU: usize = 1;
-pub(crate) const IN_SHOW_MENU: usize = 7;
+pub(crate) const IN_SHOW_MENU: usize = 9;
 
 /// A title, its command and its keys.
 pub(crate) type Entry = (&'static str, SourceCommand, &'static [KeyboardShortcut]);
@@ -127,6 +129,8 @@ pub(crate) type Entry = (&'static str, SourceCommand, &'static [KeyboardShortcut
 pub(crate) const SOURCE_COMMANDS: &[Entry] = &[
     ("Open a folder…", SourceCommand::AskForFolder, &[KeyboardShortcut::new(COMMAND_SHIFT, Key::O)]),
     ("Failing and passing run", SourceCommand::ToggleComparison, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::Y)]),
+    ("Previous difference between the runs", SourceCommand::PreviousDifference, &[shift_alt(Key::D)]),
+    ("Next difference between the runs", SourceCommand::NextDifference, &[alt(Key::D)]),
     ("Story or timeline", SourceCommand::ToggleStory, &[key(Key::Y)]),
     ("Diagram of the time range", SourceCommand::DrawRange, &[KeyboardShortcut::new(Modifiers::SHIFT, Key::Z)]),
     ("Diagram of what led to the event", SourceCommand::DrawPast, &[key(Key::Z)]),

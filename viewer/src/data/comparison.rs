@@ -1,6 +1,11 @@
 //! A failing and a passing run, as two sequence diagrams that start shortly before the runs part.
 
+mod differences;
+mod failure;
 mod parting;
+mod steps;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 
@@ -19,6 +24,8 @@ const CONTEXT: usize = 3;
 /// Which events the diagrams show.
 #[derive(Clone, Copy, Debug, Default, Hash, PartialEq, Eq)]
 pub(crate) struct Position {
+    /// The index of the difference at which the runs part.
+    pub(crate) difference: usize,
     /// The runs part on page 0. The pages before it are negative.
     pub(crate) page: isize,
     /// Whether locks, tasks and the like are drawn.

@@ -16,7 +16,7 @@ use peerscope_trace::model::Trace;
 use peerscope_trace::read::Problem;
 
 use crate::data::classes::Classes;
-use crate::data::comparison::Parting;
+use crate::data::comparison::{Parting, Position};
 use crate::time::axis::{Idle, Times};
 
 /// The result of reading the trace files.
@@ -46,9 +46,19 @@ pub(crate) enum Details {
 pub(crate) struct Compared {
     pub(crate) passing: Box<Run>,
     pub(crate) paths: Vec<PathBuf>,
-    pub(crate) parting: Parting,
+    /// Where the runs differ, the likeliest cause first. There is at least one.
+    pub(crate) partings: Vec<Parting>,
+    /// A warning about the traces.
+    pub(crate) caveat: String,
     /// Whether the user has named it. Otherwise it is the twin of a flaky failure.
     pub(crate) is_requested: bool,
+}
+
+impl Compared {
+    /// The difference at `position`, or the last one if a reloaded run has fewer.
+    pub(crate) fn parting(&self, position: Position) -> &Parting {
+        &self.partings[position.difference.min(self.partings.len() - 1)]
+    }
 }
 
 /// A trace, the problems found while reading it, and its facts.

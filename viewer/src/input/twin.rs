@@ -25,9 +25,15 @@ pub(super) fn of_flaky(failing: &Run, notes: &mut Vec<String>) -> Option<Compare
     let flaky = failing.explained.as_ref()?;
     let twin = flaky.twin(failing.trace()).map_err(|error| notes.push(format!("ignored: {error}")));
     let (trace, comparison) = twin.ok()?;
-    let parting = Parting::of_twins(&comparison, failing.trace(), &trace);
+    let partings = vec![Parting::of_twins(&comparison, failing.trace(), &trace)];
     let passing = prepared(trace, Vec::new());
-    Some(Compared { passing, paths: vec![flaky.dir.join(PASSING)], parting, is_requested: false })
+    Some(Compared {
+        passing,
+        paths: vec![flaky.dir.join(PASSING)],
+        partings,
+        caveat: String::new(),
+        is_requested: false,
+    })
 }
 
 /// Reads the run at `paths` with the same `settings` as `failing`.
@@ -41,13 +47,14 @@ pub(super) fn requested(
     let mut reading = read::open_with(paths, settings.rules(), progress, None).map_err(|error| error.to_string())?;
     settings.complete(&mut reading.trace);
     let passing = prepared(reading.trace, reading.problems);
-    let mut parting = failing.facts(|ours| passing.facts(|theirs| Parting::of_runs(ours, theirs)));
+    let partings = failing.facts(|ours| passing.facts(|theirs| Parting::of_runs(ours, theirs)));
+    let mut caveat = String::new();
     for (name, run) in [("failing", failing), ("passing", &*passing)] {
         if is_damaged(run) {
-            parting.summary.push_str(&format!(" The {name} run's trace is damaged, which may be the only difference."));
+            caveat.push_str(&format!(" The {name} run's trace is damaged, which may be the only difference."));
         }
     }
-    Ok(Compared { passing, paths: paths.to_vec(), parting, is_requested: true })
+    Ok(Compared { passing, paths: paths.to_vec(), partings, caveat, is_requested: true })
 }
 
 fn prepared(trace: Trace, problems: Vec<Problem>) -> Box<Run> {

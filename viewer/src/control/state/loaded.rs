@@ -132,7 +132,7 @@ impl Loaded {
         last.take_if(|(shown, _)| *shown != position);
         let (_, page) = last.get_or_insert_with(|| {
             let page = self.run.facts(|failing| {
-                compared.passing.facts(|passing| Page::new(failing, passing, &compared.parting, position))
+                compared.passing.facts(|passing| Page::new(failing, passing, compared.parting(position), position))
             });
             (position, Arc::new(page))
         });

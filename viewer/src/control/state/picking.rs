@@ -8,7 +8,9 @@ use peerscope_report::report::verdicts::{TestResult, Verdict};
 use peerscope_trace::model::{EventId, TestId};
 
 use super::navigation::{Step, whole};
-use super::{Loaded, State};
+use super::{Effect, Loaded, State};
+use crate::control::source::View;
+use crate::data::comparison::Position;
 use crate::data::lane::{Place, Subject, Track};
 use crate::time::timescale::Span;
 
@@ -35,8 +37,25 @@ impl State {
         self.remember(before, Step::Large);
     }
 
+    /// Shows the difference between the compared runs that is `by` places after the current one.
+    pub(super) fn step_difference(&mut self, by: isize, loaded: &Loaded) -> Option<Effect> {
+        let count = loaded.run.compared.as_ref().map_or(0, |compared| compared.partings.len());
+        let current = self.comparison.difference.min(count.saturating_sub(1));
+        match current.checked_add_signed(by) {
+            Some(difference) if difference < count => {
+                self.comparison = Position { difference, page: 0, ..self.comparison };
+                self.event = None;
+                self.open_parting(loaded);
+            }
+            _ if count > 0 => return Some(Effect::Say("there is no further difference")),
+            // Showing the comparison reports that there is none.
+            _ => {}
+        }
+        if self.preferred == View::Comparison && count > 0 { None } else { self.show(View::Comparison, loaded) }
+    }
+
     fn open_parting(&mut self, loaded: &Loaded) {
-        let point = loaded.run.compared.as_ref().map(|compared| compared.parting.at[0]);
+        let point = loaded.run.compared.as_ref().map(|compared| compared.parting(self.comparison).at[0]);
         let Some(parting) = point.filter(|point| point.differs).map(|point| point.event) else { return };
         let first = EventId(parting.0.saturating_sub(AROUND_PARTING.0));
         let last = EventId(parting.0.saturating_add(AROUND_PARTING.1).min(loaded.run.trace().len() as u32 - 1));

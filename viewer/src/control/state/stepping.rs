@@ -97,6 +97,8 @@ impl State {
                 self.comparison = *position;
                 return None;
             }
+            (SourceCommand::NextDifference, _) => return self.step_difference(1, loaded?),
+            (SourceCommand::PreviousDifference, _) => return self.step_difference(-1, loaded?),
             (SourceCommand::SelectStep(row), _) => {
                 self.select_step(*row, loaded?);
                 return None;

@@ -5,10 +5,12 @@ use eframe::egui::{Key, Modifiers};
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
 use peerscope_report::report::{self, Options};
-use peerscope_trace::model::Dense;
+use peerscope_trace::model::{Dense, EventId};
 use peerscope_trace::testing::trace_from_jsonl;
 
 use super::*;
+use crate::data::comparison::Parting;
+use crate::data::run::Compared;
 use crate::data::words::names;
 use crate::time::timescale::Span;
 
@@ -310,4 +312,33 @@ fn axis_chosen_during_a_reload_is_applied() {
     harness.state_mut().handle_step(whole());
     settle(&mut harness);
     assert_eq!((axis(&harness), harness.state().message()), (Axis::Compressed, None));
+}
+
+#[test]
+fn a_button_and_a_key_step_through_the_differences_of_two_runs() {
+    let log = |lines: [&str; 5]| {
+        let line = |(ts, text)| format!("{{\"ts\":{ts},\"peer\":0,\"kind\":\"log\",\"msg\":\"{text}\"}}\n");
+        Run::new(trace_from_jsonl(&String::from_iter(lines.into_iter().enumerate().map(line))), Vec::new())
+    };
+    let mut failing = log(["a", "x", "c", "y", "e"]);
+    let passing = Box::new(log(["a", "b", "c", "d", "e"]));
+    let partings = failing.facts(|ours| passing.facts(|theirs| Parting::of_runs(ours, theirs)));
+    failing.compared =
+        Some(Compared { passing, paths: Vec::new(), partings, caveat: String::new(), is_requested: true });
+    let scene = failing.facts(Scene::new);
+    let report = failing.facts(|facts| report::check_facts(facts, &Options::default()));
+    let mut harness =
+        window([Step::Opened(Arc::new(failing), Box::new(scene), Vec::new()), Step::Checked(Box::new(report))]);
+    harness.get_by_label("The runs part at step 2 of peer 0.");
+    harness.get_by_label("Next difference").click();
+    harness.run();
+    harness.get_by_label("2 of 2");
+    harness.get_by_label("The runs part at step 4 of peer 0.");
+    assert_eq!(harness.state().state.event, Some(EventId(3)));
+    harness.key_press_modifiers(Modifiers::ALT, Key::D);
+    harness.run();
+    assert_eq!(harness.state().message(), Some("there is no further difference"));
+    harness.key_press_modifiers(Modifiers::ALT | Modifiers::SHIFT, Key::D);
+    harness.run();
+    assert_eq!(harness.state().state.event, Some(EventId(1)));
 }

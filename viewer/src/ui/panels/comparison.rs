@@ -14,9 +14,10 @@ use peerscope_trace::model::Trace;
 
 use super::story::{has_changed, headings};
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
+use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
 use crate::control::state::{Loaded, State};
 use crate::data::comparison::{Page, Position};
+use crate::data::run::Compared;
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 use crate::render::paint;
@@ -46,7 +47,7 @@ pub(crate) fn show(
 ) {
     let (Some(compared), Some(page)) = (&loaded.run.compared, loaded.comparison(state.comparison)) else { return };
     Panel::top("comparison").show(ui, |ui| {
-        caption(ui, &compared.parting.summary, &page, state.comparison, source_commands);
+        caption(ui, compared, &page, state.comparison, source_commands);
     });
     let palette = Palette::of(ui.visuals());
     let whole = ui.available_rect_before_wrap();
@@ -82,8 +83,8 @@ pub(crate) fn show(
     ui.allocate_rect(whole, Sense::hover());
 }
 
-/// Shows where the runs part, and the buttons for the other pages.
-fn caption(ui: &mut Ui, summary: &str, page: &Page, position: Position, commands: &mut Vec<SourceCommand>) {
+/// Shows where the runs part, and the buttons for the other differences and pages.
+fn caption(ui: &mut Ui, compared: &Compared, page: &Page, position: Position, commands: &mut Vec<SourceCommand>) {
     ui.allocate_ui_with_layout(vec2(ui.available_width(), TITLE), Layout::right_to_left(Align::Center), |ui| {
         let buttons = [
             ("Later", position.page + 1, page.has_later),
@@ -97,12 +98,34 @@ fn caption(ui: &mut Ui, summary: &str, page: &Page, position: Position, commands
         }
         let mut has_internals = position.has_internals;
         if ui.checkbox(&mut has_internals, "Locks and tasks").changed() {
-            commands.push(SourceCommand::Compare(Position { page: 0, has_internals }));
+            commands.push(SourceCommand::Compare(Position { page: 0, has_internals, ..position }));
         }
         ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
+            stepper(ui, position.difference, compared.partings.len(), commands);
+            let summary = format!("{}{}", compared.parting(position).summary, compared.caveat);
             ui.add(Label::new(RichText::new(summary).strong()).wrap());
         });
     });
+}
+
+/// Shows the number of the current difference between the buttons for its neighbors, if there are several.
+fn stepper(ui: &mut Ui, difference: usize, count: usize, commands: &mut Vec<SourceCommand>) {
+    if count <= 1 {
+        return;
+    }
+    let number = count.min(difference + 1);
+    let buttons = [
+        ("Previous", SourceCommand::PreviousDifference, number > 1),
+        ("Next difference", SourceCommand::NextDifference, number < count),
+    ];
+    for (name, command, is_enabled) in buttons {
+        let keys = SOURCE_COMMANDS.iter().filter(|(_, listed, _)| *listed == command).flat_map(|(.., keys)| *keys);
+        let hint = String::from_iter(keys.map(|key| ui.ctx().format_shortcut(key)));
+        if ui.add_enabled(is_enabled, Button::new(name).small()).on_hover_text(hint).clicked() {
+            commands.push(command);
+        }
+    }
+    ui.weak(format!("{} of {}", names::grouped(number), names::grouped(count)));
 }
 
 /// The time of each step of both diagrams, with as many digits as it takes to tell neighbors apart.

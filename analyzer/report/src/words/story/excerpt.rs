@@ -100,6 +100,17 @@ impl<'t> Stories<'_, 't> {
         }
     }
 
+    /// Returns `last` and what happened before it, in order, or `None` if that is too much to search.
+    #[doc(hidden, alias = "internal")]
+    pub fn whole_past(&self, last: EventId) -> Option<Vec<EventId>> {
+        if last.0 > MAX_PAST {
+            return None;
+        }
+        let mut past = Vec::from_iter(self.past(last).map(|event| event.id()));
+        past.sort_unstable();
+        Some(past)
+    }
+
     /// Yields `last` and what happened before it, latest first.
     ///
     /// A peer counts as one process, as in Lamport's diagrams. The order of tasks would include too much, because a
