@@ -3,6 +3,7 @@
 //!
 //! A scene does not depend on the zoom level or the window size. Each frame draws the part of it that is visible.
 
+mod cadence;
 pub mod fate;
 mod heartbeats;
 mod index;
@@ -15,6 +16,7 @@ mod outages;
 mod render;
 mod restriction;
 mod routes;
+mod streams;
 #[cfg(test)]
 mod tests;
 mod ties;
@@ -38,6 +40,7 @@ pub use self::marks::{Mark, Marks};
 pub use self::outages::Outages;
 pub(crate) use self::restriction::Matches;
 use self::restriction::Restriction;
+pub(crate) use self::streams::{Stream, Streams};
 pub use self::ties::{Tie, Ties};
 use crate::data::fold::Fold;
 use crate::data::lane::{Lane, Place, Subject};
@@ -137,6 +140,8 @@ pub struct Scene {
     pub routes: Vec<Route>,
     /// For each route, a copy without its routine heartbeats, if it has any.
     filtered_routes: Vec<Option<Route>>,
+    /// The steady streams among the messages.
+    streams: Streams,
     /// What the user's filter leaves, if there is one.
     restriction: Option<Restriction>,
     /// When each peer was down or unreachable.
@@ -223,6 +228,7 @@ impl Scene {
         let missing = missing::missing(facts, times, span, &index);
         let outages = Outages::by_peer(trace, times);
         let filtered_routes = heartbeats::filter(facts, times, &routes, &outages);
+        let streams = Streams::new(facts, &routes, &groups, times, if is_adjusted { real } else { times });
         let (marks, version) = (Marks::default(), new_version());
         let quiet = if is_adjusted { Vec::new() } else { quiet };
         let has_levels = |lane: &usize| lanes[*lane].tracks.iter().any(|track| track.place == Place::Levels);
@@ -237,6 +243,7 @@ impl Scene {
             lanes,
             routes,
             filtered_routes,
+            streams,
             restriction: None,
             outages,
             ties,
@@ -277,9 +284,14 @@ impl Scene {
         }
         self.marks = Marks::new(marks, &self.groups, self.times(trace));
         let mut filtered = std::mem::take(&mut self.filtered_routes);
-        heartbeats::restore(trace, self.times(trace), &self.routes, &mut filtered, &witnesses);
-        routes::mark(trace, self.routes.iter_mut().chain(filtered.iter_mut().flatten()), &witnesses);
+        let mut rest = std::mem::take(&mut self.streams.rest);
+        for copies in [&mut filtered, &mut rest] {
+            heartbeats::restore(trace, self.times(trace), &self.routes, copies, &witnesses);
+        }
+        let copies = filtered.iter_mut().chain(&mut rest).flatten();
+        routes::mark(trace, self.routes.iter_mut().chain(copies), &witnesses);
         self.filtered_routes = filtered;
+        self.streams.rest = rest;
         for site in &self.sites {
             self.marks.summarize(*site, self.members(*site));
         }
@@ -296,11 +308,33 @@ impl Scene {
         })
     }
 
+    /// The routes to draw beside the bands of the streams, each with its number for [`Scene::route`].
+    pub(crate) fn routes_beside_streams(&self) -> impl Iterator<Item = (usize, &Route)> {
+        self.routes.iter().zip(&self.streams.rest).enumerate().map(|(number, routes)| match routes {
+            (_, Some(rest)) => (2 * self.routes.len() + number, rest),
+            (route, None) => (number, route),
+        })
+    }
+
+    /// The steady streams of messages. Under a filter there are none, because they would include what it hides.
+    pub(crate) fn streams(&self) -> Option<&Streams> {
+        self.restriction.is_none().then_some(&self.streams)
+    }
+
+    /// How many streams the peer of `group` receives at a time.
+    pub(crate) fn slots(&self, group: usize) -> usize {
+        self.streams.to(self.groups[group].peer).len()
+    }
+
     /// The route with a number from [`Scene::shown_routes`].
     pub fn route(&self, number: u32) -> Option<&Route> {
         let number = number as usize;
         let (all, unusual) = self.matching_routes();
-        all.get(number).or_else(|| unusual.get(number - all.len())?.as_ref())
+        match number.checked_div(all.len())? {
+            0 => all.get(number),
+            1 => unusual.get(number - all.len())?.as_ref(),
+            _ => self.streams.rest.get(number - 2 * all.len())?.as_ref(),
+        }
     }
 
     /// A cache key. It is unique to this scene, and changes when findings are marked or the filter changes.

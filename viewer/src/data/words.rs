@@ -12,6 +12,7 @@ mod levels;
 mod messages;
 mod prose;
 mod related;
+mod streams;
 #[cfg(test)]
 mod tests;
 mod things;
@@ -32,6 +33,7 @@ pub(crate) use self::messages::leg_name;
 pub use self::messages::{leg_cut, leg_exit, leg_tooltip, rpc_fate, rpc_lines, rpc_of_event, rpc_steps};
 pub use self::prose::{plain, prose};
 pub use self::related::{related, tie_tooltip};
+pub(crate) use self::streams::{stream_end, stream_labels, stream_tooltip};
 pub use self::time::{duration, moment, on_clock};
 pub use self::tooltips::{block_tooltip, event_tooltips};
 

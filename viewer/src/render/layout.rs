@@ -25,8 +25,19 @@ pub(crate) const ROLE_POINTS: f32 = 11.0;
 const LEVELS: f32 = 18.0;
 /// The maximum number of strips. Deeper ones are drawn over the last.
 const MOST_STRIPS: usize = 6;
-/// The maximum gap below a collapsed peer, in points. The gap leaves space for the message arrows to the next peer.
-const MOST_AIR: f64 = 39.0;
+/// The gap below a collapsed peer that its arrows need, and the largest gap below any peer, in points.
+const ARROW_AIR: f64 = 39.0;
+const MOST_AIR: f64 = 150.0;
+/// A row grows by a share of its height: in steps of the first, and by at most the second.
+const GROWTH_STEP: f64 = 0.25;
+const MOST_GROWTH: f64 = 1.0;
+/// It grows by at least this many points or not at all, which distinguishes it from a heading.
+const LEAST_GROWTH: f32 = 3.0;
+/// The space below the last row that growing leaves for notes, in points.
+const FOOT: f64 = 20.0;
+/// The height of the slot for a steady stream of messages, with and without room for a label.
+const SLOT: f32 = 16.0;
+const THIN_SLOT: f32 = 5.0;
 /// At most this many lanes are checked for being empty, which bounds the cost of panning. Further lanes keep their
 /// rows.
 const MOST_CHECKED: usize = 500;
@@ -71,7 +82,7 @@ pub struct Shown {
     pub only: Option<Lanes>,
     /// The user's arrangement of the lanes.
     pub arranged: Arrangement,
-    /// The available height, in points. Unused height becomes gaps between collapsed peers.
+    /// The available height, in points. Unused height goes to the rows, and to gaps between peers.
     pub room: f32,
 }
 
@@ -87,6 +98,8 @@ pub struct Layout {
     /// The number of hidden lanes.
     hidden: usize,
     height: f64,
+    /// The height of each slot for a stream.
+    slot: f32,
     /// The inputs: what was requested, and which of the lanes checked were occupied.
     shown: Shown,
     checked: Vec<(usize, bool)>,
@@ -113,14 +126,15 @@ impl Layout {
     /// dropped.
     pub fn of_occupied(scene: &Scene, shown: &Shown, is_occupied: &dyn Fn(usize) -> bool) -> Layout {
         let with = |pinned: &[usize]| Layout::choose_rows(scene, shown, &pinned.iter().copied().collect(), is_occupied);
-        let spare = |layout: &Layout, detail| {
-            let heights = layout.rows.iter().map(|row| f64::from(layout.row_height(scene, row.of, detail)));
-            f64::from(shown.room) - heights.sum::<f64>()
+        let spare = |layout: &Layout, (detail, slot): (Detail, f32)| {
+            let height = |row: RowOf| layout.row_height(scene, row, detail) + slots(scene, row) * slot;
+            f64::from(shown.room) - layout.rows.iter().map(|row| f64::from(height(row.of))).sum::<f64>()
         };
+        let least = (Detail::Low, THIN_SLOT);
         let mut layout = with(&shown.pinned);
-        if !shown.pinned.is_empty() && spare(&layout, Detail::Low) < 0.0 {
+        if !shown.pinned.is_empty() && spare(&layout, least) < 0.0 {
             let bare = with(&[]);
-            let mut left = spare(&bare, Detail::Low);
+            let mut left = spare(&bare, least);
             // If the rows have to scroll anyway, dropping some gains nothing.
             if left >= 0.0 {
                 let fitting = shown.pinned.iter().take_while(|lane| {
@@ -132,10 +146,11 @@ impl Layout {
                 layout = with(&shown.pinned[..fitting.count()]);
             }
         }
-        let fits = |detail: &Detail| spare(&layout, *detail) >= 0.0;
-        let detail = [Detail::Full, Detail::Medium, Detail::Low].into_iter().find(fits).unwrap_or(Detail::Medium);
-        let spare = spare(&layout, detail);
-        layout.stack(scene, detail, spare);
+        let choices = [(Detail::Full, SLOT), (Detail::Medium, SLOT), (Detail::Medium, THIN_SLOT), least];
+        let fitting = choices.into_iter().find(|choice| spare(&layout, *choice) >= 0.0);
+        let (detail, slot) = fitting.unwrap_or((Detail::Medium, SLOT));
+        layout.slot = slot;
+        layout.stack(scene, detail, spare(&layout, (detail, slot)).max(0.0));
         layout
     }
 
@@ -221,23 +236,68 @@ impl Layout {
         }
     }
 
-    /// Places the rows, and shares `spare` points among the gaps below collapsed peers.
+    /// Places the rows. The `spare` points go to the arrows between collapsed peers, then to the rows, and then to the gaps
+    /// below all peers.
     fn stack(&mut self, scene: &Scene, detail: Detail, spare: f64) {
-        let folded = Arc::clone(&self.shown.folded);
-        let has_air = |row: RowOf| matches!(row, RowOf::Group(group) if folded.contains(&group) && scene.groups[group].peer.is_some());
-        let gaps = self.rows.iter().filter(|row| has_air(row.of)).count();
+        let rows = Vec::from_iter(self.rows.iter().map(|row| row.of));
+        let is_heading = |row: &RowOf| matches!(row, RowOf::Group(_));
+        let is_peer = |row: &RowOf| matches!(row, RowOf::Group(group) if scene.groups[*group].peer.is_some());
+        // The last group has no gap below it.
+        let above_last = &rows[..rows.iter().rposition(is_heading).unwrap_or(0)];
+        let peers = above_last.iter().filter(|row| is_peer(row)).count() as f64;
+        let collapsed = above_last.iter().filter(|row| is_peer(row) && self.is_folded(**row)).count() as f64;
         // Round to whole points, so that rows keep sharp edges.
-        let air = (spare / gaps.max(1) as f64).clamp(0.0, MOST_AIR).floor();
+        let arrow_air = (spare / collapsed.max(1.0)).min(ARROW_AIR).floor();
+        let spare = (spare - arrow_air * collapsed - FOOT).max(0.0);
+        let mut heights = Vec::from_iter(rows.iter().map(|row| self.row_height(scene, *row, detail)));
+        let spare = spare - self.grow(scene, &mut heights, spare);
+        let air = (spare / peers.max(1.0)).min(MOST_AIR - arrow_air).floor();
         let mut gap = 0.0;
-        for place in 0..self.rows.len() {
-            let of = self.rows[place].of;
-            if matches!(of, RowOf::Group(_)) {
-                self.height += std::mem::replace(&mut gap, if has_air(of) { air } else { 0.0 });
+        for (place, (of, height)) in rows.into_iter().zip(heights).enumerate() {
+            if is_heading(&of) {
+                self.height += gap;
+                gap = match (is_peer(&of), self.is_folded(of)) {
+                    (true, true) => air + arrow_air,
+                    (true, false) => air,
+                    (false, _) => 0.0,
+                };
             }
-            let height = self.row_height(scene, of, detail);
-            self.rows[place] = RowPlace { of, top: self.height, height };
-            self.height += f64::from(height);
+            let slots = f64::from(slots(scene, of) * self.slot);
+            // The slots lie on top of the role, which is the heading itself if the group is collapsed.
+            let top = if self.is_folded(of) { self.height + slots } else { self.height };
+            self.rows[place] = RowPlace { of, top, height };
+            self.height += f64::from(height) + slots;
         }
+    }
+
+    /// Shares up to `spare` points among the `heights` of the rows that show a whole lane. Returns how many it has used.
+    fn grow(&self, scene: &Scene, heights: &mut [f32], spare: f64) -> f64 {
+        let is_whole = |row: &RowPlace, height: f32| match self.lane_on(row.of).map(|lane| &scene.lanes[lane]) {
+            Some(lane) => !matches!(lane.subject, Subject::Test(_)) && height == height_of(lane),
+            None => false,
+        };
+        let whole = self.rows.iter().zip(heights).filter(|(row, height)| is_whole(row, **height));
+        let whole = Vec::from_iter(whole.map(|(_, height)| height));
+        let total: f64 = whole.iter().map(|height| f64::from(**height)).sum();
+        // Growing in steps keeps the heights while a few lanes come and go.
+        let share = ((spare / total.max(1.0) / GROWTH_STEP).floor() * GROWTH_STEP).min(MOST_GROWTH) as f32;
+        let mut used = 0.0;
+        for height in whole {
+            let growth = (*height * share).floor();
+            if growth >= LEAST_GROWTH {
+                *height += growth;
+                used += f64::from(growth);
+            }
+        }
+        used
+    }
+
+    /// The top and the height of a slot for the streams that a group receives. Slot 0 is next to the role.
+    pub(crate) fn slot(&self, scene: &Scene, group: usize, index: usize) -> Option<(f64, f32)> {
+        let heading = self.place_of(RowOf::Group(group))?;
+        let below_heading = heading.height + slots(scene, heading.of) * self.slot;
+        let bottom = if self.is_folded(heading.of) { 0.0 } else { below_heading };
+        Some((heading.top + f64::from(bottom - (index + 1) as f32 * self.slot), self.slot))
     }
 
     /// Whether `test` is left out because another one is picked.
@@ -339,7 +399,20 @@ impl Layout {
     }
 }
 
-/// The height of a lane's row, in points.
+/// The number of slots for streams beside a row. Only the heading of a peer has any.
+fn slots(scene: &Scene, row: RowOf) -> f32 {
+    match row {
+        RowOf::Group(group) => scene.slots(group) as f32,
+        RowOf::Lane(_) => 0.0,
+    }
+}
+
+/// Whether a row of this `height` shows all of the lane, unlike a low heading.
+fn is_whole(lane: &Lane, height: f32) -> bool {
+    height == height_of(lane) || height >= height_of(lane) + LEAST_GROWTH
+}
+
+/// The height of a lane's row before it grows, in points.
 fn height_of(lane: &Lane) -> f32 {
     let main = match lane.subject {
         Subject::Test(_) => TEST,
@@ -352,20 +425,16 @@ fn height_of(lane: &Lane) -> f32 {
 /// The vertical position of events in a row, in points from its top edge. This is the middle of the row, except for
 /// roles and headings, where it is above the log progress lines.
 pub fn middle(scene: &Scene, row: RowOf, height: f32) -> f32 {
-    match row {
-        RowOf::Group(group)
-            if scene.groups.get(group).is_some_and(|group| {
-                let band = &scene.lanes[group.lanes.start];
-                matches!(band.subject, Subject::Role(_)) && height == height_of(band)
-            }) =>
-        {
-            ROLE / 2.0
+    let lane = match row {
+        RowOf::Group(group) => scene.groups.get(group).map(|group| group.lanes.start),
+        RowOf::Lane(lane) => Some(lane),
+    };
+    match (row, lane.and_then(|lane| scene.lanes.get(lane))) {
+        (_, Some(lane)) if matches!(lane.subject, Subject::Role(_)) && is_whole(lane, height) => {
+            (grown_extent(lane, Place::Main, height).1 + 1.0) / 2.0
         }
-        RowOf::Group(_) => HEADING / 2.0,
-        RowOf::Lane(lane) => scene.lanes.get(lane).map_or(0.0, |lane| match lane.subject {
-            Subject::Role(_) => ROLE / 2.0,
-            _ => height_of(lane) / 2.0,
-        }),
+        (RowOf::Group(_), Some(lane)) if matches!(lane.subject, Subject::Role(_)) => HEADING / 2.0,
+        _ => height / 2.0,
     }
 }
 
@@ -377,7 +446,7 @@ fn levels_height(lane: &Lane) -> f32 {
 /// Like [`extent`], in a row of this `height`, which for a heading may be too low to show `place`.
 pub fn extent_in_row(lane: &Lane, place: Place, height: f32) -> Option<(f32, f32)> {
     match place {
-        _ if height == height_of(lane) => Some(extent(lane, place)),
+        _ if is_whole(lane, height) => Some(grown_extent(lane, place, height)),
         Place::Levels if height <= HEADING => None,
         Place::Main => Some((2.0, HEADING - 2.0)),
         Place::Levels => Some((HEADING - 1.0, HEADING + LEVELS - 3.0)),
@@ -393,9 +462,18 @@ fn points_height(lane: &Lane) -> f32 {
 
 /// The top and bottom edge of `place` in the lane's row, in points from the row's top edge.
 pub fn extent(lane: &Lane, place: Place) -> (f32, f32) {
-    let (strips, points) = (lane.strips().min(MOST_STRIPS), points_height(lane));
-    let levels = levels_height(lane);
-    let main = height_of(lane) - levels - points - strips as f32 * STRIP;
+    grown_extent(lane, place, height_of(lane))
+}
+
+/// The same in a row that has grown to `height`. The main part and the log's progress share the growth.
+fn grown_extent(lane: &Lane, place: Place, height: f32) -> (f32, f32) {
+    let strips = lane.strips().min(MOST_STRIPS);
+    let points = points_height(lane);
+    let mut levels = levels_height(lane);
+    if levels > 0.0 {
+        levels += ((height - height_of(lane)) / 2.0).floor();
+    }
+    let main = height - levels - points - strips as f32 * STRIP;
     match place {
         Place::Main => (2.0, main - 1.0),
         Place::Levels => (main, main + levels - 1.0),

@@ -5,6 +5,7 @@
 
 mod arrows;
 mod axis;
+mod bands;
 mod blocks;
 mod breaks;
 mod bundles;
@@ -28,23 +29,35 @@ pub(crate) use self::canvas::Canvas;
 pub(crate) use self::story::story;
 use crate::render::colors::{Palette, Pattern};
 use crate::render::layout::RowOf;
-use crate::render::picture::{Break, Bundle, Focus, Hatch, Link, Marker, Picture, Placed, Row};
+use crate::render::picture::{Band, Break, Bundle, Focus, Hatch, Link, Marker, Picture, Placed, Row};
 use crate::time::timescale::Tick;
 
 /// Paints the blocks, arrows, hatches, markers and grid lines of `picture`. `labels` returns a block's labels, longest
 /// first, and is called only for blocks that are wide enough.
 pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &dyn Fn(&Placed) -> Vec<String>) {
-    picture_with(painter, picture, palette, labels, &|_| None, &|| ());
+    picture_with(painter, picture, palette, labels, Messages::UNNAMED, &|| ());
 }
 
-/// The same with the `names` of messages. It calls `paint_marks` just before the labels are painted, so that those marks
+/// What is drawn of the messages, besides the arrows and bundles of a picture.
+#[derive(Clone, Copy)]
+pub(crate) struct Messages<'a> {
+    pub(crate) names: &'a captions::Names<'a>,
+    pub(crate) bands: &'a [Band<'a>],
+    pub(crate) band_labels: &'a bands::Labels<'a>,
+}
+
+impl Messages<'_> {
+    pub(crate) const UNNAMED: Self = Messages { names: &|_| None, bands: &[], band_labels: &|_| Vec::new() };
+}
+
+/// The same with the bands and names of `messages`. It calls `paint_marks` just before the labels are painted, so that those marks
 /// cover none.
 pub(crate) fn picture_with(
     painter: &Painter,
     picture: &Picture,
     palette: Palette,
     labels: &dyn Fn(&Placed) -> Vec<String>,
-    names: &captions::Names<'_>,
+    messages: Messages<'_>,
     paint_marks: &dyn Fn(),
 ) {
     let sane;
@@ -57,6 +70,7 @@ pub(crate) fn picture_with(
     ground(painter, picture, palette);
     arrows::haze(painter, picture, palette);
     bundles::lines(painter, picture, palette);
+    bands::paint(painter, picture, messages.bands, palette);
     blocks::paint(painter, picture, palette);
     missing(painter, picture, palette);
     focus::dim(painter, picture, palette);
@@ -64,14 +78,16 @@ pub(crate) fn picture_with(
     shades::paint(painter, picture, palette);
     ties::paint(painter, picture, palette);
     bundles::ends(painter, picture, palette);
-    let counts = arrows::paint(painter, picture, palette);
-    captions::paint(painter, picture, palette, names, counts);
+    let mut taken = arrows::paint(painter, picture, palette);
+    taken.extend(messages.bands.iter().map(bands::area));
+    captions::paint(painter, picture, palette, messages.names, taken);
     shades::names(painter, picture, palette);
     past::way(painter, picture, palette);
     focus::paint(painter, picture, palette);
     paint_marks();
     labels::paint(painter, picture, palette, labels);
-    bundles::words(painter, picture, palette);
+    bands::words(painter, picture, messages.bands, messages.band_labels, palette);
+    bundles::words(painter, picture, messages.bands, palette);
     breaks::paint(painter, &picture.breaks, palette);
     axis::end(painter, picture.end, palette);
     markers::paint(painter, &picture.markers, palette);

@@ -5,6 +5,7 @@
 
 mod arrows;
 mod axis;
+mod bands;
 mod blocks;
 mod bundles;
 mod crowds;
@@ -25,6 +26,7 @@ mod tests;
 mod ties;
 mod way;
 
+pub(crate) use self::bands::{Band, band_at};
 pub use self::bundles::{Bundle, Strand};
 pub use self::focus::{Focus, Link};
 pub use self::kept::Kept;
@@ -35,9 +37,9 @@ use peerscope_detect::detect::finding::Severity;
 use peerscope_trace::model::{EventId, Trace};
 
 use crate::data::fold::Piece;
-use crate::data::lane::Look;
-use crate::data::scene::{Fate, Scene, Tie};
-use crate::render::layout::{Layout, RowOf, middle};
+use crate::data::lane::{Look, Place, Subject};
+use crate::data::scene::{Fate, Route, Scene, Tie};
+use crate::render::layout::{Layout, RowOf, extent_in_row, middle};
 use crate::time::axis::Times;
 pub use crate::time::timescale::Tick;
 use crate::time::timescale::{Span, TimeScale};
@@ -314,9 +316,41 @@ impl Picture {
         emphasis: Emphasis<'_>,
         kept: &mut Kept,
     ) -> Picture {
+        let routes = scene.shown_routes(emphasis.hides_heartbeats).collect();
+        Picture::of(trace, scene, layout, viewport, emphasis, kept, routes)
+    }
+
+    /// The same, but steady streams of messages are bands where they are too dense for arrows.
+    pub(crate) fn with_bands<'s>(
+        trace: &Trace,
+        scene: &'s Scene,
+        layout: &Layout,
+        viewport: Viewport,
+        emphasis: Emphasis<'_>,
+        kept: &mut Kept,
+    ) -> (Picture, Vec<Band<'s>>) {
+        if emphasis.hides_messages || emphasis.hides_heartbeats || !bands::are_dense(scene, viewport.scale) {
+            return (Picture::new(trace, scene, layout, viewport, emphasis, kept), Vec::new());
+        }
+        let routes = scene.routes_beside_streams().collect();
+        let picture = Picture::of(trace, scene, layout, viewport, emphasis, kept, routes);
+        let times = scene.times(trace).with_table(&kept.times);
+        let view = View { trace, scene, times, layout, viewport, peers: Vec::new(), routes: Vec::new() };
+        (picture, bands::place(&view, scene))
+    }
+
+    fn of(
+        trace: &Trace,
+        scene: &Scene,
+        layout: &Layout,
+        viewport: Viewport,
+        emphasis: Emphasis<'_>,
+        kept: &mut Kept,
+        routes: Vec<(usize, &Route)>,
+    ) -> Picture {
         kept.renew(scene, trace);
-        let (times, hides_heartbeats) = (scene.times(trace).with_table(&kept.times), emphasis.hides_heartbeats);
-        let mut view = View { trace, scene, times, layout, viewport, peers: Vec::new(), hides_heartbeats };
+        let times = scene.times(trace).with_table(&kept.times);
+        let mut view = View { trace, scene, times, layout, viewport, peers: Vec::new(), routes };
         view.peers = arrows::peers(&view);
         let rows: Vec<Row> = view.rows().collect();
         let (left, right) = viewport.scale.edges();
@@ -377,7 +411,8 @@ struct View<'a> {
     viewport: Viewport,
     /// The vertical position of each peer.
     peers: Vec<arrows::Whereabouts>,
-    hides_heartbeats: bool,
+    /// The routes to draw, each with its number for [`Scene::route`].
+    routes: Vec<(usize, &'a Route)>,
 }
 
 impl View<'_> {
@@ -396,6 +431,20 @@ impl View<'_> {
     fn middle_of(&self, lane: usize) -> Option<f32> {
         let row = self.layout.row_of_lane(lane)?;
         Some(self.on_screen(row.top + f64::from(middle(self.scene, row.of, row.height))))
+    }
+
+    /// Where a line from the lane towards the screen y coordinate `other` begins. That is the edge of a role, so that the
+    /// line does not cross it, and the middle of any other row.
+    fn anchor_of(&self, lane: usize, other: f32) -> Option<f32> {
+        let middle = self.middle_of(lane)?;
+        let row = self.layout.row_of_lane(lane)?;
+        match self.layout.lane_on(row.of).map(|shown| &self.scene.lanes[shown]) {
+            Some(shown) if matches!(shown.subject, Subject::Role(_)) && other != middle => {
+                let (top, bottom) = extent_in_row(shown, Place::Main, row.height)?;
+                Some(self.on_screen(row.top) + if other < middle { top } else { bottom })
+            }
+            _ => Some(middle),
+        }
     }
 
     /// The screen y coordinate at which a hidden lane would be.

@@ -34,10 +34,11 @@ use crate::control::command::Command;
 use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::lanes::known::stops_early;
+use crate::data::scene::Stream;
 use crate::data::words;
 use crate::render::colors::Palette;
 use crate::render::paint;
-use crate::render::picture::{Arrow, Emphasis, Kept, Picture, Placed, Viewport};
+use crate::render::picture::{Arrow, Band, Emphasis, Kept, Picture, Placed, Viewport};
 use crate::time::timescale::TimeScale;
 
 /// Heights of overview and axis, width of the scroll bar, in points.
@@ -111,8 +112,8 @@ pub(crate) fn show_all(
     let id = ui.scope_id().with("kept");
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Kept>>>(id)));
     let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
-    let picture = timeline.picture(&mut kept);
-    timeline.paint(ui, &picture, &kept);
+    let (picture, bands) = timeline.picture(&mut kept);
+    timeline.paint(ui, &picture, &bands, &kept);
     overview::show(&timeline, ui, commands);
     gutter::show(&timeline, ui, &picture, commands);
     corner::show(&timeline, ui, commands);
@@ -120,20 +121,20 @@ pub(crate) fn show_all(
         scrollbar::show(&timeline, ui, rect, commands);
     }
     let strip = ui.interact(parts.strip, ui.scope_id().with("strip"), Sense::click_and_drag());
-    mouse::on_strip(&timeline, ui, &picture, &strip, commands);
-    pointer::show(&timeline, ui, &picture, &strip);
+    mouse::on_strip(&timeline, ui, &picture, &bands, &strip, commands);
+    pointer::show(&timeline, ui, &picture, &bands, &strip);
     range::show(&timeline, ui);
     flags::show(&timeline, ui, commands);
     exits::show(&timeline, ui, &picture, commands);
     let is_on_execution = executions::on_peers(&timeline, ui, source_commands);
     if !is_on_execution {
-        hover::show(&timeline, &picture, strip);
+        hover::show(&timeline, &picture, &bands, strip);
     }
     (parts.strip.width(), parts.strip.height())
 }
 
 impl Timeline<'_> {
-    fn picture(&self, kept: &mut Kept) -> Picture {
+    fn picture(&self, kept: &mut Kept) -> (Picture, Vec<Band<'_>>) {
         let (witnesses, related) = (self.witnesses(), self.related());
         let links = self.links(&witnesses);
         let effects = self.effects();
@@ -157,7 +158,7 @@ impl Timeline<'_> {
         let viewport =
             Viewport { scale: self.scale, top: strip.top(), height: strip.height(), scroll: self.state.scroll };
         let trace = self.loaded.run.trace();
-        Picture::new(trace, &self.loaded.scene, &self.state.layout, viewport, emphasis, kept)
+        Picture::with_bands(trace, &self.loaded.scene, &self.state.layout, viewport, emphasis, kept)
     }
 
     /// The selected finding.
@@ -203,7 +204,7 @@ impl Timeline<'_> {
         })
     }
 
-    fn paint(&self, ui: &Ui, picture: &Picture, kept: &Kept) {
+    fn paint(&self, ui: &Ui, picture: &Picture, bands: &[Band<'_>], kept: &Kept) {
         let painter = ui.painter_at(self.parts.strip);
         self.loaded.run.facts(|facts| {
             let scene = &self.loaded.scene;
@@ -217,7 +218,9 @@ impl Timeline<'_> {
                 let leg = scene.route(arrow.route)?.legs.get(arrow.piece.first as usize)?;
                 words::leg_name(facts, leg)
             };
-            paint::picture_with(&painter, picture, self.palette, &labels, &names, &|| {
+            let band_labels = |stream: &Stream| words::stream_labels(facts.trace(), stream);
+            let messages = paint::Messages { names: &names, bands, band_labels: &band_labels };
+            paint::picture_with(&painter, picture, self.palette, &labels, messages, &|| {
                 selection::paint(self, &painter, picture);
                 found::on_lanes(self, &painter);
             });

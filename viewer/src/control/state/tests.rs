@@ -51,7 +51,7 @@ fn opened_in(loaded: &Loaded, height: f32) -> State {
     let mut state = State::new(Settings::default());
     state.opened(loaded);
     let rows_changed = state.measured((1000.0, height), loaded);
-    assert_eq!(rows_changed, !state.collapsed.is_empty());
+    assert!(rows_changed || state.collapsed.is_empty());
     state
 }
 

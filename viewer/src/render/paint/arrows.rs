@@ -1,11 +1,12 @@
 //! Paints messages as straight arrows on the timeline, colored by their outcome.
 //!
 //! A dropped message ends in a cross, an unanswered request in a question mark, and a reply that the caller did not
-//! accept in a bar. An end that is on a hidden lane is drawn as a ring.
+//! accept in a bar. An end that is on a hidden lane is drawn as a ring. An arrow passes behind the roles on its way.
 
 use eframe::egui::Align2;
-use eframe::egui::{Color32, FontId, Painter, Pos2, Rect, Shape, Stroke, Vec2, pos2, vec2};
+use eframe::egui::{Color32, FontId, Painter, Pos2, Rangef, Rect, Shape, Stroke, Vec2, pos2, vec2};
 
+use super::blocks::rect_of;
 use super::canvas::Canvas;
 use super::focus::glow;
 use crate::data::lane::Look;
@@ -27,8 +28,8 @@ const FAINTEST_WRONG: f32 = 0.3;
 /// The opacities of delivered and of failed messages outside the causal past, when the user has asked to dim those.
 const BACK: f32 = 0.3;
 const BACK_WRONG: f32 = 0.6;
-/// Between collapsed peers, arrows cover the role bands. This is the scale of their heads and end marks there.
-const SMALL: f32 = 0.5;
+/// Collapsed peers may be close together. This is the scale of the heads and end marks of arrows between them.
+const SMALL: f32 = 0.7;
 /// A line that is thinner than a pixel is drawn paler, and so loses its contrast.
 const THINNEST: f32 = 1.2;
 /// Limits for the count labels of merged arrows: how many are drawn, how many candidates are examined, and the minimum
@@ -93,6 +94,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) -> V
     order.sort_unstable();
     let severity = picture.markers.iter().find(|marker| marker.number.is_some()).map(|marker| marker.severity);
     let mut heads = Canvas::new(painter);
+    let roles = roles(picture);
     for (is_in_focus, is_wrong, place) in &order {
         let stands_out = *is_in_focus || is_effect(*place);
         let strength = match &picture.past {
@@ -107,7 +109,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) -> V
             glow(painter, &arrows[*place], palette.severity(severity), *is_in_focus);
         }
         let size = if is_over_roles(picture, &arrows[*place]) { SMALL } else { 1.0 };
-        one(painter, &mut heads, &arrows[*place], (strength, size), order.len() <= MANY, palette);
+        one(painter, &mut heads, &arrows[*place], (strength, size), order.len() <= MANY, &roles, palette);
     }
     heads.paint(painter);
     counts(painter, picture, &order, palette)
@@ -150,6 +152,7 @@ fn one(
     arrow: &Arrow,
     (strength, size): (f32, f32),
     may_have_gaps: bool,
+    roles: &[Rect],
     palette: Palette,
 ) {
     let Some((from, to)) = ends(painter, arrow) else { return };
@@ -166,10 +169,12 @@ fn one(
         && arrow.arrived
         && (ends_well(arrow) || !matches!(arrow.fate, Fate::Dropped | Fate::Unanswered));
     let ends = if has_head { to - direction * long.min(way.length() * 0.6) } else { to };
-    if line.dashed && may_have_gaps {
-        painter.extend(Shape::dashed_line(&[from, ends], stroke, DASH.0, DASH.1));
-    } else {
-        painter.line_segment([from, ends], stroke);
+    for part in parts_beside(roles, arrow, [from, ends]) {
+        if line.dashed && may_have_gaps {
+            painter.extend(Shape::dashed_line(&part, stroke, DASH.0, DASH.1));
+        } else {
+            painter.line_segment(part, stroke);
+        }
     }
     if is_sender_hidden {
         ring(painter, from, size, color, palette.background());
@@ -187,6 +192,35 @@ fn one(
         _ => head(painter, to, direction, long.min(way.length().max(3.0)), color),
     }
     crowd(painter, arrow, to, size, line.color, palette);
+}
+
+/// The area of each peer's roles, from top to bottom.
+fn roles(picture: &Picture) -> Vec<Rect> {
+    let mut roles: Vec<Rect> = Vec::new();
+    for block in picture.blocks.iter().filter(|block| block.look.is_role()).map(rect_of) {
+        match roles.last_mut() {
+            Some(last) if last.y_range() == block.y_range() => *last = last.union(block),
+            _ => roles.push(block),
+        }
+    }
+    roles
+}
+
+/// The parts of the `line` of an arrow that are not behind `roles`, from top to bottom.
+fn parts_beside(roles: &[Rect], arrow: &Arrow, line: [Pos2; 2]) -> Vec<[Pos2; 2]> {
+    let [top, bottom] = if line[0].y <= line[1].y { line } else { [line[1], line[0]] };
+    let at = |y: f32| top.lerp(bottom, ((y - top.y) / (bottom.y - top.y)).clamp(0.0, 1.0));
+    let mut parts = Vec::new();
+    let mut start = top;
+    for role in roles.iter().filter(|role| arrow.passes(role.top(), role.bottom())) {
+        let [above, below] = [role.top(), role.bottom()].map(at);
+        if role.x_range().intersects(Rangef::new(above.x.min(below.x), above.x.max(below.x))) {
+            parts.push([start, above]);
+            start = below;
+        }
+    }
+    parts.push([start, bottom]);
+    parts
 }
 
 /// If the arrow represents several undelivered messages, draws their count to the right of its end mark.

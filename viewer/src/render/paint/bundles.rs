@@ -14,7 +14,7 @@ use crate::data::lane::Look;
 use crate::data::scene::Fate;
 use crate::data::words;
 use crate::render::colors::Palette;
-use crate::render::picture::{Bundle, Picture};
+use crate::render::picture::{Band, Bundle, Picture};
 
 /// The minimum and maximum line width, in points.
 const WIDTH: (f32, f32) = (2.0, 9.0);
@@ -86,14 +86,14 @@ fn width(count: u64) -> f32 {
 
 /// Labels the lines with their message rate and failure count, where that covers nothing. Bundles with more failures
 /// have priority.
-pub(super) fn words(painter: &Painter, picture: &Picture, palette: Palette) {
+pub(super) fn words(painter: &Painter, picture: &Picture, bands: &[Band<'_>], palette: Palette) {
     // Faded bundles show their rates in the tooltip only.
     if strength(picture) < 1.0 {
         return;
     }
     let mut order: Vec<&Bundle> = picture.bundles.iter().collect();
     order.sort_by_key(|bundle| std::cmp::Reverse((bundle.wrong, bundle.count)));
-    let mut taken: Vec<Rect> = Vec::new();
+    let mut taken = Vec::from_iter(bands.iter().map(super::bands::area));
     for bundle in order {
         taken.extend(write(painter, picture, bundle, &taken, palette));
     }

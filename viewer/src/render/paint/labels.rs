@@ -23,6 +23,8 @@ const NARROW: f32 = 16.0;
 const LOW: f32 = 10.0;
 /// The padding between a block's edges and its label.
 const MARGIN: f32 = 5.0;
+/// How far the patch under a label extends to each side, so that no line touches a letter.
+const PATCH: f32 = 3.0;
 /// The half-width of an event's mark.
 const MARK: f32 = 6.0;
 /// The font size of the labels next to marks, in points.
@@ -71,7 +73,7 @@ fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Pal
     let blocks = &picture.blocks[track];
     let next = blocks.iter().skip(1).map(|next| next.left - MARK).chain([painter.clip_rect().right()]);
     for (mark, end) in blocks.iter().zip(next) {
-        let (left, is_low) = (mark.left + MARK, mark.bottom - mark.top < ROLE_POINTS);
+        let (left, is_low) = (mark.left + MARK + PATCH / 2.0, mark.bottom - mark.top < ROLE_POINTS);
         if !is_point(mark) || !is_low || mark.piece.count > 1 || end - left < NARROW {
             continue;
         }
@@ -208,7 +210,7 @@ pub(super) fn put(
     let rect = Rect::from_min_size(pos2(room.left(), middle(painter, room, text.size().y)), text.size());
     let shade = picture.shade_at(rect.center().x, rect.center().y);
     let ground = shade.map_or(ground, |shade| ground.blend(palette.shade(shade.coverage)));
-    let patch = text.mesh_bounds.translate(rect.min.to_vec2()).expand2(vec2(1.5, 0.0));
+    let patch = text.mesh_bounds.translate(rect.min.to_vec2()).expand2(vec2(PATCH, 0.0));
     painter.rect_filled(patch, 0.0, ground);
     painter.galley_with_override_text_color(rect.min, text, Palette::legible(color, ground));
 }

@@ -213,17 +213,19 @@ fn isolated_marks_are_diamonds_and_dense_ones_a_thin_bar() {
 }
 
 #[test]
-fn many_ordinary_messages_lie_below_the_roles_and_a_lost_one_lies_above() {
+fn messages_pass_behind_the_roles_and_a_lost_one_lies_above_the_others() {
     let role = block(Look::Leader, 0.0, 400.0);
     let upright = |x: f32| arrow(Fate::Arrived, (x, 0.0), (x, 200.0));
     let mut arrows: Vec<Arrow> = (0..390).map(|x| upright(x as f32 + 0.5)).collect();
     let few = Picture { arrows: vec![upright(100.5)], ..of_blocks(vec![role]) };
-    assert_ne!(pixel(&painted(&few, dark(), &no_labels).0, 100, 32), dark().term(2), "a single one crosses the role");
+    let (image, _) = painted(&few, dark(), &no_labels);
+    assert_eq!(pixel(&image, 100, 32), dark().term(2));
+    assert!([5, 100].iter().all(|y| pixel(&image, 100, *y) != dark().background()), "it is seen on both sides");
     arrows.push(arrow(Fate::Dropped, (200.5, 10.0), (200.5, 150.0)));
     let many = Picture { arrows, ..of_blocks(vec![role]) };
     let (image, _) = painted(&many, dark(), &no_labels);
     assert_eq!(pixel(&image, 100, 32), dark().term(2));
-    let (lost, red) = (pixel(&image, 200, 32), dark().fate(Fate::Dropped));
+    let (lost, red) = (pixel(&image, 200, 100), dark().fate(Fate::Dropped));
     let off = [lost.r().abs_diff(red.r()), lost.g().abs_diff(red.g()), lost.b().abs_diff(red.b())];
     assert!(off.iter().all(|off| *off < 30), "{lost:?} is not {red:?}");
     assert_ne!(pixel(&image, 100, 100), dark().background(), "the others are visible beside the role");
@@ -470,7 +472,8 @@ fn a_call_has_its_name_only_where_that_covers_nothing() {
         let shown = Picture { arrows, ..of_blocks(blocks) };
         let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(400.0, 200.0));
         let mut output = Context::default().run_ui(RawInput::default(), |ui| {
-            picture_with(&ui.painter_at(rect), &shown, dark(), &no_labels, &|_| Some("RequestVote".into()), &|| ());
+            let messages = Messages { names: &|_| Some("RequestVote".into()), ..Messages::UNNAMED };
+            picture_with(&ui.painter_at(rect), &shown, dark(), &no_labels, messages, &|| ());
         });
         output.textures_delta.clear();
         output.shapes.iter().filter(|it| matches!(it.shape, Shape::Text(_))).count()

@@ -31,7 +31,7 @@ pub(super) struct Resolved {
 /// Computes the arrows of the messages that are at least partly visible.
 pub(super) fn place(view: &View<'_>, kept: &mut Folded<Resolved>) -> Vec<Arrow> {
     let routes: Vec<(usize, &Route)> =
-        view.scene.shown_routes(view.hides_heartbeats).filter(|(_, route)| may_be_seen(view, route)).collect();
+        view.routes.iter().copied().filter(|(_, route)| may_be_seen(view, route)).collect();
     let grain = Grain::steady(view.viewport.scale.ns(SMALLEST));
     let resolve = |index: usize, piece| resolved(view, routes[index].1, piece);
     let sources = sources(view, &routes);
@@ -124,7 +124,15 @@ fn arrow(view: &View<'_>, number: usize, route: &Route, resolved: Resolved) -> O
     let (top, bottom) = view.strip();
     let scale = view.viewport.scale;
     let is_out = |y: f32| if y < top { -1 } else { i32::from(y > bottom) };
-    let (from, to) = (view.middle_of(resolved.from.1), resolved.to.map(|(_, lane)| view.middle_of(lane)));
+    // The y coordinate of a lane, or of the place where it would be.
+    let place = |lane: usize| view.middle_of(lane).or_else(|| view.gap_of(lane));
+    let sender = place(resolved.from.1)?;
+    let receiver = match resolved.to {
+        Some((_, lane)) => place(lane)?,
+        None => stub(view, route, (0.0, sender)).1,
+    };
+    let from = view.anchor_of(resolved.from.1, receiver);
+    let to = resolved.to.map(|(_, lane)| view.anchor_of(lane, sender));
     let (begin, end, cut) = match (from, to) {
         (Some(from), Some(Some(to))) if is_out(from) == 0 || is_out(from) != is_out(to) => {
             ((scale.x(piece.begin), from.clamp(top, bottom)), (scale.x(piece.end), to.clamp(top, bottom)), None)
@@ -136,12 +144,12 @@ fn arrow(view: &View<'_>, number: usize, route: &Route, resolved: Resolved) -> O
         (Some(from), Some(None)) if is_out(from) == 0 => {
             let begin = (scale.x(piece.begin), from);
             let (event, lane) = resolved.to?;
-            (begin, aside(view, begin, lane, 1.0)?, Some(Cut { event, is_sender: false }))
+            (begin, aside(view, (begin, resolved.from.1), lane, 1.0)?, Some(Cut { event, is_sender: false }))
         }
         (None, Some(Some(to))) if is_out(to) == 0 => {
             let end = (scale.x(piece.end), to);
             let (event, lane) = resolved.from;
-            (aside(view, end, lane, -1.0)?, end, Some(Cut { event, is_sender: true }))
+            (aside(view, (end, resolved.to?.1), lane, -1.0)?, end, Some(Cut { event, is_sender: true }))
         }
         _ => return None,
     };
@@ -159,10 +167,12 @@ fn stub(view: &View<'_>, route: &Route, (x, y): (f32, f32)) -> (f32, f32) {
     }
 }
 
-/// The end of the stub from the visible end `seen` towards the lane `hidden`. `later` is 1 to point right and -1 to
+/// The end of the stub from the visible end `seen`, on the lane `own`, towards the lane `hidden`. `later` is 1 to point right and -1 to
 /// point left. Returns `None` if `seen` is outside the visible time range.
-fn aside(view: &View<'_>, seen: (f32, f32), hidden: usize, later: f32) -> Option<(f32, f32)> {
+fn aside(view: &View<'_>, (seen, own): ((f32, f32), usize), hidden: usize, later: f32) -> Option<(f32, f32)> {
     let (left, right) = view.viewport.scale.edges();
     let there = view.gap_of(hidden).filter(|_| left <= seen.0 && seen.0 <= right)?;
-    Some((seen.0 + later * CUT.0, if there < seen.1 { seen.1 - CUT.1 } else { seen.1 + CUT.1 }))
+    // It must leave a tall row, whose blocks would leave no room for its label.
+    let length = CUT.1.max(view.layout.row_of_lane(own)?.height / 2.0 + CUT.0);
+    Some((seen.0 + later * CUT.0, if there < seen.1 { seen.1 - length } else { seen.1 + length }))
 }

@@ -64,7 +64,7 @@ pub(super) fn place(view: &View<'_>, kept: &mut Folded<Piece>, arrows: &mut Vec<
     // A bundle needs a row at both ends. Messages of a hidden peer are drawn as stubs instead.
     let has_row = |peer: Option<PeerId>| peer.is_some_and(|peer| row_of(view, peer).is_some());
     let is_seen = |route: &Route| arrows::may_be_seen(view, route) && has_row(route.from) && has_row(route.to);
-    let routes = view.scene.shown_routes(view.hides_heartbeats);
+    let routes = view.routes.iter().copied();
     let routes: Vec<_> = routes.filter(|(_, route)| is_between(route) && is_seen(route)).collect();
     let grain = Grain { smallest: i64::MAX, ..Grain::new(view.viewport.scale.ns(WIDE)) };
     let sources = arrows::sources(view, &routes);

@@ -22,19 +22,31 @@ impl Picture {
         self.blocks.iter().rev().find(has)
     }
 
-    /// The arrow nearest to a position, within `tolerance` points.
+    /// The arrow nearest to a position, within `tolerance` points. A role hides the arrows that pass behind it.
     pub fn arrow_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Arrow> {
-        let distances = self.arrows.iter().map(|arrow| (arrow, distance((x, y), arrow.from, arrow.to)));
+        let role = self.role_at(x, y);
+        let is_hidden = |arrow: &Arrow| role.is_some_and(|role| arrow.passes(role.top, role.bottom));
+        let distances = self
+            .arrows
+            .iter()
+            .filter(|arrow| !is_hidden(arrow))
+            .map(|arrow| (arrow, distance((x, y), arrow.from, arrow.to)));
         let near = distances.filter(|(_, distance)| *distance <= tolerance);
         near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(arrow, _)| arrow)
     }
 
     /// The bundle whose line is nearest to a position, within `tolerance` points.
     pub fn bundle_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Bundle> {
-        let is_beside = |bundle: &&Bundle| bundle.y.0 <= y && y <= bundle.y.1;
+        let is_behind_role = self.role_at(x, y).is_some();
+        let is_beside = |bundle: &&Bundle| !is_behind_role && bundle.y.0 <= y && y <= bundle.y.1;
         let distances = self.bundles.iter().filter(is_beside).map(|bundle| (bundle, (bundle.x - x).abs()));
         let near = distances.filter(|(_, distance)| *distance <= tolerance);
         near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(bundle, _)| bundle)
+    }
+
+    fn role_at(&self, x: f32, y: f32) -> Option<&Placed> {
+        let has = |block: &Placed| (block.top..=block.bottom).contains(&y) && (block.left..=block.right).contains(&x);
+        self.blocks.iter().find(|block| block.look.is_role() && has(block))
     }
 
     /// The line between tasks that is nearest to a position, within `tolerance` points.
@@ -56,6 +68,13 @@ impl Picture {
         let key = |(marker, distance): &(&Marker, f32)| (marker.number.is_none(), *distance);
         near.min_by(|one, other| key(one).0.cmp(&key(other).0).then(key(one).1.total_cmp(&key(other).1)))
             .map(|(marker, _)| marker)
+    }
+}
+
+impl Arrow {
+    /// Whether it runs from above `top` to below `bottom`, or the other way.
+    pub(crate) fn passes(&self, top: f32, bottom: f32) -> bool {
+        self.from.1.min(self.to.1) < top && bottom < self.from.1.max(self.to.1)
     }
 }
 

@@ -2,6 +2,7 @@
 //! are. The test viewport maps 1,000 ns to 1,000 points, starting at x = 100.
 
 mod axis;
+mod bands;
 mod bundles;
 mod edges;
 mod focus;
@@ -158,8 +159,8 @@ fn a_collapsed_peer_is_a_heading_with_its_role_and_its_messages() {
     let picture = fixture.picture();
     let heading = picture.rows.iter().find(|row| row.of == RowOf::Group(of)).expect("its heading");
     let request = arrow(&picture, false, Fate::Arrived);
-    assert_eq!(request.from.1, heading.top + heading.height / 2.0);
     let leader = picture.blocks.iter().find(|block| block.look == Look::Leader).expect("it leads");
+    assert_eq!(request.from.1, leader.bottom);
     assert!(heading.top <= leader.top && leader.bottom <= heading.top + heading.height);
     let lanes = fixture.scene.groups[of].lanes.clone();
     assert!(!picture.rows.iter().any(|row| matches!(row.of, RowOf::Lane(lane) if lanes.contains(&lane))));
@@ -186,7 +187,7 @@ fn hit_testing_finds_blocks_arrows_and_rows() {
     assert_eq!(picture.block_at(x, y).map(|block| block.look), Some(Look::Leader));
     assert_eq!(picture.block_at(20.0, y), None, "nothing is left of the strip");
     let request = arrow(&picture, false, Fate::Arrived);
-    let (x, y) = ((request.from.0 + request.to.0) / 2.0, (request.from.1 + request.to.1) / 2.0);
+    let (x, y) = ((3.0 * request.from.0 + request.to.0) / 4.0, (3.0 * request.from.1 + request.to.1) / 4.0);
     assert_eq!(picture.arrow_at(x + 2.0, y, 4.0), Some(request));
     assert_eq!(picture.arrow_at(x, y - 2_000.0, 4.0), None);
     assert_eq!(picture.row_at(51.0), picture.rows.first());

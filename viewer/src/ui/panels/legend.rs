@@ -9,10 +9,10 @@ use peerscope_trace::model::{EventId, PeerId};
 use crate::control::command::Command;
 use crate::data::fold::Piece;
 use crate::data::lane::Look;
-use crate::data::scene::{Fate, Tie};
+use crate::data::scene::{Fate, Stream, Tie};
 use crate::render::colors::Palette;
 use crate::render::paint;
-use crate::render::picture::{self as pictures, Arrow, Hatch, Marker, Picture, Placed, TieLine};
+use crate::render::picture::{self as pictures, Arrow, Band, Hatch, Marker, Picture, Placed, TieLine};
 use crate::time::timescale::Span;
 
 /// The size of a sample, in points.
@@ -41,6 +41,8 @@ enum Sample {
     Cut,
     /// A bundle: its number of messages, and how many of them failed.
     Bundle(u64, u64),
+    /// The bands of two steady streams of messages, of which the second fails.
+    Steady,
     /// A line between tasks.
     Tied,
     /// The hatching where events are missing.
@@ -51,7 +53,9 @@ enum Sample {
     Witness(Option<u32>),
 }
 
-use Sample::{Blamed, Block, Break, Bundle, Cut, Endless, Folded, Message, Missing, Point, Shaded, Tied, Witness};
+use Sample::{
+    Blamed, Block, Break, Bundle, Cut, Endless, Folded, Message, Missing, Point, Shaded, Steady, Tied, Witness,
+};
 
 /// The left column: roles, tasks, locks and other blocks.
 const BLOCKS: &[(Sample, &str)] = &[
@@ -89,6 +93,7 @@ const REST: &[(Sample, &str)] = &[
     (Message(Fate::Arrived, 1, false), "a delivered request or message"),
     (Message(Fate::Arrived, 1, true), "dashed: a reply"),
     (Message(Fate::Arrived, 20, false), "thick: merged messages, colored by the worst outcome"),
+    (Steady, "steady messages, such as heartbeats; hollow: they fail"),
     (Bundle(3_100, 12), "message rate; dashed and crossed: some failed"),
     (Message(Fate::StaleTerm, 1, true), "a stale reply: the caller is in a later term"),
     (Message(Fate::Late, 1, true), "a reply sent after its caller had given up"),
@@ -150,7 +155,11 @@ fn entry(ui: &mut Ui, sample: Sample, words: &str, palette: Palette) {
         Block(_, label) | Endless(_, label) if !label.is_empty() => vec![label.to_owned()],
         _ => Vec::new(),
     };
-    paint::picture(&ui.painter_at(rect), &picture(sample, rect), palette, &label);
+    let streams = if sample == Steady { vec![stream(0), stream(1)] } else { Vec::new() };
+    let halves = [rect.with_max_x(rect.center().x), rect.with_min_x(rect.center().x)];
+    let bands = Vec::from_iter(streams.iter().zip(halves).map(|(stream, half)| band(stream, half.shrink(3.0))));
+    let messages = paint::Messages { bands: &bands, ..paint::Messages::UNNAMED };
+    paint::picture_with(&ui.painter_at(rect), &picture(sample, rect), palette, &label, messages, &|| ());
     ui.label(RichText::new(words).size(12.0));
 }
 
@@ -211,6 +220,8 @@ fn picture(sample: Sample, rect: Rect) -> Picture {
             let bundle = pictures::Bundle { between, strands, count, wrong, span, lasts, x, y };
             Picture { bundles: vec![bundle], ..Picture::default() }
         }
+        // Bands are not part of a picture.
+        Steady => Picture::default(),
         Break => {
             let one = pictures::Break { left: rect.left() + 3.0, right: rect.right() - 3.0, length: 3_200_000_000 };
             Picture { breaks: vec![one], ..Picture::default() }
@@ -222,6 +233,29 @@ fn picture(sample: Sample, rect: Rect) -> Picture {
             Picture { markers: vec![marker], ..Picture::default() }
         }
     }
+}
+
+/// A stream of one message, which may have `failed`.
+fn stream(failed: usize) -> Stream {
+    Stream {
+        from: PeerId(0),
+        to: PeerId(1),
+        method: None,
+        term: 2,
+        sends: vec![EventId(0)],
+        span: Span::new(0, 1),
+        time: Span::new(0, 1),
+        period: 1,
+        is_calls: false,
+        heartbeats: 0,
+        failed,
+        returned: 0,
+    }
+}
+
+fn band(stream: &Stream, rect: Rect) -> Band<'_> {
+    let ticks = (0..8_u8).map(|tick| rect.left() + rect.width() * f32::from(tick) / 8.0).collect();
+    Band { stream, rect: [rect.left(), rect.top(), rect.right(), rect.bottom()], ticks, stops: true }
 }
 
 fn placed(look: Look, rect: Rect) -> Placed {
@@ -292,7 +326,7 @@ mod tests {
             let lines = picture.arrows.len() + picture.bundles.len() + picture.ties.len();
             let grounds = picture.hatches.len() + picture.breaks.len();
             let count = picture.blocks.len() + lines + grounds + picture.markers.len();
-            assert!(count > 0, "{words}");
+            assert!(count > 0 || *sample == Steady, "{words}");
             let inside = |block: &Placed| rect.left() <= block.left && block.right <= rect.right();
             assert!(picture.blocks.iter().all(inside), "{words}");
         }

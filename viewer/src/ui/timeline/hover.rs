@@ -9,7 +9,7 @@ use super::mouse::{NEAR_ARROW, NEAR_BUNDLE, NEAR_MARKER, NEAR_TIE};
 use super::{Timeline, bundle, shortened};
 use crate::data::scene::{Fate, Leg, Route};
 use crate::data::words;
-use crate::render::picture::{Arrow, Break, Picture, Placed, Shade};
+use crate::render::picture::{Arrow, Band, Break, Picture, Placed, Shade, band_at};
 
 /// The maximum number of a merged arrow's messages whose outcomes are counted.
 const MAX_COUNTED: usize = 20_000;
@@ -22,7 +22,7 @@ const MOST_LETTERS: usize = 600;
 const LEFT_OUT: &str = "This period is omitted from the axis. Press C to switch axes.";
 
 /// Shows the tooltip for the item under the pointer.
-pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) {
+pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, bands: &[Band<'_>], strip: Response) {
     let Some(at) = strip.hover_pos().filter(|_| !strip.dragged()) else { return };
     // After keyboard navigation, show no tooltip until the pointer moves.
     if timeline.state.resting == Some((at.x, at.y)) {
@@ -30,6 +30,10 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) 
     }
     let mut lines = if let Some(marker) = picture.marker_at(at.x, at.y, NEAR_MARKER) {
         witness(timeline, marker.event.0)
+    } else if let Some(band) = band_at(bands, at.x, at.y) {
+        let mut lines = words::stream_tooltip(timeline.loaded.run.trace(), band.stream);
+        lines.push("Click to zoom in.".to_owned());
+        lines
     } else if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
         message(timeline, arrow)
     } else if let Some(bundle) = picture.bundle_at(at.x, at.y, NEAR_BUNDLE) {

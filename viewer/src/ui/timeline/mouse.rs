@@ -9,7 +9,7 @@ use peerscope_trace::model::EventId;
 use super::hover::worst;
 use super::{Timeline, menu};
 use crate::control::command::Command;
-use crate::render::picture::Picture;
+use crate::render::picture::{Band, Picture, band_at};
 use crate::time::timescale::Span;
 use crate::ui::right_click::{self, Target};
 
@@ -18,6 +18,8 @@ pub(super) const NEAR_ARROW: f32 = 3.5;
 pub(super) const NEAR_MARKER: f32 = 9.0;
 pub(super) const NEAR_BUNDLE: f32 = 6.0;
 pub(super) const NEAR_TIE: f32 = 2.5;
+/// The distance between the messages of a band after a click on it, in points.
+const ZOOMED_SPACING: f32 = 100.0;
 /// The wheel distance that doubles the visible range, in points.
 const WHEEL_TO_DOUBLE: f32 = 120.0;
 /// A drag shorter than this many points is treated as accidental, and marks no range.
@@ -28,6 +30,7 @@ pub(super) fn on_strip(
     timeline: &Timeline<'_>,
     ui: &Ui,
     picture: &Picture,
+    bands: &[Band<'_>],
     strip: &Response,
     commands: &mut Vec<Command>,
 ) {
@@ -37,8 +40,10 @@ pub(super) fn on_strip(
     if strip.secondary_clicked() {
         right_click::offer(strip, || target(timeline, picture, at));
     }
-    // A bundle is not an event, so a click zooms in on its messages.
-    if let Some(span) = bundle_at(picture, at).filter(|_| strip.clicked()) {
+    // A band or a bundle is not an event, so a click zooms in on its messages.
+    if strip.clicked()
+        && let Some(span) = around_band(timeline, picture, bands, at).or_else(|| bundle_at(picture, at))
+    {
         commands.push(Command::Show(span));
     } else if strip.double_clicked() {
         if let Some((event, lane)) = event_at(timeline, picture, at) {
@@ -76,6 +81,16 @@ fn hidden_at(picture: &Picture, at: Pos2) -> Option<EventId> {
     let is_marker = picture.marker_at(at.x, at.y, NEAR_MARKER).is_some();
     let arrow = picture.arrow_at(at.x, at.y, NEAR_ARROW).filter(|_| !is_marker)?;
     arrow.cut.map(|cut| cut.event)
+}
+
+/// A time range around `at` in which the band there is drawn as arrows, unless a marker is there too.
+fn around_band(timeline: &Timeline<'_>, picture: &Picture, bands: &[Band<'_>], at: Pos2) -> Option<Span> {
+    if band_at(bands, at.x, at.y).is_none() || picture.marker_at(at.x, at.y, NEAR_MARKER).is_some() {
+        return None;
+    }
+    let spacing = timeline.loaded.scene.streams()?.spacing?;
+    let factor = spacing as f64 / timeline.scale.ns(ZOOMED_SPACING) as f64;
+    Some(timeline.scale.visible.zoomed(timeline.scale.at(at.x), factor))
 }
 
 /// The time range of the bundle at `at`, unless a marker or an arrow is there too.

@@ -10,7 +10,7 @@ use super::mouse::{NEAR_ARROW, NEAR_BUNDLE, NEAR_MARKER};
 use super::{Timeline, moment};
 use crate::data::lane::{Block, Look, Subject};
 use crate::render::paint::Canvas;
-use crate::render::picture::{Picture, Placed};
+use crate::render::picture::{Band, Picture, Placed, band_at};
 use crate::time::timescale::TimeScale;
 
 /// The opacity of the line at the pointer, and of the highlight around a hovered message.
@@ -29,7 +29,7 @@ fn strip() -> Id {
 }
 
 /// Paints the pointer feedback over the strip.
-pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, strip: &Response) {
+pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, bands: &[Band<'_>], strip: &Response) {
     ui.data_mut(|data| data.insert_temp(self::strip(), (timeline.parts.strip, timeline.scale)));
     let Some(at) = strip.hover_pos() else { return };
     let painter = ui.painter_at(timeline.parts.strip);
@@ -40,7 +40,11 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, strip: &
     if strip.dragged() || picture.marker_at(at.x, at.y, NEAR_MARKER).is_some() {
         return;
     }
-    if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
+    if let Some(Band { rect: [left, top, right, bottom], .. }) = band_at(bands, at.x, at.y) {
+        let mut canvas = Canvas::new(&painter);
+        canvas.frame(Rect::from_min_max(pos2(*left, *top), pos2(*right, *bottom)), 1.0, timeline.palette.glow());
+        canvas.paint(&painter);
+    } else if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
         let ends = [pos2(arrow.from.0, arrow.from.1), pos2(arrow.to.0, arrow.to.1)];
         painter.line_segment(ends, Stroke::new(6.0, timeline.palette.glow().gamma_multiply(GLOW)));
     } else if let Some(bundle) = picture.bundle_at(at.x, at.y, NEAR_BUNDLE) {

@@ -125,7 +125,7 @@ impl Desk {
         let parts = self.parts();
         let scale = TimeScale { visible: self.state.view, left: parts.strip.left(), width: parts.strip.width() };
         let (state, loaded, palette) = (&self.state, &self.loaded, self.palette());
-        Timeline { state, loaded, palette, parts, scale }.picture(&mut Kept::default())
+        Timeline { state, loaded, palette, parts, scale }.picture(&mut Kept::default()).0
     }
 
     fn palette(&self) -> Palette {
