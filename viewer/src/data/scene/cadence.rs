@@ -7,13 +7,12 @@ pub(super) const MIN_MESSAGES: usize = 4;
 /// How many consecutive gaps are compared with each other.
 const BLOCK: usize = 8;
 
-/// The longest gap that is usual between `times`, which is the interval of heartbeats even if other messages come between
-/// them. Returns `None` if there are too few times, or if no time passes.
-pub(super) fn period(times: &[i64]) -> Option<i64> {
-    if times.len() < MIN_MESSAGES {
+/// The longest of `gaps` that is usual, which is the interval of heartbeats even if other messages come between them.
+/// Returns `None` if there are too few gaps, or if no time passes.
+pub(super) fn period(gaps: &[i64]) -> Option<i64> {
+    if gaps.len() + 1 < MIN_MESSAGES {
         return None;
     }
-    let gaps = Vec::from_iter(times.windows(2).map(|pair| pair[1].saturating_sub(pair[0]).max(0)));
     let blocks = gaps.chunks(BLOCK).filter_map(|block| {
         let mut sorted = block.to_vec();
         sorted.sort_unstable();
@@ -66,6 +65,10 @@ mod tests {
 
     fn every(period: i64, range: Range<i64>) -> Vec<i64> {
         range.step_by(period as usize).collect()
+    }
+
+    fn period(times: &[i64]) -> Option<i64> {
+        super::period(&Vec::from_iter(times.windows(2).map(|pair| pair[1].saturating_sub(pair[0]).max(0))))
     }
 
     #[test]

@@ -163,7 +163,7 @@ fn series<'t>(facts: &'t Facts<'_>, routes: &[Route], clock: Times<'_>) -> BTree
             series.entry(Key { from, to, is_call, is_reply: leg.is_reply, method }).or_default().push(beat);
         }
     }
-    for send in trace.events().filter(|event| event.kind() == Some(Kind::MsgSend)) {
+    for send in trace.events_of(&[Kind::MsgSend]) {
         let Body::MsgSend(body) = send.body() else { continue };
         let receiver = body.to.and_then(|id| trace.peer_of(send, id));
         if let (None, Some(from), Some(to)) = (body.msg, send.peer(), receiver) {
@@ -181,9 +181,11 @@ fn series<'t>(facts: &'t Facts<'_>, routes: &[Route], clock: Times<'_>) -> BTree
 
 /// Cuts a series into streams.
 fn drafts<'a>(key: &Key<'_>, beats: &'a [Beat], times: Times<'_>) -> Vec<Draft<'a>> {
-    let Some(period) = cadence::period(&Vec::from_iter(beats.iter().map(|beat| beat.at))) else { return Vec::new() };
-    let continues =
-        |one: &Beat, next: &Beat| one.term == next.term && next.at.saturating_sub(one.at) <= cadence::reach(period);
+    // The time between two terms says nothing about the pace.
+    let gap = |one: &Beat, next: &Beat| (one.term == next.term).then(|| next.at.saturating_sub(one.at).max(0));
+    let gaps = Vec::from_iter(beats.windows(2).filter_map(|pair| gap(&pair[0], &pair[1])));
+    let Some(period) = cadence::period(&gaps) else { return Vec::new() };
+    let continues = |one: &Beat, next: &Beat| gap(one, next).is_some_and(|gap| gap <= cadence::reach(period));
     let parts =
         beats.chunk_by(continues).flat_map(|stretch| cadence::split_at_failures(stretch, |beat| beat.has_failed));
     let draft = |beats: &'a [Beat]| {

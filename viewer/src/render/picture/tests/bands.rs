@@ -166,3 +166,16 @@ fn rows_and_gaps_fill_the_height() {
         assert!(layout.row_of_lane(0).is_some_and(|role| role.height > 40.0));
     }
 }
+
+#[test]
+fn a_peer_that_leads_briefly_in_many_terms_has_a_band_for_each() {
+    let mut lines = Vec::new();
+    for term in 1..10 {
+        let in_term = |(ms, line): (i64, String)| (ms, line.replace(r#""term":1"#, &format!(r#""term":{term}"#)));
+        lines.extend(pings(term * 1_000..term * 1_000 + 151).into_iter().map(in_term));
+    }
+    let fixture = run(lines);
+    let bands = whole(&fixture).1;
+    assert_eq!(Vec::from_iter(bands.iter().map(|band| band.stream.term)), Vec::from_iter(1..10));
+    assert!(bands.iter().all(|band| band.stream.period == 50 * MS && band.stops));
+}
