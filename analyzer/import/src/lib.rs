@@ -32,6 +32,7 @@ mod format;
 #[doc(hidden)]
 pub mod go;
 mod jepsen;
+mod level;
 mod origin;
 mod output;
 mod prefix;
@@ -49,6 +50,8 @@ pub use format::Format;
 #[doc(hidden, alias = "internal")]
 pub use origin::Origin;
 pub use output::Summary;
+#[doc(hidden, alias = "internal")]
+pub use output::TIME_OF_DAY;
 #[doc(hidden)]
 pub use print::rust_tests::parse_panic;
 #[doc(hidden, alias = "internal")]
@@ -104,12 +107,21 @@ pub fn detect(head: &[u8], rules: &[Rule]) -> Option<&'static Format> {
     FORMATS.iter().find(|format| (format.recognizes)(&head)).or_else(|| matched().then_some(&PLAIN))
 }
 
-/// The format of a file that is neither a trace nor recognized by [`detect`], if it is still a log: its lines begin
-/// with peers, or it is text that is named after a node.
+/// The format of a file that is neither a trace nor recognized by [`detect`], if it is still a log: by its name, or
+/// because its lines begin with peers, levels or containers.
 #[doc(hidden, alias = "internal")]
 pub fn detect_bare_log(head: &[u8], origin: &Origin) -> Option<&'static Format> {
     let head = reader::lines_of(head);
+    let text = head.trim_start();
     // A damaged trace must stay an error.
-    let is_text = !head.contains('\0') && !head.trim_start().starts_with("{\"") && !head.contains("\"peerscope\"");
-    (is_text && (origin.is_node() || print::authors::are_named_in(&head))).then_some(&PLAIN)
+    if text.is_empty() || text.contains('\0') || text.contains("\"peerscope\"") {
+        return None;
+    }
+    let is_json = text.starts_with("{\"") || text.starts_with("[{") || matches!(text.lines().next(), Some("{" | "["));
+    let is_log = if is_json {
+        origin.is_named_log() && text.lines().next().is_some_and(print::structured::is_plain_object)
+    } else {
+        origin.is_named_log() || origin.is_node() || print::is_log(text)
+    };
+    is_log.then_some(&PLAIN)
 }

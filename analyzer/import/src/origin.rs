@@ -48,6 +48,13 @@ impl Origin {
         self.number.is_some()
     }
 
+    /// Whether the file is named like a log, as are `raft.log`, `raft.log.1.gz` and `nohup.out`.
+    pub(crate) fn is_named_log(&self) -> bool {
+        let name = self.path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+        let has_extension = |known: &[&str]| name.split('.').skip(1).any(|extension| known.contains(&extension));
+        has_extension(&["log", "out", "err", "stdout", "stderr"]) && !has_extension(&["jsonl", "ndjson", "pscope"])
+    }
+
     /// Whether `id`, such as `1` or `n1`, has the number of the node that the file is named after.
     pub(crate) fn is_spelled_by(&self, id: &str) -> bool {
         let digits = id.trim_start_matches(|c: char| !c.is_ascii_digit());

@@ -3,13 +3,21 @@
 //! It serializes events as JSON Lines, and adds the trace header, timestamps and line numbers. It also collects notes
 //! for the user, and *gaps*: reasons why the file cannot be checked completely.
 
+mod merge;
+
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
+use self::merge::Merge;
 use crate::origin::Origin;
 use crate::rules::Rule;
-use crate::time;
+use crate::time::{self, Clock, DAY, Stamp};
+
+/// The `meta` key for the time of day at `ts` 0, in nanoseconds since midnight as the log prints it. An event has a
+/// field of this name if its line has another time than its `ts` gives, or null if the line has none.
+#[doc(hidden, alias = "internal")]
+pub const TIME_OF_DAY: &str = "time_of_day";
 
 /// Further distinct notes are dropped.
 const MAX_NOTES: usize = 20;
@@ -60,6 +68,18 @@ pub(crate) struct Output {
     /// The time that `ts` counts from.
     zero: Option<u64>,
     ts: u64,
+    clock: Clock,
+    /// Whether most timestamps are times of day, and do not count from the start of the program.
+    pub(crate) has_times_of_day: bool,
+    /// The time of day at `ts` 0, and that of the latest timestamp.
+    of_day_at_zero: Option<u64>,
+    of_day: Option<u64>,
+    /// The first line whose time is long before that of an earlier line.
+    first_step_back: Option<u64>,
+    /// The events that wait to be merged by time.
+    merge: Option<Merge>,
+    /// The number of the line that is being converted, if that is not the latest.
+    pub(crate) earlier_line: Option<u64>,
     summary: Summary,
     skipped: Vec<Tally>,
 }
@@ -77,6 +97,13 @@ impl Output {
             header: Some(json!({"peerscope": 1, "unit": "ns", "meta": {"imported": format}})),
             zero: None,
             ts: 0,
+            clock: Clock::default(),
+            has_times_of_day: true,
+            of_day_at_zero: None,
+            of_day: None,
+            first_step_back: None,
+            merge: None,
+            earlier_line: None,
             summary: Summary::default(),
             skipped: Vec::new(),
         }
@@ -84,7 +111,68 @@ impl Output {
 
     /// The number of the current input line, from 1.
     pub(crate) fn line(&self) -> u64 {
-        self.summary.lines
+        self.earlier_line.unwrap_or(self.summary.lines)
+    }
+
+    /// Keeps all following events back until the end, and then writes them by time.
+    pub(crate) fn merge_by_time(&mut self) {
+        self.merge = Some(Merge::default());
+    }
+
+    /// Begins a line of `writer`, which is empty if the log names none. Each test may start its own clock.
+    pub(crate) fn begin_line(&mut self, writer: &str, stamp: Option<Stamp>, is_in_test: bool) {
+        let advance = stamp.and_then(|stamp| self.clock.advance(writer, stamp));
+        if let Some(merge) = &mut self.merge {
+            merge.enter(writer, self.clock.latest(writer));
+        }
+        if self.has_times_of_day {
+            self.of_day = stamp.map_or_else(|| self.clock.time_of_day(writer), |stamp| stamp.of_day);
+        }
+        let Some(stamp) = stamp else { return };
+        let Some(advance) = advance else { return };
+        let is_expected = is_in_test && !time::is_date(stamp.nanos);
+        if advance.is_step_back && !is_expected {
+            self.first_step_back.get_or_insert(self.line());
+        }
+        self.exit = None;
+        if self.merge.is_none() {
+            self.advance_to(advance.time);
+        }
+    }
+
+    /// Like [`Self::set_time`], but never goes back.
+    fn advance_to(&mut self, nanos: u64) {
+        let before = self.ts;
+        self.set_time(nanos);
+        self.ts = self.ts.max(before);
+        // The header can no longer change once it is written.
+        if self.of_day_at_zero.is_none() && self.header.is_some() {
+            self.of_day_at_zero = self.of_day.map(|of_day| (of_day + DAY - self.ts % DAY) % DAY);
+        }
+    }
+
+    /// Marks `event` as that of a line without a time, so that it is not shown with the time of another.
+    pub(crate) fn mark_untimed(&self, event: &mut Map<String, Value>) {
+        if self.has_times_of_day {
+            event.insert(TIME_OF_DAY.into(), Value::Null);
+        }
+    }
+
+    fn write_merged(&mut self) {
+        let Some(merge) = self.merge.take() else { return };
+        let exit = self.exit;
+        let of_day = self.of_day;
+        for event in merge.into_sorted() {
+            self.of_day = event.of_day;
+            if let Some(time) = event.time {
+                self.advance_to(time);
+            }
+            if let Ok(event) = serde_json::from_slice(&event.json) {
+                self.event(event);
+            }
+        }
+        self.exit = exit;
+        self.of_day = of_day;
     }
 
     /// Sets the time of the following events, in nanoseconds since the Unix epoch or since the program started.
@@ -114,8 +202,16 @@ impl Output {
     /// Writes an event, a JSON object. Adds `ts` and `line` unless it has them.
     pub(crate) fn event(&mut self, mut event: Value) {
         let Some(fields) = event.as_object_mut() else { return };
-        fields.entry("ts").or_insert(self.ts.into());
         fields.entry("line").or_insert(self.line().into());
+        if let Some(merge) = &mut self.merge {
+            return merge.push(event.to_string().into_bytes(), self.of_day);
+        }
+        fields.entry("ts").or_insert(self.ts.into());
+        if let (Some(at_zero), Some(printed)) = (self.of_day_at_zero, self.of_day)
+            && (at_zero + self.ts % DAY) % DAY != printed
+        {
+            fields.entry(TIME_OF_DAY).or_insert(printed.into());
+        }
         write_line(&mut self.bytes, &event);
         self.summary.events += 1;
     }
@@ -188,6 +284,9 @@ impl Output {
 
     /// Moves the output that is ready to `buffer`.
     pub(crate) fn drain(&mut self, buffer: &mut Vec<u8>, at_end: bool) {
+        if at_end || self.merge.as_ref().is_some_and(Merge::is_full) {
+            self.write_merged();
+        }
         if let Some(status) = self.exit.take_if(|_| at_end && self.interruption.is_none()) {
             self.event(json!({"kind": "process.end", "how": format!("exit {status}")}));
         }
@@ -195,6 +294,9 @@ impl Output {
         if let Some(mut header) = self.header.take_if(|_| ready) {
             if let Some(zero) = self.zero.filter(|&zero| time::is_date(zero)) {
                 header["start"] = time::rfc3339(zero).into();
+            }
+            if let Some(of_day) = self.of_day_at_zero {
+                header["meta"][TIME_OF_DAY] = of_day.into();
             }
             write_line(buffer, &header);
         }
@@ -205,6 +307,13 @@ impl Output {
     }
 
     pub(crate) fn into_summary(mut self) -> Summary {
+        if let Some(line) = self.first_step_back {
+            let note = format!(
+                "line {line}: the time goes backwards, so later lines are not in the order of their times; if this log \
+                 joins several files, pass them separately"
+            );
+            self.summary.notes.insert(0, note);
+        }
         self.summary.gaps.extend(self.skipped.iter().map(|Tally { reason, first, count }| match count {
             1 => format!("line {first}: {reason}"),
             _ => format!("line {first} and {} more: {reason}", count - 1),

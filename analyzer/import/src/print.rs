@@ -6,19 +6,24 @@
 
 pub(crate) mod authors;
 pub(crate) mod console;
+pub(crate) mod continued;
 pub(crate) mod dslogs;
 pub(crate) mod env_logger;
 pub(crate) mod fields;
 pub(crate) mod go_log;
+mod groups;
 mod guess;
 mod harness;
 pub(crate) mod matches;
 pub(crate) mod memory;
+mod pretty;
+mod record;
 pub(crate) mod rust_tests;
 pub(crate) mod structured;
 #[cfg(test)]
 mod tests;
 mod trailing;
+pub(crate) mod unread;
 mod usage;
 
 use std::borrow::Cow;
@@ -27,14 +32,18 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use self::authors::{Authors, Basis};
+use self::continued::Records;
 use self::harness::Harness;
 use self::matches::Matches;
 use self::memory::Memory;
+pub(crate) use self::record::Record;
 use self::rust_tests::RustTests;
+use self::unread::Unread;
 use crate::format::{Format, Parser};
+use crate::level::level;
 use crate::origin::Origin;
 use crate::output::Output;
-use crate::{prefix, time};
+use crate::prefix::{self, Writers};
 
 /// Lines without a known prefix.
 pub(crate) const FORMAT: Format = Format {
@@ -46,68 +55,37 @@ pub(crate) const FORMAT: Format = Format {
     parser,
 };
 
-/// Threads take the time before they print, so lines can be out of order by up to this many nanoseconds.
-const JITTER: u64 = 2_000_000_000;
-
 pub(crate) type Fields = Map<String, Value>;
 
 fn parser() -> Box<dyn Parser> {
     Box::new(PrintLog::default())
 }
 
-/// The parts of a log line.
-#[derive(Default)]
-struct Record<'a> {
-    time: Option<u64>,
-    level: Option<&'static str>,
-    topic: Option<String>,
-    src: Option<String>,
-    message: Cow<'a, str>,
-    fields: Fields,
-    /// The fields of the enclosing spans.
-    context: Fields,
-    /// It is indented by a tab, so a number at its start is that of a list item.
-    is_continuation: bool,
+/// Whether enough of the lines of a text begin with a peer, a level or a container for it to be a log.
+pub(crate) fn is_log(head: &str) -> bool {
+    let writers = Writers::new(head);
+    let lines = || head.lines().filter(|line| !line.trim().is_empty());
+    let is_logged = |line: &&str| {
+        let record = Record::parse(line, &writers);
+        record.has_header || record.writer.is_some() || guess::subject(line.trim()).is_some()
+    };
+    let logged = lines().filter(is_logged).count();
+    logged >= 2 && 5 * logged >= lines().count()
 }
 
-impl<'a> Record<'a> {
-    fn parse(line: &'a str) -> Self {
-        let mut record = [structured::parse, env_logger::parse, console::parse, dslogs::parse, go_log::parse]
-            .iter()
-            .find_map(|parse| parse(line))
-            .unwrap_or_else(|| Record { message: line.into(), ..Record::default() });
-        if record.topic.is_none() {
-            record.topic = record.fields.get("topic").and_then(Value::as_str).map(str::to_owned);
-        }
-        record
+/// Tells `out` how to treat the times of a file that begins with `records`.
+pub(crate) fn survey_times(records: &[Record<'_>], has_tests: bool, out: &mut Output) {
+    let stamps = || records.iter().filter_map(|record| record.time);
+    out.has_times_of_day = authors::is_most(stamps().filter(|stamp| stamp.of_day.is_some()).count(), stamps().count());
+    // The lines of a test must stay between its first and its last.
+    if !has_tests && records.iter().any(|record| record.writer.is_some()) {
+        out.merge_by_time();
     }
+}
 
-    /// The message without the fields that are printed after it.
-    fn prose(&self) -> &str {
-        if self.fields.is_empty() {
-            return &self.message;
-        }
-        match self.message.strip_suffix(&fields::after_message("", &self.fields)) {
-            Some(prose) => prose.trim_end(),
-            // The logger has printed them itself, in its own order.
-            None => trailing::split(&self.message).0,
-        }
-    }
-
-    fn guessed_term(&self) -> Option<u64> {
-        fields::term(self).or_else(|| guess::term_of(self))
-    }
-
-    /// Adds the fields of a span inside those so far. They replace the outer ones, except for the peer: in
-    /// `node{id=1}:rpc{id=2}`, node 1 logs.
-    fn enter_span(&mut self, fields: Fields) {
-        for (name, value) in fields {
-            let has_outer_peer = authors::is_key(&name) && self.context.contains_key(&name);
-            if !has_outer_peer {
-                self.context.insert(name, value);
-            }
-        }
-    }
+fn is_marker(line: &str) -> bool {
+    let line = prefix::strip(line.trim());
+    harness::is_marker(line) || rust_tests::is_marker(line)
 }
 
 /// The `msg` of a `log` event that is printed as `text`.
@@ -117,30 +95,13 @@ pub(crate) fn template(text: &str) -> String {
 
 /// The term of a line that another format has parsed into its `text` and `fields`. It is only for display.
 pub(crate) fn guessed_term(text: &str, fields: &Fields) -> Option<u64> {
-    Record { message: text.into(), fields: fields.clone(), ..Record::default() }.guessed_term()
+    Record { message: text.into(), fields: fields.clone(), ..Record::default() }.guessed_term(true)
 }
 
 pub(crate) fn set_default(event: &mut Fields, name: &str, value: Option<impl Into<Value>>) {
     if let Some(value) = value {
         event.entry(name).or_insert(value.into());
     }
-}
-
-/// The standard name of a level. slog writes those in between as `INFO+2`.
-fn level(word: &str) -> Option<&'static str> {
-    const LEVELS: [(&str, &[&str]); 5] = [
-        ("error", &["error", "erro", "err", "fatal", "fata", "ftl", "panic", "pani", "pnc", "dpanic", "critical"]),
-        ("warn", &["warn", "warning", "wrn"]),
-        ("info", &["info", "inf", "notice"]),
-        ("debug", &["debug", "debu", "dbg"]),
-        ("trace", &["trace", "trac", "trc"]),
-    ];
-    let name = match word.split_once(['+', '-']) {
-        Some((name, offset)) if offset.parse::<u8>().is_ok() => name,
-        _ => word,
-    };
-    let (level, _) = LEVELS.iter().find(|(_, names)| names.iter().any(|known| known.eq_ignore_ascii_case(name)))?;
-    Some(level)
 }
 
 /// Replaces the no-break spaces that text copied from a web page has. Those in a quoted value are the program's.
@@ -200,10 +161,12 @@ pub(crate) struct PrintLog {
     rust_tests: RustTests,
     has_started: bool,
     matches: Matches,
-    /// The latest timestamp, and the offset that compensates for restarts of the clock.
-    clock: Option<(u64, u64)>,
-    /// The first line whose time is long before that of an earlier line.
-    first_step_back: Option<u64>,
+    writers: Writers,
+    has_tests: bool,
+    /// The lines of a record in the `pretty` format so far, with their numbers.
+    pretty: Vec<(u64, String)>,
+    records: Records,
+    unread: Unread,
     text_lines: u64,
     structured_lines: u64,
     has_events: bool,
@@ -236,30 +199,12 @@ impl PrintLog {
         }
     }
 
-    fn advance(&mut self, time: u64, out: &mut Output) {
-        let (latest, offset) = self.clock.get_or_insert((time, 0));
-        if time::is_date(time) != time::is_date(*latest) {
-            return;
-        }
-        if latest.saturating_sub(time) > JITTER {
-            let past_midnight = *latest < time::DAY && *latest - time > time::DAY / 2;
-            // Each test may start its own clock.
-            let is_expected = past_midnight || !time::is_date(time) && self.test.is_some();
-            if !is_expected {
-                self.first_step_back.get_or_insert(out.line());
-            }
-            if !time::is_date(time) {
-                *offset = offset.saturating_add(if past_midnight { time::DAY } else { *latest });
-            }
-            *latest = time;
-        }
-        *latest = time.max(*latest);
-        out.set_time(latest.saturating_add(*offset));
-    }
-
     /// The events that rules or structured fields derive from a line.
     fn events(&mut self, line: &str, record: &Record<'_>, out: &mut Output) -> Vec<Fields> {
-        let mut events = self.matches.apply(&[&record.message, line], out);
+        let mut events = match &record.with_level {
+            Some(with_level) => self.matches.apply(&[with_level, &record.message, line], out),
+            None => self.matches.apply(&[&record.message, line], out),
+        };
         let peer = self.authors.as_ref().and_then(|authors| authors.named(record));
         let is_structured = events.is_empty();
         if is_structured {
@@ -281,7 +226,7 @@ impl PrintLog {
         }
         for (index, event) in events.iter_mut().enumerate() {
             if event["kind"] == "log" {
-                *event = self.log_event(line, record, std::mem::take(event));
+                *event = self.log_event(record, std::mem::take(event));
                 continue;
             }
             (self.has_events, out.exit) = (true, None);
@@ -295,43 +240,77 @@ impl PrintLog {
     }
 
     /// Completes a `log` event. What a rule has put into `event` is not guessed.
-    fn log_event(&mut self, line: &str, record: &Record<'_>, mut event: Fields) -> Fields {
-        for (name, value) in self.authors.iter().flat_map(|authors| authors.usage.scope(record)) {
+    fn log_event(&mut self, record: &Record<'_>, mut event: Fields) -> Fields {
+        record.add_text(&mut event);
+        let Some(authors) = &self.authors else { return event };
+        for (name, value) in authors.usage.scope(record) {
             event.entry(name).or_insert(value);
         }
-        event.insert("kind".into(), "log".into());
-        // A tab only sets off columns, and would be shown as `\t`.
-        set_default(&mut event, "msg", Some(template(&record.message).replace('\t', " ")));
-        set_default(&mut event, "args", (!record.fields.is_empty()).then(|| record.fields.clone()));
-        if !event.contains_key("peer")
-            && let Some(author) = self.authors.as_ref().and_then(|authors| authors.of(line, record))
+        let author = if event.contains_key("peer") { None } else { authors.of(record) };
+        // Some labs indent each peer's lines to a column of its own.
+        let names_own_peer = author.as_ref().is_some_and(|author| author.basis == Basis::Text);
+        let first = if names_own_peer { None } else { self.records.continued_by(record) };
+        if let Some(first) = first {
+            first.pass_on(&mut event);
+        }
+        if let Some(author) = author
+            && !event.contains_key("peer")
         {
             event.insert("peer".into(), author.peer);
             set_default(&mut event, "cluster", author.group);
+            // The prefix is not part of the message, so it would be lost.
+            let is_writer_hidden = matches!(author.basis, Basis::File | Basis::Text) && self.writers.are_several();
+            if is_writer_hidden && record.topic.is_none() {
+                set_default(&mut event, "topic", record.writer.as_deref());
+            }
             self.bases.insert(author.basis);
         }
         // Detectors trust `term` on any event, and a printed term may be that of a message or an entry.
-        let term = record.guessed_term();
+        let term = if first.is_some() { None } else { record.guessed_term(authors.usage.has_short_terms) };
         self.has_guessed_terms |= term.is_some() && !event.contains_key("term");
         set_default(&mut event, "guessed_term", term);
         event
     }
 
     /// Surveys the start of the file.
-    fn survey(&self, out: &Output) -> Authors {
-        if !self.embedded {
-            return Authors::new(&out.preview, &out.origin);
+    fn survey(&mut self, out: &mut Output) {
+        let head = if self.embedded {
+            let records = out.preview.lines().filter_map(|line| structured::object(prefix::strip(line)));
+            records.filter_map(|record| record.get("Output").map(fields::text)).collect()
+        } else {
+            out.preview.clone()
+        };
+        self.writers = Writers::new(&head);
+        let (markers, lines): (Vec<&str>, Vec<&str>) = head.lines().partition(|line| is_marker(line));
+        self.has_tests = !markers.is_empty();
+        let mut records = Vec::new();
+        let mut firsts = Records::default();
+        for (at, line) in lines.iter().enumerate() {
+            let mut record = Record::parse(line, &self.writers);
+            if pretty::is_first(line) {
+                let following = &lines[at + 1..];
+                let count = following.iter().take_while(|line| pretty::is_detail(line)).count();
+                pretty::complete(&mut record, following[..count].iter().copied());
+            }
+            // A long stack trace says nothing about how the records name their peers.
+            let is_continued = firsts.continued_by(&record).is_some() && guess::subject(&record.message).is_none();
+            if !record.is_blank() && !is_continued {
+                firsts.begin(&record, &Fields::new());
+                records.push(record);
+            }
         }
-        let records = out.preview.lines().filter_map(|line| structured::object(prefix::strip(line)));
-        let printed: String = records.filter_map(|record| record.get("Output").map(fields::text)).collect();
-        Authors::new(&printed, &Origin::default())
+        let origin = if self.embedded { &Origin::default() } else { &out.origin };
+        self.authors = Some(Authors::new(&records, &self.writers, self.has_tests, origin));
+        if !self.embedded {
+            survey_times(&records, self.has_tests, out);
+        }
     }
 
     /// One line on what was guessed and what was not checked, with the remedy for both.
     fn guesses(&self) -> Option<String> {
         let bases = self.bases.iter().map(|basis| match basis {
             Basis::File => "file names",
-            Basis::Prefix => "container names",
+            Basis::Prefix => "the names of containers, units or pods",
             Basis::Field => "fields",
             Basis::Text => "the start of each line",
         });
@@ -354,10 +333,19 @@ impl PrintLog {
         };
         Some(format!("{what}; to {purpose}, add a [[rule]] with a `pattern` to peerscope.toml"))
     }
-}
 
-impl Parser for PrintLog {
-    fn line(&mut self, line: &str, out: &mut Output) {
+    /// Converts the lines of a record in the `pretty` format.
+    fn finish_pretty(&mut self, out: &mut Output) {
+        let lines = std::mem::take(&mut self.pretty);
+        for (at, (number, line)) in lines.iter().enumerate() {
+            out.earlier_line = Some(*number);
+            self.convert(line, if at == 0 { &lines[1..] } else { &[] }, out);
+        }
+        out.earlier_line = None;
+    }
+
+    /// Converts a line. In the `pretty` format, its `details` follow it.
+    fn convert(&mut self, line: &str, details: &[(u64, String)], out: &mut Output) {
         let plain = with_plain_spaces(line);
         if out.interruption.is_none()
             && let Some(how) = interruption(if self.embedded { &plain } else { prefix::strip(&plain) })
@@ -367,19 +355,20 @@ impl Parser for PrintLog {
         }
         let printed = if self.embedded { &plain } else { self.printed(&plain, out) };
         let line = printed.trim();
-        if line.is_empty() {
+        let mut record = Record::parse(printed, &self.writers);
+        pretty::complete(&mut record, details.iter().map(|(_, line)| line.as_str()));
+        if record.is_blank() {
+            let is_of_test_runner = printed.len() < plain.len();
+            if is_of_test_runner {
+                self.records.end();
+            }
             return;
         }
-        let indent = &printed[..printed.len() - printed.trim_start().len()];
-        let record = Record { is_continuation: indent.contains('\t'), ..Record::parse(line) };
-        if let Some(time) = record.time.filter(|_| !self.embedded) {
-            self.advance(time, out);
+        if !self.embedded {
+            out.begin_line(record.writer.as_deref().unwrap_or_default(), record.time, self.test.is_some());
         }
         if record.level.is_none() && structured::is_damaged(line) {
             out.lose("invalid JSON log record; kept as text");
-        }
-        if self.authors.is_none() {
-            self.authors = Some(self.survey(out));
         }
         // Between two tests, the peers of both print under the same ids.
         let is_between_tests = self.harness.is_between_tests() && !self.rust_tests.is_in_test();
@@ -395,31 +384,56 @@ impl Parser for PrintLog {
         }
         if events.is_empty() {
             self.text_lines += 1;
-            events.push(self.log_event(line, &record, Fields::new()));
+            events.push(self.log_event(&record, Fields::new()));
         }
+        self.write(&record, events, out);
+    }
+
+    /// Writes the events of a line.
+    fn write(&mut self, record: &Record<'_>, events: Vec<Fields>, out: &mut Output) {
+        let first = self.records.continued_by(record);
+        let is_continued = first.is_some();
+        let has_time = self.embedded || record.time.is_some() || first.is_some_and(|first| first.has_time);
+        self.unread.count(record, events.iter().any(|event| event.contains_key("peer")), has_time, out);
         for mut event in events {
             self.memory.carry_term(&mut event);
             set_default(&mut event, "test", self.test.as_deref());
-            set_default(&mut event, "level", record.level);
-            // The analyzer reports the topic `panic` as a panic.
-            set_default(&mut event, "topic", record.topic.as_deref().filter(|&topic| topic != "panic"));
-            set_default(&mut event, "src", record.src.as_deref());
+            record.add_header(&mut event);
+            if !has_time && event["kind"] == "log" {
+                out.mark_untimed(&mut event);
+            }
+            if !is_continued {
+                self.records.begin(record, &event);
+            }
             out.event(event.into());
+        }
+    }
+}
+
+impl Parser for PrintLog {
+    fn line(&mut self, line: &str, out: &mut Output) {
+        if self.authors.is_none() {
+            self.survey(out);
+        }
+        let is_open = (1..=pretty::MAX_DETAILS).contains(&self.pretty.len());
+        let is_detail = is_open && pretty::is_detail(line);
+        if !is_detail {
+            self.finish_pretty(out);
+        }
+        if is_detail || !self.embedded && pretty::is_first(line) {
+            self.pretty.push((out.line(), line.to_owned()));
+        } else {
+            self.convert(line, &[], out);
         }
     }
 
     fn finish(&mut self, out: &mut Output) {
+        self.finish_pretty(out);
         self.harness.finish(out);
         self.rust_tests.finish(out);
         self.matches.report(out);
         if self.structured_lines > 0 {
             out.note(format!("structured fields describe events in {} of {} lines", self.structured_lines, out.line()));
-        }
-        if let Some(line) = self.first_step_back {
-            out.note(format!(
-                "line {line}: the time goes backwards, so later times may be shown wrong; if this log joins several \
-                 files, pass them separately"
-            ));
         }
         if self.has_remote_roles {
             out.note(
@@ -429,5 +443,6 @@ impl Parser for PrintLog {
         if let Some(guesses) = self.guesses() {
             out.note(guesses);
         }
+        self.unread.report(self.has_tests || self.embedded, out);
     }
 }

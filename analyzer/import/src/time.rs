@@ -1,5 +1,11 @@
 //! Parses the timestamps that start log lines.
 
+mod clock;
+mod stamp;
+
+pub(crate) use self::clock::Clock;
+pub(crate) use self::stamp::Stamp;
+
 const SECOND: u64 = 1_000_000_000;
 /// Nanoseconds per day.
 pub(crate) const DAY: u64 = 86_400 * SECOND;
@@ -7,17 +13,6 @@ pub(crate) const DAY: u64 = 86_400 * SECOND;
 /// Whether a time counts from the Unix epoch, and not from midnight or the start of the program.
 pub(crate) fn is_date(nanos: u64) -> bool {
     nanos > 3650 * DAY
-}
-
-/// Parses `[YYYY-MM-DD(T| )]HH:MM:SS[.fraction][zone]` at the start of `text`, and returns the rest of the text too.
-///
-/// The date may use slashes. The result is in nanoseconds since the Unix epoch, or since midnight without a date. A
-/// time without a zone is taken as UTC.
-pub(crate) fn parse(text: &str) -> Option<(u64, &str)> {
-    let Some((days, rest)) = date(text) else { return time_of_day(text) };
-    let (time, rest) = time_of_day(rest.strip_prefix(['T', ' '])?)?;
-    let (offset, rest) = zone(rest).unwrap_or((0, rest));
-    Some(((days * DAY + time).checked_add_signed(-offset)?, rest))
 }
 
 /// Parses decimal seconds, such as `12.0345`, into nanoseconds.
@@ -73,23 +68,6 @@ fn days_before(year: u64, month: u64) -> u64 {
     // Years start in March here, which puts the leap day last.
     let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
     year * 365 + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 - 719_468
-}
-
-fn date(text: &str) -> Option<(u64, &str)> {
-    let (year, rest) = digits(text, 4)?;
-    let (month, rest) = digits(rest.strip_prefix(['-', '/'])?, 2)?;
-    let (day, rest) = digits(rest.strip_prefix(['-', '/'])?, 2)?;
-    let valid = (1970..2262).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day);
-    valid.then(|| (days_before(year, month) + day - 1, rest))
-}
-
-fn time_of_day(text: &str) -> Option<(u64, &str)> {
-    let (hour, rest) = digits(text, 2)?;
-    let (minute, rest) = digits(rest.strip_prefix(':')?, 2)?;
-    let (second, rest) = digits(rest.strip_prefix(':')?, 2)?;
-    let (fraction, rest) = fraction(rest);
-    (hour < 24 && minute < 60 && second <= 60)
-        .then_some(((hour * 3600 + minute * 60 + second) * SECOND + fraction, rest))
 }
 
 fn fraction(text: &str) -> (u64, &str) {

@@ -12,9 +12,10 @@ use super::assertions::{self, Assertions};
 use super::test_output::{self, Line, Record};
 use crate::format::{Format, Parser};
 use crate::output::Output;
+use crate::prefix;
 use crate::print::PrintLog;
 use crate::reader::{MAX_LINE, strip_escapes};
-use crate::{prefix, time};
+use crate::time::Stamp;
 
 pub(crate) const TEST_JSON: Format = Format {
     name: "go-test-json",
@@ -75,8 +76,9 @@ impl Parser for TestJson {
             return self.log.line(line, out);
         };
         let text = |key: &str| record.text(key);
-        if let Some((nanos, _)) = time::parse(text("Time")) {
-            out.set_time(nanos);
+        if let Some((stamp, _)) = Stamp::parse(text("Time")) {
+            // The records of packages that run in parallel are printed one package after the other.
+            out.begin_line(text("Package"), Some(stamp), true);
         }
         let (name, package) = (text("Test"), self.packages.entry(text("Package").into()).or_default());
         match text("Action") {

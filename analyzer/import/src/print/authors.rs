@@ -9,9 +9,9 @@ use serde_json::Value;
 
 use super::fields::{self, text};
 use super::usage::Usage;
-use super::{Record, guess, harness, rust_tests};
+use super::{Record, guess, word};
 use crate::origin::Origin;
-use crate::prefix;
+use crate::prefix::Writers;
 
 /// How likely a field is to name the peer that logs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -81,8 +81,11 @@ pub(super) struct Author {
 pub(super) struct Authors {
     /// The peer of all lines.
     file: Option<Value>,
-    /// Whether each line starts with the name of its container.
-    has_services: bool,
+    /// Whether the containers, units or pods in the prefixes are peers, and whether they overrule a line's fields.
+    are_writers_peers: bool,
+    prefers_writers: bool,
+    /// The peers that the fields of each writer name.
+    ids_of_writers: BTreeMap<String, Vec<Value>>,
     /// The keys that name the author of a line.
     own_keys: BTreeSet<&'static str>,
     /// The keys that are known to name another peer.
@@ -105,7 +108,7 @@ struct Texts {
     has_several_authors: bool,
 }
 
-fn is_most(part: usize, whole: usize) -> bool {
+pub(super) fn is_most(part: usize, whole: usize) -> bool {
     part > 0 && 2 * part >= whole
 }
 
@@ -176,22 +179,10 @@ pub(super) fn has_invalid_key(record: &Record<'_>) -> bool {
         .any(|(name, value)| is_key(name) && !value.is_string() && !value.is_number())
 }
 
-/// Whether enough of the lines of a text begin with a peer for it to be a log.
-pub(crate) fn are_named_in(head: &str) -> bool {
-    let lines = || head.lines().map(str::trim).filter(|line| !line.is_empty());
-    let named = lines().filter(|line| guess::subject(line).is_some()).count();
-    named >= 2 && 5 * named >= lines().count()
-}
-
 impl Authors {
-    /// Surveys `head`, the first lines of a file.
-    pub(super) fn new(head: &str, origin: &Origin) -> Self {
-        let lines: Vec<&str> = head.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
-        let is_marker = |line: &str| harness::is_marker(line) || rust_tests::is_marker(line);
-        let (markers, printed): (Vec<&str>, Vec<&str>) = lines.iter().partition(|line| is_marker(prefix::strip(line)));
-        let has_tests = !markers.is_empty();
-        let records: Vec<Record<'_>> = printed.iter().map(|line| Record::parse(line)).collect();
-        let mut authors = Self { texts: Texts::new(&records, has_tests), ..Self::default() };
+    /// Surveys the first `records` of a file.
+    pub(super) fn new(records: &[Record<'_>], writers: &Writers, has_tests: bool, origin: &Origin) -> Self {
+        let mut authors = Self { texts: Texts::new(records, has_tests), ..Self::default() };
 
         let leveled: Vec<&Record<'_>> = records.iter().filter(|record| record.level.is_some()).collect();
         let mut values = BTreeMap::new();
@@ -199,15 +190,33 @@ impl Authors {
             values.insert(key.name, tally(leveled.iter().filter_map(|record| value(record, key)).map(text)));
         }
         authors.survey_keys(&leveled, &values);
-        authors.usage = Usage::new(&leveled);
-
-        let services = tally(printed.iter().filter_map(|line| prefix::service(line)));
-        let is_composed = services.len() > 1 && is_nearly_all(services.values().sum(), printed.len());
-        authors.has_services = is_composed && authors.own_keys.is_empty();
-        if !has_tests && !is_composed {
+        // A few lines with a field do not overrule the way in which most lines name their peers.
+        let with_field = records.iter().filter(|record| authors.by_field(record).is_some()).count();
+        if authors.texts.has_several_authors && !is_most(with_field, records.len()) {
+            authors.own_keys.clear();
+        }
+        authors.usage = Usage::new(&leveled, records, !authors.texts.are_anonymous);
+        authors.survey_writers(records, writers, has_tests);
+        if !has_tests && !writers.are_several_nodes() {
             authors.survey_file(origin, &values, leveled.len());
         }
         authors
+    }
+
+    fn survey_writers(&mut self, records: &[Record<'_>], writers: &Writers, has_tests: bool) {
+        // One container may run a whole cluster, as a test does.
+        let are_in_one_process = !writers.are_several() && (has_tests || self.texts.has_several_authors);
+        let are_topics = writers.may_be_topics() && self.texts.has_several_authors;
+        self.are_writers_peers = !are_in_one_process && !are_topics;
+        self.prefers_writers = self.are_writers_peers && writers.are_several() && self.own_keys.is_empty();
+        for record in records {
+            let (Some(writer), Some(id)) = (&record.writer, self.by_field(record)) else { continue };
+            let ids = self.ids_of_writers.entry(writer.clone()).or_default();
+            // Two are enough to know that it is not one.
+            if ids.len() < 2 && !ids.contains(id) {
+                ids.push(id.clone());
+            }
+        }
     }
 
     fn survey_keys(&mut self, records: &[&Record<'_>], values: &BTreeMap<&str, Counts>) {
@@ -285,41 +294,56 @@ impl Authors {
     }
 
     /// The peer that wrote a line, if the conventions of the file show it.
-    pub(super) fn of(&self, line: &str, record: &Record<'_>) -> Option<Author> {
+    pub(super) fn of(&self, record: &Record<'_>) -> Option<Author> {
         let author = |peer: Value, basis| Some(Author { peer, group: None, basis });
         if let Some(peer) = &self.file {
             return author(peer.clone(), Basis::File);
         }
-        if self.has_services {
-            return author(prefix::service(line)?.into(), Basis::Prefix);
+        if self.prefers_writers {
+            return author(record.writer.as_deref()?.into(), Basis::Prefix);
         }
-        for key in KEYS.iter().filter(|key| !self.remote_keys.contains(key.name)) {
-            let is_own = self.own_keys.contains(key.name) || key.trust == Trust::Certain;
-            if (is_own || key.makes_events && is_vouched_for(key, record))
-                && let Some(peer) = value(record, key)
-            {
-                return author(peer.clone(), Basis::Field);
-            }
+        if let Some(peer) = self.by_field(record) {
+            return author(peer.clone(), Basis::Field);
+        }
+        if let Some(writer) = &record.writer
+            && self.are_writers_peers
+        {
+            // The other lines of a container must call its peer as its fields do.
+            return match self.ids_of_writers.get(writer).map(Vec::as_slice) {
+                None => author(writer.as_str().into(), Basis::Prefix),
+                Some([id]) => author(id.clone(), Basis::Prefix),
+                Some(_) => None,
+            };
         }
         if !self.own_keys.is_empty() {
             return None;
         }
         self.texts.author(record)
     }
+
+    fn by_field<'a>(&self, record: &'a Record<'_>) -> Option<&'a Value> {
+        let names_author = |key: &&Key| {
+            let is_own = self.own_keys.contains(key.name) || key.trust == Trust::Certain;
+            !self.remote_keys.contains(key.name) && (is_own || key.makes_events && is_vouched_for(key, record))
+        };
+        KEYS.iter().filter(names_author).find_map(|key| value(record, key))
+    }
 }
 
 /// The message of a line without its fields. It is empty if a test printed it.
 fn prose<'a>(record: &'a Record<'_>) -> &'a str {
-    let is_list_item = record.is_continuation && record.message.starts_with(|c: char| c.is_ascii_digit());
+    let is_list_item = record.indent.contains('\t') && record.message.starts_with(|c: char| c.is_ascii_digit());
     if is_list_item || record.src.as_deref().is_some_and(guess::is_test_code) {
         return "";
     }
+    let message = &record.message[..record.prose_end.unwrap_or(record.message.len())];
+    let message = if record.is_after_thread { word(message).1 } else { message };
     if record.fields.is_empty() {
-        return &record.message;
+        return message;
     }
     let is_field = |word: &&str| word.split_once('=').is_some_and(|(name, _)| record.fields.contains_key(name));
-    let words = record.message.split_inclusive(' ').take_while(|word| !is_field(word));
-    &record.message[..words.map(str::len).sum()]
+    let words = message.split_inclusive(' ').take_while(|word| !is_field(word));
+    &message[..words.map(str::len).sum()]
 }
 
 /// The peer that a line's logger is named after, or else that its message begins with.
@@ -346,7 +370,9 @@ impl Texts {
             }
         }
         let named = subjects.len() + with_number_only;
-        let has_leading_numbers = numbers.len() <= MAX_PEERS && 4 * with_number_only >= named;
+        // The same number before each level is a process id.
+        let is_process_id = numbers.len() == 1 && records.iter().any(|record| record.with_level.is_some());
+        let has_leading_numbers = numbers.len() <= MAX_PEERS && 4 * with_number_only >= named && !is_process_id;
         let most_by_one = ids.values().max().copied().unwrap_or(0);
         let has_several_ids = !is_nearly_all(most_by_one, subjects.len()) && ids.len() > 1;
         Self {
@@ -362,7 +388,8 @@ impl Texts {
 
     fn author(&self, record: &Record<'_>) -> Option<Author> {
         if self.are_anonymous {
-            return None;
+            let subject = subject(record).filter(|subject| guess::OWN_LABELS.contains(&subject.label))?;
+            return Some(Author { peer: subject.id.into(), group: subject.group, basis: Basis::Text });
         }
         let max_id = if self.has_ports { u16::MAX.into() } else { MAX_SMALL_ID };
         let has_label = |subject: &guess::Subject<'_>| {

@@ -10,7 +10,8 @@
 
 use super::{Record, fields, level, location, parser, structured, trailing, word};
 use crate::format::Format;
-use crate::{prefix, time};
+use crate::prefix;
+use crate::time::{self, Stamp};
 
 pub(crate) const FORMAT: Format = Format {
     name: "tracing",
@@ -35,7 +36,7 @@ fn capital_level(word: &str) -> Option<&'static str> {
 /// Parses zap's columns.
 fn columns(line: &str) -> Option<Record<'_>> {
     let (time, rest) = line.split_once('\t')?;
-    let time = time::parse(time).map(|(time, _)| time).or_else(|| time::number(time))?;
+    let time = Stamp::parse(time).map(|(time, _)| time).or_else(|| time::number(time).map(Stamp::counted))?;
     let mut columns: Vec<&str> = rest.split('\t').collect();
     let mut record = Record { time: Some(time), level: Some(level(columns.remove(0))?), ..Record::default() };
     if let Some(fields) = columns.last().and_then(|last| structured::object(last)) {
@@ -57,10 +58,10 @@ fn level_first(line: &str) -> Option<Record<'_>> {
     let (name, rest) = line.split_once('[')?;
     let level = capital_level(name.trim_end())?;
     let (time, message) = rest.split_once(']')?;
-    let time = match time::parse(time) {
+    let time = match Stamp::parse(time) {
         Some((time, _)) => time,
         // In `INFO[2] ...`, the number is more likely a peer.
-        None if time.len() >= 4 => time::number(time)?,
+        None if time.len() >= 4 => Stamp::counted(time::number(time)?),
         None => return None,
     };
     let message = message.trim_start();
@@ -69,8 +70,9 @@ fn level_first(line: &str) -> Option<Record<'_>> {
 }
 
 fn time_first(line: &str) -> Option<Record<'_>> {
-    let uptime = || time::seconds(line).and_then(|(time, rest)| Some((time, rest.strip_prefix('s')?)));
-    let stamp = time::parse(line).or_else(uptime).or_else(|| time::kitchen(line));
+    let uptime = || time::seconds(line).and_then(|(time, rest)| Some((Stamp::counted(time), rest.strip_prefix('s')?)));
+    let kitchen = || time::kitchen(line).map(|(time, rest)| (Stamp::since_midnight(time), rest));
+    let stamp = Stamp::parse(line).or_else(uptime).or_else(kitchen);
     let time = stamp.map(|(time, _)| time);
     let rest = stamp.map_or(line, |(_, rest)| rest);
     let mut record = Record { time, src: location(word(rest).0), ..Record::default() };

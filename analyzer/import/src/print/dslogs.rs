@@ -3,6 +3,7 @@
 
 use super::{Record, parser, word};
 use crate::format::Format;
+use crate::time::Stamp;
 
 pub(crate) const FORMAT: Format = Format {
     name: "dslogs",
@@ -29,7 +30,13 @@ pub(super) fn parse(line: &str) -> Option<Record<'_>> {
     }
     let level = topic.and_then(super::level);
     let topic = topic.map(str::to_ascii_lowercase);
-    Some(Record { time: Some(ticks * TICK), level, topic, message: message.trim_start().into(), ..Record::default() })
+    Some(Record {
+        time: Some(Stamp::counted(ticks * TICK)),
+        level,
+        topic,
+        message: message.trim_start().into(),
+        ..Record::default()
+    })
 }
 
 fn is_topic(word: &str) -> bool {

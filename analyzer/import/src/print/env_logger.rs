@@ -3,7 +3,8 @@
 
 use super::{Record, level, location, parser, trailing, word};
 use crate::format::Format;
-use crate::{prefix, time};
+use crate::prefix;
+use crate::time::Stamp;
 
 pub(crate) const FORMAT: Format = Format {
     name: "env-logger",
@@ -14,7 +15,7 @@ pub(crate) const FORMAT: Format = Format {
 
 pub(super) fn parse(line: &str) -> Option<Record<'_>> {
     let (header, message) = prefix::strip(line).strip_prefix('[')?.split_once(']')?;
-    let (time, header) = time::parse(header).map_or((None, header), |(time, rest)| (Some(time), rest));
+    let (time, header) = Stamp::parse(header).map_or((None, header), |(time, rest)| (Some(time), rest));
     let (first, names) = word(header);
     // A bare `[INFO]` is more often the prefix of a Go logger.
     let level = level(first).filter(|_| time.is_some() || !names.is_empty())?;

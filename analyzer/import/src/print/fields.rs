@@ -66,7 +66,22 @@ pub(super) fn scope_in(places: &[&Fields]) -> Fields {
 
 /// The term in a line's fields, or else in its spans.
 pub(super) fn term(record: &Record<'_>) -> Option<u64> {
-    text(find(&record.fields, TERM).or_else(|| find(&record.context, TERM))?).parse().ok()
+    term_number(find(&record.fields, TERM).or_else(|| find(&record.context, TERM))?)
+}
+
+/// The number of a term that is printed as `2`, `T2` or `Term(2)`.
+fn term_number(value: &Value) -> Option<u64> {
+    let text = text(value);
+    let in_newtype = text.strip_prefix("Term(").and_then(|rest| rest.strip_suffix(')'));
+    in_newtype.or(text.strip_prefix(['T', 't'])).unwrap_or(&text).parse().ok()
+}
+
+pub(super) fn is_term(name: &str) -> bool {
+    TERM.iter().any(|plain| is_named(name, plain))
+}
+
+pub(super) fn is_role(value: &str) -> bool {
+    ROLES.iter().any(|role| role.eq_ignore_ascii_case(value))
 }
 
 /// The standard kind of event that a line names.
@@ -98,12 +113,13 @@ pub(super) fn events(record: &Record<'_>, has_peer: bool, is_raft: bool, out: &m
     let vote = fields.get("voted_for").filter(|vote| vote.is_string() || vote.is_number());
     let vote = vote.map(|vote| vote.as_str().map_or_else(|| vote.clone(), scalar));
     let (Some(term), true) = (find(fields, TERM), has_peer) else {
-        let has_term = fields.keys().any(|name| TERM.iter().any(|plain| is_named(name, plain)));
+        let has_term = fields.keys().any(|name| is_term(name));
         if (role.is_some() || vote.is_some()) && has_term && (has_peer || authors::has_invalid_key(record)) {
             out.lose("invalid peer or term of a role or vote; expected a number or a string");
         }
         return Vec::new();
     };
+    let term = term_number(term).map_or_else(|| term.clone(), Value::from);
     if role.is_none() && find(fields, &["newrole", "role"]).is_some() {
         let reason = format!("invalid `role`; expected one of {}; kept as text", ROLES.join(", "));
         // Among Raft's roles, it may stand for a change that detectors need. Another protocol has its own roles.

@@ -35,6 +35,8 @@ const PEER_LABELS: &[&str] = &[
     "serverid",
     "peerid",
 ];
+/// Labels that never name another peer.
+pub(super) const OWN_LABELS: &[&str] = &["me", "myid"];
 const GROUP_LABELS: &[&str] = &["g", "gid", "group"];
 const OWN_TERM_LABELS: &[&str] = &["currentterm", "curterm", "currterm", "myterm"];
 const TERM_LABELS: &[&str] = &["t", "term"];
@@ -73,6 +75,11 @@ impl Number<'_> {
     fn is_json_key(&self) -> bool {
         self.after.strip_prefix('"').is_some_and(|rest| rest.trim_start().starts_with(':'))
     }
+}
+
+/// Whether a number after `word` may be a peer.
+pub(super) fn is_peer_label(word: &str) -> bool {
+    is_one_of(word, PEER_LABELS)
 }
 
 fn is_one_of(word: &str, known: &[&str]) -> bool {
@@ -134,14 +141,15 @@ pub(super) struct Subject<'a> {
     pub(super) group: Option<u64>,
 }
 
-/// The first number that is labeled as a peer, if only tags precede it. `me=1` counts anywhere.
+/// The first number that is labeled as a peer, if only tags precede it. `me=1` and `myid:1` count anywhere.
 pub(super) fn subject(message: &str) -> Option<Subject<'_>> {
     let first: Vec<Number<'_>> = numbers(message).take(MAX_NUMBERS).collect();
     let is_peer = |number: &Number<'_>| {
         let is_role = matches!((number.label, number.separator), ("L" | "F" | "C", "["));
         (number.is_labeled(PEER_LABELS) || is_role) && !number.is_json_key()
     };
-    let at = match first.iter().position(|number| number.label == "me" && number.separator.contains([':', '='])) {
+    let is_own = |number: &Number<'_>| OWN_LABELS.contains(&number.label) && number.separator.contains([':', '=']);
+    let at = match first.iter().position(is_own) {
         Some(at) => at,
         None => first.iter().position(is_peer).filter(|&at| has_only_tags(first[at].before))?,
     };
@@ -205,23 +213,42 @@ fn has_only_tags(text: &str) -> bool {
 }
 
 /// The term in the prose of a line, or else in a field such as `myTerm`. A field `t` may be anything.
-pub(super) fn term_of(record: &Record<'_>) -> Option<u64> {
+pub(super) fn term_of(record: &Record<'_>, has_short_terms: bool) -> Option<u64> {
     let in_field = || fields::find(&record.fields, OWN_TERM_LABELS)?.as_u64();
-    term(record.prose()).or_else(in_field)
+    term(record.prose(), has_short_terms).or_else(in_field)
 }
 
 /// The term of the message's author: the one that is called current, or else the first.
-pub(super) fn term(message: &str) -> Option<u64> {
+fn term(message: &str, has_short_terms: bool) -> Option<u64> {
     let mut first = None;
     for number in numbers(message).take(8 * MAX_NUMBERS) {
         if number.is_labeled(OWN_TERM_LABELS) {
             return Some(new_value(&number));
         }
-        if first.is_none() && number.is_labeled(TERM_LABELS) && !is_other_term(&number) {
+        let is_term = number.is_labeled(TERM_LABELS) && (has_short_terms || number.label.len() > 1);
+        if first.is_none() && is_term && is_whole_word(&number) && !is_other_term(&number) {
             first = Some(new_value(&number));
         }
     }
     first
+}
+
+/// Whether a term is not part of a name, as in `org.t13.ata`, `/tmp/t1`, `-t 5` and `don't 2`. It may be joined to its
+/// peer, as in `S1T2`.
+fn is_whole_word(number: &Number<'_>) -> bool {
+    let is_short = number.label.len() == 1;
+    let is_joined_after = match number.after.as_bytes() {
+        [b'.' | b'_' | b'/', next, ..] => is_short && next.is_ascii_lowercase(),
+        // In `T2S1` the peer follows, but more capitals belong to an id.
+        [b'A'..=b'Z', rest @ ..] => rest.iter().take_while(|it| it.is_ascii_alphanumeric()).any(u8::is_ascii_uppercase),
+        _ => false,
+    };
+    let previous = number.before.rsplit(|c: char| !c.is_alphanumeric() && !"./'".contains(c)).next().unwrap_or("");
+    let id = previous.trim_end_matches(['.', '/']);
+    let is_peer = id.ends_with(|c: char| c.is_ascii_digit()) && is_peer_label(id.trim_end_matches(char::is_numeric));
+    let is_option = number.before.ends_with(" -");
+    let is_joined_before = is_short && (!previous.is_empty() && !is_peer || is_option);
+    !is_joined_before && !is_joined_after
 }
 
 fn is_other_term(number: &Number<'_>) -> bool {

@@ -7,10 +7,11 @@ use peerscope_format::vocabulary::Kind;
 use serde_json::Value;
 
 use super::fields::{self, text};
-use super::{Fields, Record, level, parser};
+use super::{Fields, Record, parser};
 use crate::format::Format;
 use crate::rules::scalar;
-use crate::{prefix, time};
+use crate::time::{self, Stamp};
+use crate::{level, prefix};
 
 pub(crate) const TRACING_JSON: Format = Format {
     name: "tracing-json",
@@ -26,6 +27,7 @@ pub(crate) const JSON: Format = Format {
         let objects: Vec<Fields> = head.lines().filter_map(|line| object(prefix::strip(line.trim()))).collect();
         let events = objects.iter().filter(|object| is_trace_event(object)).count();
         2 * events < objects.len() && objects.into_iter().any(|object| record(object).is_some())
+            || head.lines().next().and_then(wrapped).is_some()
     },
     parser,
 };
@@ -38,7 +40,7 @@ pub(crate) const PAIRS: Format = Format {
 };
 
 const TIME: &[&str] = &["time", "ts", "timestamp", "@timestamp", "t", "T"];
-const LEVEL: &[&str] = &["level", "lvl", "severity", "levelname", "@level", "L"];
+const LEVEL: &[&str] = &["level", "lvl", "severity", "levelname", "@level", "log.level", "L"];
 const MESSAGE: &[&str] = &["msg", "message", "@message", "M"];
 const SOURCE: &[&str] = &["source", "caller", "@caller", "file", "C"];
 const LOGGER: &[&str] = &["logger", "@module"];
@@ -47,9 +49,28 @@ pub(super) fn parse(line: &str) -> Option<Record<'_>> {
     let line = prefix::strip(line);
     let Some(object) = object(line) else { return record(pairs(line)?) };
     // zerolog may leave out all but a level or a time. That does not make a file a log, but is a record in one.
-    let has_date = object.get("time").and_then(timestamp).is_some_and(time::is_date);
-    let has_level = object.get("level").and_then(Value::as_str).and_then(level).is_some();
+    let has_date = object.get("time").and_then(timestamp).is_some_and(|stamp| time::is_date(stamp.nanos));
+    let has_level = object.get("level").and_then(Value::as_str).and_then(level::level).is_some();
     record_with(object, if has_date || has_level { 1 } else { 2 })
+}
+
+/// The line that a collector such as Docker or journald has wrapped in a JSON object, and the time that it added.
+pub(super) fn wrapped(line: &str) -> Option<(String, Option<Stamp>)> {
+    let may_be_wrapped = line.starts_with('{') && (line.contains("\"log\":") || line.contains("\"MESSAGE\""));
+    if !may_be_wrapped {
+        return None;
+    }
+    let mut fields = object(line)?;
+    if fields.contains_key("kind") || LEVEL.iter().chain(MESSAGE).any(|&name| fields.contains_key(name)) {
+        return None;
+    }
+    let inner = take(&mut fields, &["log", "MESSAGE"], |value| value.as_str().map(str::to_owned))?;
+    Some((inner, take(&mut fields, &["time", "__REALTIME_TIMESTAMP"], timestamp)))
+}
+
+/// Whether a line is a whole JSON object, and not an attempt at an event of a trace.
+pub(crate) fn is_plain_object(line: &str) -> bool {
+    object(line.trim()).is_some_and(|object| !object.contains_key("ts") && !object.contains_key("kind"))
 }
 
 /// Whether a line that cannot be parsed was meant to be a record.
@@ -172,7 +193,7 @@ fn take<T>(fields: &mut Fields, names: &[&str], read: impl Fn(&Value) -> Option<
 
 /// Removes the time of a line, if it is a date. Beside a vector clock, a small number may be a Lamport clock.
 pub(crate) fn take_date(fields: &mut Fields) -> Option<u64> {
-    take(fields, TIME, |value| timestamp(value).filter(|&time| time::is_date(time)))
+    take(fields, TIME, |value| timestamp(value).map(|stamp| stamp.nanos).filter(|&time| time::is_date(time)))
 }
 
 /// Removes the level of a line.
@@ -246,13 +267,14 @@ fn take_origin(fields: &mut Fields, [target, file, line]: [&str; 3], record: &mu
     }
 }
 
-fn timestamp(value: &Value) -> Option<u64> {
-    let text = text(value);
+fn timestamp(value: &Value) -> Option<Stamp> {
+    // Extended JSON wraps a date in an object.
+    let text = text(value.get("$date").unwrap_or(value));
     let text = text.trim();
-    match time::parse(text) {
+    match Stamp::parse(text) {
         Some((time, _)) => Some(time),
         // `tracing` writes the time since the start as `0.5s`.
-        None => time::number(text.strip_suffix('s').unwrap_or(text)),
+        None => time::number(text.strip_suffix('s').unwrap_or(text)).map(Stamp::counted),
     }
 }
 
@@ -264,7 +286,7 @@ fn any_level(value: &Value) -> Option<&'static str> {
         Some(30) => Some("info"),
         Some(40) => Some("warn"),
         Some(50 | 60) => Some("error"),
-        _ => level(value.as_str()?.trim()),
+        _ => value.as_str().map(str::trim).and_then(|name| level::level(name).or_else(|| level::of_letter(name))),
     }
 }
 

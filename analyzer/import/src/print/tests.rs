@@ -1,6 +1,7 @@
 //! Tests of the importers for plain-text logs, and of the user-defined rules that map log lines to events.
 
 mod authors;
+mod servers;
 mod structured;
 
 use proptest::prelude::*;
@@ -13,6 +14,10 @@ use crate::{MAX_LINE, detect, time};
 
 fn rule(table: Value) -> Result<Rule, RuleError> {
     Rule::new(table.as_object().unwrap().clone())
+}
+
+fn parse_time(text: &str) -> Option<(u64, &str)> {
+    time::Stamp::parse(text).map(|(stamp, rest)| (stamp.nanos, rest))
 }
 
 fn leader_rule() -> Rule {
@@ -69,14 +74,14 @@ proptest! {
     #[test]
     fn timestamps_round_trip(nanos in 0..9_000_000_000_000_000_000u64) {
         let text = time::rfc3339(nanos);
-        prop_assert_eq!(time::parse(&text), Some((nanos, "")));
+        prop_assert_eq!(parse_time(&text), Some((nanos, "")));
     }
 }
 
 #[test]
 fn timestamps_respect_zones() {
     for text in ["2001-09-09T01:46:40Z", "2001/09/09 09:46:40.000 +08:00", "2001-09-08T18:46:40,0-0700"] {
-        assert_eq!(time::parse(text), Some((1_000_000_000_000_000_000, "")), "{text}");
+        assert_eq!(parse_time(text), Some((1_000_000_000_000_000_000, "")), "{text}");
     }
 }
 
@@ -191,7 +196,7 @@ fn an_overlong_line_is_skipped_and_reported() {
 #[test]
 fn carriage_returns_alone_end_lines() {
     let (events, _) = import(&FORMAT, "10:00:00 a\r[10:00:01][INFO] b\r");
-    assert_eq!(columns(&events, &["line", "msg"]), json!([[1, "a"], [2, "[INFO] b"]]));
+    assert_eq!(columns(&events, &["line", "msg"]), json!([[1, "a"], [2, "b"]]));
 }
 
 #[test]

@@ -1,8 +1,10 @@
 //! Parses the `key=value` pairs that follow the message of a line for a console.
 
-use super::Fields;
-use super::fields::text;
+use std::collections::BTreeSet;
+
+use super::fields::{self, text};
 use super::structured::token;
+use super::{Fields, authors};
 use crate::rules::scalar;
 
 /// The pairs that end `line`.
@@ -10,48 +12,106 @@ pub(super) fn fields(line: &str) -> Fields {
     split(line).1
 }
 
+/// A field, and the bytes of the line that are its value.
+struct Pair {
+    name: String,
+    start: usize,
+    end: usize,
+}
+
 /// Splits `line` into the pairs that end it, and the text that they do not repeat.
+///
+/// `tracing` prints `error = %e` without quotes, so a word that is no pair continues the value before it. After a value
+/// that is complete, as in `node=2 is down`, it shows that the pairs so far were part of the message.
 pub(super) fn split(line: &str) -> (&str, Fields) {
-    let mut fields = Fields::new();
+    let mut pairs: Vec<Pair> = Vec::new();
+    // The last of the pairs whose value has spaces.
+    let mut spaced: Option<usize> = None;
+    let mut names_before_spaced = BTreeSet::new();
     let mut text_end = 0;
     let mut start = 0;
     for end in word_ends(line) {
         let word = &line[start..end];
-        match pair(word) {
-            Some((name, value)) => {
-                let hides_earlier_value = fields.insert(name, scalar(value)).is_some();
-                if hides_earlier_value {
-                    text_end = start;
-                }
-            }
+        // The text of an error may have a pair of the same name as a field.
+        let found = pair(word, pairs.is_empty()).filter(|(name, _)| !names_before_spaced.contains(name));
+        if let Some((name, value)) = found {
+            pairs.push(Pair { name, start: end - value.len(), end });
+        } else if word.starts_with('{') && spaced.is_none() {
             // The body of a struct's `Debug` output.
-            None if word.starts_with('{') => text_end = end,
-            None => {
-                fields.clear();
-                text_end = end;
+            text_end = end;
+        } else if !word.is_empty() {
+            text_end = end;
+            if pairs.last().is_some_and(|last| !is_complete(&last.name, &line[last.start..last.end])) {
+                let known = spaced.unwrap_or(0);
+                names_before_spaced.extend(pairs[known..].iter().map(|pair| pair.name.clone()));
+                spaced = Some(pairs.len() - 1);
+            }
+            pairs.truncate(spaced.map_or(0, |at| at + 1));
+            if let Some(last) = pairs.last_mut() {
+                last.end = end;
             }
         }
         start = end + 1;
     }
+    let mut fields = Fields::new();
+    for Pair { name, start, end } in pairs {
+        let word_start = line[..start].rfind(' ').unwrap_or(0);
+        let hides_earlier_value = fields.insert(name, scalar(&line[start..end])).is_some();
+        if hides_earlier_value {
+            text_end = text_end.max(word_start);
+        }
+    }
     (line[..text_end].trim_end(), fields)
 }
 
-fn pair(word: &str) -> Option<(String, &str)> {
+/// Whether no further word can belong to a value: it is in quotes, or is a whole peer, term or role.
+fn is_complete(name: &str, value: &str) -> bool {
+    const MAX_WORD: usize = 64;
+    if value.starts_with('"') && value.ends_with('"') {
+        return true;
+    }
+    let is_one_word = value.len() <= MAX_WORD && !value.contains(' ');
+    let is_id = value.ends_with(|c: char| c.is_ascii_digit()) && (authors::is_key(name) || fields::is_term(name));
+    is_one_word && (is_id || fields::is_role(value))
+}
+
+/// Parses `name=value`. One that ends with a comma was formatted into the message, unless it follows a field and begins
+/// a text.
+fn pair(word: &str, is_first: bool) -> Option<(String, &str)> {
     let (name, rest) = token(word, |c| c == '=')?;
-    // A comma shows that the pair was formatted into the message.
-    let value = rest.strip_prefix('=').filter(|value| !value.ends_with(','))?;
+    let value = rest.strip_prefix('=')?;
+    if value.strip_suffix(',').is_some_and(|value| is_first || is_complete(name, value)) {
+        return None;
+    }
     if name.starts_with('"') {
         return Some((text(&scalar(name)), value));
     }
     // slog calls a value without a key `!BADKEY`.
-    let bare = name.strip_prefix('!').unwrap_or(name);
-    let is_name =
-        !bare.is_empty() && !bare.starts_with('-') && bare.chars().all(|c| c.is_alphanumeric() || "_.-".contains(c));
-    is_name.then(|| (name.to_owned(), value))
+    is_name(name.strip_prefix('!').unwrap_or(name)).then(|| (name.to_owned(), value))
+}
+
+pub(super) fn is_name(word: &str) -> bool {
+    !word.is_empty() && !word.starts_with('-') && word.chars().all(|c| c.is_alphanumeric() || "_.-".contains(c))
+}
+
+/// Whether a word of `prose` is a pair that is not among the `fields` or in one of their values.
+pub(super) fn has_unread_pair(prose: &str, fields: &Fields) -> bool {
+    let mut start = 0;
+    for end in word_ends(prose) {
+        if let Some((name, value)) = prose[start..end].split_once('=')
+            && is_name(name)
+            && !value.starts_with(['=', '>'])
+        {
+            // All later words are fields, or belong to their values.
+            return !fields.contains_key(name);
+        }
+        start = end + 1;
+    }
+    false
 }
 
 /// Where the words of `line` end. Quotes and brackets keep a word together, unless they are never closed, as in `:(`.
-fn word_ends(line: &str) -> Vec<usize> {
+pub(super) fn word_ends(line: &str) -> Vec<usize> {
     let mut ends = Vec::new();
     // For each open bracket, how many words ended before it.
     let mut open = Vec::new();

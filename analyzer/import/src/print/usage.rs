@@ -12,10 +12,14 @@ pub(super) struct Usage {
     bound: Vec<String>,
     /// Whether some line has a role of Raft.
     pub(super) has_raft_roles: bool,
+    /// Whether `T2` is a term. In a log that rarely has one, it is rather a table or a thread.
+    pub(super) has_short_terms: bool,
 }
 
 impl Usage {
-    pub(super) fn new(records: &[&Record<'_>]) -> Self {
+    /// Surveys the `records` that have a level, among `all`.
+    pub(super) fn new(records: &[&Record<'_>], all: &[Record<'_>], names_peers: bool) -> Self {
+        let with_term = all.iter().filter(|record| record.guessed_term(true).is_some()).count();
         let scopes: Vec<Fields> = records.iter().map(|record| fields::scope(record)).collect();
         let is_bound = |name: &&str| {
             let with_field = scopes.iter().filter(|scope| scope.contains_key(*name)).count();
@@ -24,6 +28,7 @@ impl Usage {
         Self {
             bound: fields::SCOPE.iter().map(|(name, _)| *name).filter(is_bound).map(str::to_owned).collect(),
             has_raft_roles: records.iter().any(|record| fields::role(record).is_some()),
+            has_short_terms: names_peers || 10 * with_term >= all.len(),
         }
     }
 

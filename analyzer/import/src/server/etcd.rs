@@ -4,7 +4,7 @@
 //! lacked a majority.
 
 use super::line::{Line, pattern};
-use super::peers::Peers;
+use super::peers::{Peers, Subject};
 use crate::format::{Format, Parser};
 use crate::output::Output;
 
@@ -33,25 +33,31 @@ fn cluster_id<'a>(line: &'a Line<'_>) -> Option<&'a str> {
     }
 }
 
+fn subject(line: &Line<'_>) -> Option<Subject> {
+    let of_raft = pattern!(
+        r#"(?:newRaft|raft\.node:) ([0-9a-f]+) |(?:^|[ \t"\]])([0-9a-f]+) (?:became (?:fol|pre-|cand|lead)"#
+        r"|\[(?:logterm|term|commit|quorum)|is starting a new|received Msg|has received|switched to conf|stepped down)"
+    );
+    let id = match of_raft.captures(&line.text) {
+        Some(found) => found.extract::<1>().1[0],
+        None => line.field("local-member-id").filter(|id| !matches!(*id, "" | "0"))?,
+    };
+    // CockroachDB runs one group per range, and Hyperledger Fabric one per channel.
+    let range = pattern!(r"[\[,](r[0-9]+)/").captures(&line.text).map(|found| found.extract::<1>().1[0]);
+    Some((range.or(line.field("channel")).unwrap_or_default().to_owned(), id.to_owned()))
+}
+
 #[derive(Default)]
 struct Etcd(Peers);
 
 impl Parser for Etcd {
     fn line(&mut self, line: &str, out: &mut Output) {
-        let line = Line::parse(line);
+        let line = self.0.begin(line, subject, out);
         if let Some(id) = cluster_id(&line) {
             out.cluster_id(id);
         }
-        let subject = pattern!(
-            r#"(?:newRaft|raft\.node:) ([0-9a-f]+) |(?:^|[ \t"])([0-9a-f]+) (?:became (?:fol|pre-|cand|lead)"#
-            r"|\[(?:logterm|term|commit|quorum)|is starting a new|received Msg|has received|switched to conf|stepped down)"
-        );
-        let Some((_, [id])) = subject.captures(&line.text).map(|found| found.extract()) else {
-            return self.0.log(&line, out);
-        };
-        // CockroachDB runs one group per range, and Hyperledger Fabric one per channel.
-        let range = pattern!(r"[\[,](r[0-9]+)/").captures(&line.text).map(|found| found.extract::<1>().1[0]);
-        let peer = self.0.get(range.or(line.field("channel")).unwrap_or_default(), id, line.time, out);
+        let Some(subject) = subject(&line) else { return self.0.log(&line, out) };
+        let peer = self.0.author(subject, &line, out);
         let change = pattern!(
             r"(?:became (?<role>[a-z-]+) at term|(?:cast MsgVote|\] voted) for (?<vote>[0-9a-f]+) \[[^\]]*\] at term"
             r"|newRaft .*\], term:) ?(?<term>[0-9]*)"
@@ -61,7 +67,7 @@ impl Parser for Etcd {
         match (found.name("role"), found.name("vote")) {
             (Some(role), _) => peer.became(role.as_str(), term, out),
             (_, Some(candidate)) => peer.vote(candidate.as_str(), term, out),
-            _ => peer.new_raft(term, out),
+            _ => peer.new_raft(term, &line, out),
         }
     }
 

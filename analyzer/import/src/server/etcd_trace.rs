@@ -11,6 +11,7 @@ use super::line::{object, pattern, take_time};
 use super::peers::Peers;
 use crate::format::{Format, Parser};
 use crate::output::Output;
+use crate::time::Stamp;
 
 pub(crate) const FORMAT: Format =
     Format { name: "etcd-trace", description: "etcd/raft state trace", recognizes, parser: || Box::<Trace>::default() };
@@ -36,11 +37,13 @@ struct State {
 }
 
 impl Trace {
-    fn record(&mut self, record: &Value, time: Option<u64>, out: &mut Output) -> Option<()> {
+    fn record(&mut self, record: &Value, time: Option<Stamp>, out: &mut Output) -> Option<()> {
         let (name, id, now) = (record["name"].as_str()?, record["nid"].as_str()?, &record["state"]);
         let (term, commit, mut vote) = (now["term"].as_u64()?, now["commit"].as_u64()?, now["vote"].as_str()?);
         let role = record["role"].as_str()?.strip_prefix("State")?.to_lowercase();
-        let (state, peer) = (self.states.entry(id.into()).or_default(), self.peers.get("", id, time, out));
+        out.begin_line("", time, false);
+        let state = self.states.entry(id.into()).or_default();
+        let peer = self.peers.get((String::new(), id.into()), time);
         if name == "InitState" || state.is_loading && name == "ApplyConfChange" {
             *state = State { is_loading: true, ..State::default() };
             return Some(());

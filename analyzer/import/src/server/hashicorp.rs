@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::line::{Line, pattern};
-use super::peers::Peers;
+use super::peers::{Peers, Subject};
 use crate::format::{Format, Parser};
 use crate::output::Output;
 
@@ -31,11 +31,17 @@ fn is_unique(address: &str) -> bool {
     !["[::]:", "0.0.0.0:", ":"].iter().any(|any| address.starts_with(any))
 }
 
-/// The address of the node that a file is named after, if its start has only one.
-fn only_node(out: &Output) -> Option<String> {
-    let mut addresses = pattern!(r"Node at ([^ ]+) \[").captures_iter(&out.preview).map(|found| found[1].to_owned());
-    let first = addresses.next()?;
-    (out.origin.is_node() && is_unique(&first) && addresses.all(|other| other == first)).then_some(first)
+/// Only a change of role names its node.
+fn subject(line: &Line<'_>) -> Option<Subject> {
+    role(line)?;
+    let address = pattern!(r"Node at ([^ ]+) \[").captures(&line.text)?.extract::<1>().1[0];
+    is_unique(address).then(|| (String::new(), address.to_owned()))
+}
+
+/// The role that a line enters.
+fn role(line: &Line<'_>) -> Option<String> {
+    let found = pattern!(r"(?i-u)entering (follower|candidate|leader) state").captures(&line.text)?;
+    Some(found[1].to_lowercase())
 }
 
 #[derive(Default)]
@@ -59,10 +65,12 @@ struct Node {
 }
 
 impl Hashicorp {
-    fn enter(&mut self, id: &str, role: &str, mut term: Option<u64>, time: Option<u64>, out: &mut Output) {
+    fn enter(&mut self, subject: Subject, role: &str, mut term: Option<u64>, line: &Line<'_>, out: &mut Output) {
+        let id = &subject.1.clone();
         let is_known = self.nodes.contains_key(id);
         let is_alone = self.nodes.len() == usize::from(is_known);
-        let (node, peer) = (self.nodes.entry(id.into()).or_default(), self.peers.get("", id, time, out));
+        let node = self.nodes.entry(id.into()).or_default();
+        let peer = self.peers.author(subject, line, out);
         if role == "follower"
             && let Some(is_empty) = self.starts.pop_front()
         {
@@ -95,21 +103,13 @@ impl Hashicorp {
 
 impl Parser for Hashicorp {
     fn line(&mut self, line: &str, out: &mut Output) {
-        let line = Line::parse(line);
-        if out.line() == 1
-            && let Some(id) = only_node(out)
-        {
-            // The lines before the first role change belong to that node too.
-            self.peers.get("", &id, None, out);
-        }
+        let line = self.peers.begin(line, subject, out);
         let capture = |regex: &regex::Regex| regex.captures(&line.text).map(|found| found.extract::<1>().1[0]);
         let term = || capture(pattern!(r" (?:term=|in term )([0-9]+)"))?.parse().ok();
-        if let Some(role) = capture(pattern!(r"(?i-u)entering (follower|candidate|leader) state")) {
-            match capture(pattern!(r"Node at ([^ ]+) \[")) {
-                Some(id) if is_unique(id) => {
-                    return self.enter(id, &role.to_lowercase(), term(), line.time, out);
-                }
-                _ => out.skip("role change without a unique node address; log as text and set an advertise address"),
+        if let Some(role) = role(&line) {
+            match subject(&line) {
+                Some(subject) => return self.enter(subject, &role, term(), &line, out),
+                None => out.skip("role change without a unique node address; log as text and set an advertise address"),
             }
         } else if pattern!("[Ee]lection won").is_match(&line.text) {
             self.won = term().map(|term| (out.line(), term));

@@ -4,7 +4,9 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Value};
 
-use crate::time;
+use crate::prefix::Writers;
+use crate::print::Record;
+use crate::time::{self, Stamp};
 
 /// A regular expression that is compiled on first use.
 macro_rules! pattern {
@@ -16,41 +18,16 @@ macro_rules! pattern {
 }
 pub(super) use pattern;
 
-/// How far into a line its timestamp may start.
-const MAX_PREFIX: usize = 160;
-
 pub(super) struct Line<'a> {
-    pub(super) time: Option<u64>,
-    /// For JSON, the message followed by the other fields as `name=value`.
+    /// The line as it is shown.
+    pub(super) record: Record<'a>,
+    /// What patterns are searched in. For JSON, it is the message followed by the other fields as `name=value`.
     pub(super) text: Cow<'a, str>,
 }
 
 impl<'a> Line<'a> {
-    pub(super) fn parse(line: &'a str) -> Self {
-        let Some(mut fields) = object(line) else { return Self::plain(line) };
-        // Docker and journald wrap the server's own line.
-        if let Some(inner) = ["log", "MESSAGE"].iter().find_map(|name| fields.get(*name)?.as_str()) {
-            let inner = Line::parse(inner);
-            return Line { time: inner.time, text: inner.text.into_owned().into() };
-        }
-        let Some(Value::String(mut text)) = ["@message", "message", "msg"].iter().find_map(|name| fields.remove(*name))
-        else {
-            return Self::plain(line);
-        };
-        let time = take_time(&mut fields);
-        text.extend(fields.iter().map(|(name, value)| format!(" {name}={value}")));
-        Line { time, text: text.into() }
-    }
-
-    fn plain(line: &'a str) -> Self {
-        let line = line.trim();
-        let mut starts = line.char_indices().take(MAX_PREFIX).filter(|(_, c)| c.is_ascii_digit());
-        match starts.find_map(|(at, _)| Some((at, time::parse(&line[at..])?))) {
-            Some((at, (time, rest))) if matches!(&line[..at], "" | "[" | "raft") => {
-                Line { time: Some(time), text: rest.trim_start_matches([']', ' ', '\t']).into() }
-            }
-            found => Line { time: found.map(|(_, (time, _))| time), text: line.into() },
-        }
+    pub(super) fn parse(line: &'a str, writers: &Writers) -> Self {
+        Self { record: Record::parse(line, writers), text: searchable(line) }
     }
 
     /// The value of `name=value` or `name: value`, up to the first delimiter.
@@ -63,15 +40,29 @@ impl<'a> Line<'a> {
     }
 }
 
+fn searchable(line: &str) -> Cow<'_, str> {
+    let Some(mut fields) = object(line) else { return line.trim().into() };
+    // Docker and journald wrap the server's own line.
+    if let Some(inner) = ["log", "MESSAGE"].iter().find_map(|name| fields.get(*name)?.as_str()) {
+        return searchable(inner).into_owned().into();
+    }
+    let Some(Value::String(mut text)) = ["@message", "message", "msg"].iter().find_map(|name| fields.remove(*name))
+    else {
+        return line.trim().into();
+    };
+    text.extend(fields.iter().map(|(name, value)| format!(" {name}={value}")));
+    text.into()
+}
+
 /// The JSON object that ends the line.
 pub(super) fn object(line: &str) -> Option<Map<String, Value>> {
     serde_json::from_str(&line[line.find('{')?..]).ok()
 }
 
 /// Removes the timestamp, a date or seconds since the Unix epoch.
-pub(super) fn take_time(fields: &mut Map<String, Value>) -> Option<u64> {
+pub(super) fn take_time(fields: &mut Map<String, Value>) -> Option<Stamp> {
     match ["ts", "time", "@timestamp"].iter().find_map(|name| fields.remove(*name))? {
-        Value::String(text) => Some(time::parse(&text)?.0),
-        number => Some(time::seconds(&number.to_string())?.0),
+        Value::String(text) => Some(Stamp::parse(&text)?.0),
+        number => Some(Stamp::counted(time::seconds(&number.to_string())?.0)),
     }
 }

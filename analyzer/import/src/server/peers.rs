@@ -3,19 +3,31 @@
 //!
 //! The events name no task, so the order of log lines implies happens-before only within one peer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
 use super::line::Line;
 use crate::output::Output;
+use crate::prefix::Writers;
+use crate::print::continued::Records;
+use crate::print::unread::Unread;
+use crate::print::{self, Fields, Record, set_default};
+use crate::time::Stamp;
+
+/// A cluster, which is empty if the log names none, and a peer of it.
+pub(super) type Subject = (String, String);
 
 /// The peers of one file, by cluster and id.
 #[derive(Default)]
 pub(super) struct Peers {
-    peers: BTreeMap<(String, String), Peer>,
-    /// Never decreases, so that a clock step cannot reorder events.
-    time: Option<u64>,
+    peers: BTreeMap<Subject, Peer>,
+    /// `None` before the first line.
+    writers: Option<Writers>,
+    /// The peers that each container, unit or pod, or else the whole file, has named as its author.
+    subjects: BTreeMap<Option<String>, BTreeSet<Subject>>,
+    records: Records,
+    unread: Unread,
 }
 
 #[derive(Default)]
@@ -29,6 +41,8 @@ pub(super) struct Peer {
     roles: u64,
     /// The latest of its own timestamps.
     time: Option<u64>,
+    /// The level of the current line.
+    level: Option<&'static str>,
     /// Whether the current line is dated before an earlier line of this peer.
     is_backdated: bool,
     /// The term and line of a `became follower` in a lower term. It is a restart if `newRaft` follows.
@@ -36,42 +50,112 @@ pub(super) struct Peer {
 }
 
 impl Peers {
-    /// The peer that wrote the current line. `cluster` is empty if the log names none.
-    pub(super) fn get(&mut self, cluster: &str, id: &str, time: Option<u64>, out: &mut Output) -> &mut Peer {
-        self.advance(time, out);
-        let new = || Peer { cluster: cluster.into(), id: id.into(), ..Peer::default() };
-        let peer = self.peers.entry((cluster.into(), id.into())).or_insert_with(new);
+    /// Parses the next line, and sets the time. `subject` finds the peer that a line names as its author.
+    pub(super) fn begin<'a>(
+        &mut self,
+        line: &'a str,
+        subject: fn(&Line<'_>) -> Option<Subject>,
+        out: &mut Output,
+    ) -> Line<'a> {
+        let writers = self.writers.get_or_insert_with(|| survey(subject, &mut self.subjects, out));
+        let line = Line::parse(line, writers);
+        out.begin_line(line.record.writer.as_deref().unwrap_or_default(), line.record.time, false);
+        line
+    }
+
+    /// The peer with this id, whose latest record has this `time`.
+    pub(super) fn get(&mut self, (cluster, id): Subject, time: Option<Stamp>) -> &mut Peer {
+        let new = |(cluster, id): &Subject| Peer { cluster: cluster.clone(), id: id.clone(), ..Peer::default() };
+        let peer = self.peers.entry((cluster, id)).or_insert_with_key(new);
+        let time = time.map(Stamp::rank);
         peer.is_backdated = time.is_some() && time < peer.time;
         peer.time = peer.time.max(time);
         peer
     }
 
-    fn advance(&mut self, time: Option<u64>, out: &mut Output) {
-        self.time = self.time.max(time);
-        if let Some(time) = self.time {
-            out.set_time(time);
-        }
+    /// The peer that has written `line`, which the caller turns into events.
+    pub(super) fn author(&mut self, subject: Subject, line: &Line<'_>, out: &Output) -> &mut Peer {
+        let record = &line.record;
+        self.subjects.entry(record.writer.clone()).or_default().insert(subject.clone());
+        self.unread.count(record, true, record.time.is_some(), out);
+        let mut event = Fields::new();
+        self.get(subject.clone(), None).add_scope(&mut event);
+        record.add_header(&mut event);
+        self.records.begin(record, &event);
+        let peer = self.get(subject, record.time);
+        peer.level = record.level;
+        peer
     }
 
-    /// Keeps a line that names no peer. In a file that is named after a node, it belongs to the only peer so far.
+    /// Keeps a line that names no peer. It belongs to the record that it continues, or else to the only peer of its
+    /// writer, or else to the writer itself.
     pub(super) fn log(&mut self, line: &Line<'_>, out: &mut Output) {
-        self.advance(line.time, out);
-        if line.text.is_empty() {
+        let record = &line.record;
+        if record.is_blank() {
             return;
         }
-        let has_one_author = out.origin.is_node() && self.peers.len() == 1;
-        match self.peers.values_mut().next() {
-            Some(peer) if has_one_author => peer.log(line, out),
-            _ => out.event(json!({"kind": "log", "msg": line.text})),
+        let mut event = log_event(record);
+        let first = self.records.continued_by(record);
+        if let Some(first) = first {
+            first.pass_on(&mut event);
         }
+        let is_continued = first.is_some();
+        let has_time = record.time.is_some() || first.is_some_and(|first| first.has_time);
+        if !event.contains_key("peer") {
+            match self.only_subject(record) {
+                Some(subject) => self.get(subject, None).add_scope(&mut event),
+                None => set_default(&mut event, "peer", record.writer.as_deref()),
+            }
+        }
+        if !has_time {
+            out.mark_untimed(&mut event);
+        }
+        if !is_continued {
+            self.records.begin(record, &event);
+        }
+        self.unread.count(record, event.contains_key("peer"), has_time, out);
+        out.event(event.into());
+    }
+
+    /// The only peer that the writer of `record` has named. A server with groups has lines that belong to none.
+    fn only_subject(&self, record: &Record<'_>) -> Option<Subject> {
+        let subjects = self.subjects.get(&record.writer).filter(|subjects| subjects.len() == 1)?;
+        subjects.first().filter(|(cluster, _)| cluster.is_empty()).cloned()
     }
 
     pub(super) fn finish(&mut self, out: &mut Output) {
         self.peers.values_mut().for_each(|peer| peer.flush(out));
+        self.unread.report(false, out);
         if self.peers.values().all(|peer| peer.roles == 0) {
             out.gap("the log contains no Raft role change; include an election, logged at level info");
         }
     }
+}
+
+/// Collects the `subjects` at the start of the file, so that the lines before the first of them have their peer too.
+fn survey(
+    subject: fn(&Line<'_>) -> Option<Subject>,
+    subjects: &mut BTreeMap<Option<String>, BTreeSet<Subject>>,
+    out: &mut Output,
+) -> Writers {
+    let head = out.preview.clone();
+    let writers = Writers::new(&head);
+    let mut records = Vec::new();
+    for line in head.lines().map(|line| Line::parse(line, &writers)) {
+        if let Some(subject) = subject(&line) {
+            subjects.entry(line.record.writer.clone()).or_default().insert(subject);
+        }
+        records.push(line.record);
+    }
+    print::survey_times(&records, false, out);
+    writers
+}
+
+fn log_event(record: &Record<'_>) -> Fields {
+    let mut event = Fields::new();
+    record.add_text(&mut event);
+    record.add_header(&mut event);
+    event
 }
 
 impl Peer {
@@ -91,20 +175,27 @@ impl Peer {
             self.term = Some(term);
             event["term"] = term.into();
         }
-        event["peer"] = self.id.as_str().into();
-        if self.incarnation > 0 {
-            event["inc"] = self.incarnation.into();
-        }
-        if self.generation > 0 {
-            event["cluster"] = format!("{}#{}", self.cluster, self.generation + 1).into();
-        } else if !self.cluster.is_empty() {
-            event["cluster"] = self.cluster.as_str().into();
+        if let Some(fields) = event.as_object_mut() {
+            self.add_scope(fields);
+            set_default(fields, "level", self.level);
         }
         out.event(event);
     }
 
+    fn add_scope(&self, event: &mut Fields) {
+        event.insert("peer".into(), self.id.as_str().into());
+        if self.incarnation > 0 {
+            event.insert("inc".into(), self.incarnation.into());
+        }
+        if self.generation > 0 {
+            event.insert("cluster".into(), format!("{}#{}", self.cluster, self.generation + 1).into());
+        } else if !self.cluster.is_empty() {
+            event.insert("cluster".into(), self.cluster.as_str().into());
+        }
+    }
+
     pub(super) fn log(&mut self, line: &Line<'_>, out: &mut Output) {
-        self.event(None, json!({"kind": "log", "msg": line.text}), out);
+        self.event(None, log_event(&line.record).into(), out);
     }
 
     pub(super) fn role(&mut self, role: &str, term: Option<u64>, out: &mut Output) {
@@ -133,10 +224,12 @@ impl Peer {
     }
 
     /// Handles `newRaft`, which follows the first `became follower` of each incarnation.
-    pub(super) fn new_raft(&mut self, term: u64, out: &mut Output) {
+    pub(super) fn new_raft(&mut self, term: u64, line: &Line<'_>, out: &mut Output) {
         if self.pending.take().is_some() || self.roles > 1 {
             self.start(Some(term), out);
             self.role("follower", Some(term), out);
+        } else {
+            self.log(line, out);
         }
     }
 

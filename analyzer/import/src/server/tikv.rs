@@ -2,7 +2,7 @@
 //! region is a separate Raft group, and is imported as its own cluster.
 
 use super::line::{Line, pattern};
-use super::peers::Peers;
+use super::peers::{Peers, Subject};
 use crate::format::{Format, Parser};
 use crate::output::Output;
 
@@ -21,21 +21,21 @@ fn recognizes(head: &str) -> bool {
 struct Tikv(Peers);
 
 /// The region, which is empty outside TiKV, and the peer.
-fn subject<'a>(line: &'a Line<'_>) -> Option<[&'a str; 2]> {
+fn subject(line: &Line<'_>) -> Option<Subject> {
     if let Some(found) = pattern!(r"\[region ([0-9]+)\] ([0-9]+) ").captures(&line.text) {
-        return Some(found.extract().1);
+        return Some((found[1].to_owned(), found[2].to_owned()));
     }
     // In TiKV's own formats, only a truncated line lacks the region.
     let text = &line.text;
     if text.contains("[raft_id=") && !pattern!(r"\[region_id=[0-9]+\]").is_match(text) || text.starts_with('{') {
         return None;
     }
-    Some([line.field("region_id").unwrap_or_default(), line.field("raft_id")?])
+    Some((line.field("region_id").unwrap_or_default().to_owned(), line.field("raft_id")?.to_owned()))
 }
 
 impl Parser for Tikv {
     fn line(&mut self, line: &str, out: &mut Output) {
-        let line = Line::parse(line);
+        let line = self.0.begin(line, subject, out);
         if line.text.contains("connect to PD cluster")
             && let Some(id) = line.field("cluster_id")
         {
@@ -46,13 +46,13 @@ impl Parser for Tikv {
             r"|newRaft.*(?:\[term=|, term: | term=)(?<start>[0-9]+)"
         );
         let found = change.captures(&line.text);
-        let Some([region, id]) = subject(&line) else {
+        let Some(subject) = subject(&line) else {
             if found.is_some() {
                 out.skip("Raft event without `raft_id` or `region_id`; keep lines whole, and PD's log separate");
             }
             return self.0.log(&line, out);
         };
-        let peer = self.0.get(region, id, line.time, out);
+        let peer = self.0.author(subject, &line, out);
         let Some(found) = found else { return peer.log(&line, out) };
         let Some(Ok(term)) = found.name("term").or(found.name("start")).map(|term| term.as_str().parse()) else {
             return out.skip("invalid term: expected a 64-bit number");
@@ -62,7 +62,7 @@ impl Parser for Tikv {
             (_, Some(candidate)) if line.text.contains("MsgRequestVote") => peer.vote(candidate.as_str(), term, out),
             // A pre-vote has the same message.
             (_, Some(_)) => peer.log(&line, out),
-            _ => peer.new_raft(term, out),
+            _ => peer.new_raft(term, &line, out),
         }
     }
 

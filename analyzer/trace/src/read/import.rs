@@ -177,7 +177,8 @@ fn unknown_format(head: &[u8], json_error: &str) -> String {
     };
     let known: Vec<_> = FORMATS.iter().map(|format| format.description).collect();
     format!(
-        "{cause}. Known formats: .pscope; JSON Lines events; {}. For other text, add a [[rule]] to peerscope.toml",
+        "{cause}. Known formats: .pscope; JSON Lines events; {}. For other text, end the name with .log, or add a \
+         [[rule]] to peerscope.toml",
         known.join("; ")
     )
 }

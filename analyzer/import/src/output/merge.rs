@@ -1,0 +1,65 @@
+//! Merges the lines of the containers in one log by their times.
+//!
+//! `docker compose logs` and `kubectl logs` print one container after the other, or in blocks.
+
+use std::collections::HashMap;
+
+/// A longer log is merged only up to here.
+const MAX_BYTES: usize = 256 << 20;
+
+/// An event that waits for its place.
+pub(super) struct Waiting {
+    pub(super) json: Vec<u8>,
+    /// `None` before the first timestamp of its writer.
+    pub(super) time: Option<u64>,
+    pub(super) of_day: Option<u64>,
+    writer: usize,
+}
+
+#[derive(Default)]
+pub(super) struct Merge {
+    events: Vec<Waiting>,
+    bytes: usize,
+    writers: HashMap<String, usize>,
+    /// The writer of the following events, and its time.
+    writer: usize,
+    time: Option<u64>,
+}
+
+impl Merge {
+    pub(super) fn enter(&mut self, writer: &str, time: Option<u64>) {
+        let next = self.writers.len();
+        self.writer = *self.writers.entry(writer.to_owned()).or_insert(next);
+        self.time = time;
+    }
+
+    pub(super) fn push(&mut self, json: Vec<u8>, of_day: Option<u64>) {
+        self.bytes += json.len();
+        self.events.push(Waiting { json, time: self.time, of_day, writer: self.writer });
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.bytes > MAX_BYTES
+    }
+
+    /// The events by time. Those of one writer keep their order.
+    pub(super) fn into_sorted(mut self) -> Vec<Waiting> {
+        let writers = self.writers.len().max(1);
+        // What a writer prints before its first timestamp goes right before that.
+        let mut next = vec![None; writers];
+        for event in self.events.iter_mut().rev() {
+            event.time = event.time.or(next[event.writer]);
+            next[event.writer] = event.time;
+        }
+        // A writer without any timestamp stays next to the lines before it.
+        let mut latest = vec![None; writers];
+        let mut previous = None;
+        for event in &mut self.events {
+            event.time = event.time.or(previous).max(latest[event.writer]);
+            latest[event.writer] = event.time;
+            previous = event.time;
+        }
+        self.events.sort_by_key(|event| event.time);
+        self.events
+    }
+}

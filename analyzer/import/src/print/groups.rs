@@ -1,0 +1,89 @@
+//! Finds the peer, the term and the role of a line in a group of fields, such as slog's `raft.term=2` or
+//! `"raft":{"term":2}`.
+
+use serde_json::Value;
+
+use super::{Fields, fields};
+
+/// The fields that mean the same in a group.
+const LIFTED: &[&str] = &[
+    "me",
+    "node",
+    "nodeid",
+    "raftid",
+    "serverid",
+    "term",
+    "currentterm",
+    "role",
+    "state",
+    "newrole",
+    "newstate",
+    "votedfor",
+];
+
+/// Groups that describe a message, an entry or another peer.
+const OTHERS: &[&str] = &[
+    "args",
+    "reply",
+    "req",
+    "request",
+    "resp",
+    "response",
+    "msg",
+    "message",
+    "rpc",
+    "vote",
+    "entry",
+    "log",
+    "snapshot",
+    "last",
+    "prev",
+    "old",
+    "from",
+    "to",
+    "peer",
+    "remote",
+    "other",
+    "target",
+    "sender",
+    "leader",
+    "candidate",
+    "follower",
+    "client",
+];
+
+/// Copies each such field out of its group, unless the line has it outside too, or in several groups.
+pub(super) fn lift(all: &mut Fields) {
+    let mut found = Vec::new();
+    for (name, value) in all.iter() {
+        collect(name, value, &mut found);
+    }
+    let is_unique = |name: &str| found.iter().filter(|(other, _)| other == name).count() == 1;
+    // Each line has a few at most, so more belong to a table of peers.
+    if found.len() > LIFTED.len() {
+        return;
+    }
+    for (name, value) in &found {
+        if is_unique(name) && !all.contains_key(name) {
+            all.insert(name.clone(), value.clone());
+        }
+    }
+}
+
+fn collect(path: &str, value: &Value, found: &mut Vec<(String, Value)>) {
+    if let Value::Object(members) = value {
+        for (name, value) in members {
+            collect(&format!("{path}.{name}"), value, found);
+        }
+        return;
+    }
+    let Some((groups, name)) = path.rsplit_once('.') else { return };
+    let is_lifted = LIFTED.iter().any(|plain| fields::is_named(name, plain));
+    let is_of_other = |group: &str| {
+        let is_numbered = group.ends_with(|c: char| c.is_ascii_digit());
+        is_numbered || OTHERS.iter().any(|plain| fields::is_named(group, plain))
+    };
+    if is_lifted && !groups.split('.').any(is_of_other) && (value.is_string() || value.is_number()) {
+        found.push((name.to_owned(), value.clone()));
+    }
+}

@@ -1,0 +1,200 @@
+//! Parses a timestamp in the forms that logs have, and keeps the time of day that was printed.
+
+use super::{DAY, SECOND, days_before, digits, fraction, is_date, zone};
+
+const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
+/// Stands in for a year that is not printed, so that February 29 exists.
+const LEAP_YEAR: u64 = 2000;
+
+/// The time of a line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Stamp {
+    /// Since the Unix epoch if the year is known, and otherwise since midnight or the start of the program.
+    pub(crate) nanos: u64,
+    /// The nanoseconds since midnight in the log's own zone. A time since the start of the program has none.
+    pub(crate) of_day: Option<u64>,
+    /// The day of the year, from 0.
+    pub(crate) day: Option<u64>,
+}
+
+#[derive(Clone, Copy)]
+struct Date {
+    year: Option<u64>,
+    month: u64,
+    day: u64,
+}
+
+impl Stamp {
+    /// A time that is only a number: since the Unix epoch if it is large, and otherwise since the start.
+    pub(crate) fn counted(nanos: u64) -> Self {
+        Self { nanos, of_day: is_date(nanos).then_some(nanos % DAY), day: None }
+    }
+
+    /// A time without a date.
+    pub(crate) fn since_midnight(nanos: u64) -> Self {
+        Self { nanos, of_day: Some(nanos), day: None }
+    }
+
+    /// Splits off the time at the start of `text`, with its date and zone if it has them. Without a zone, it is in UTC.
+    pub(crate) fn parse(text: &str) -> Option<(Self, &str)> {
+        let Some((date, rest)) = numeric_date(text).or_else(|| named_date(text)) else {
+            let (of_day, rest) = time_of_day(text)?;
+            return Some((Self::since_midnight(of_day), rest));
+        };
+        let (of_day, rest) = time_of_day(rest)?;
+        Self::on(date, of_day, rest)
+    }
+
+    /// Like [`Self::parse`], for a date without separators: `0102`, `260102` or `20260102`. Any number may look like
+    /// one, so the caller must know that a time is here.
+    pub(crate) fn parse_compact(text: &str) -> Option<(Self, &str)> {
+        let (number, rest) = text.split_once(' ')?;
+        let (value, _) = digits(number, number.len())?;
+        let year = match number.len() {
+            4 | 6 => None,
+            8 => Some(value / 10_000),
+            _ => return None,
+        };
+        let rest = rest.trim_start_matches(' ');
+        let (of_day, rest) = time_of_day(rest).or_else(|| compact_time_of_day(rest))?;
+        Self::on(Date { year, month: value / 100 % 100, day: value % 100 }, of_day, rest)
+    }
+
+    /// Completes a time with its `date`, and with the year or the zone that follows it.
+    fn on(mut date: Date, of_day: u64, mut rest: &str) -> Option<(Self, &str)> {
+        if !(1..=12).contains(&date.month) || !(1..=31).contains(&date.day) {
+            return None;
+        }
+        // C's `ctime` puts the year last. Before more text, the number may be a process id.
+        if date.year.is_none()
+            && let Some((last, after)) = rest.strip_prefix(' ').and_then(year)
+            && (after.is_empty() || after.starts_with([']', ':']))
+        {
+            date.year = Some(last);
+            rest = after;
+        }
+        let days_since_epoch = |year| days_before(year, date.month) + date.day - 1;
+        let day = Some(days_since_epoch(LEAP_YEAR) - days_before(LEAP_YEAR, 1));
+        let Some(year) = date.year else { return Some((Self { day, ..Self::since_midnight(of_day) }, rest)) };
+        if !is_year(year) {
+            return None;
+        }
+        let (offset, rest) = zone(rest).unwrap_or((0, rest));
+        let nanos = (days_since_epoch(year) * DAY + of_day).checked_add_signed(-offset)?;
+        Some((Self { nanos, of_day: Some(of_day), day }, rest))
+    }
+
+    /// This time in the zone of a journal, which has `collected` its line moments later. A journal prints local time
+    /// without the zone, so its other lines could not be compared with one in UTC.
+    pub(crate) fn in_zone_of(self, collected: Self) -> Self {
+        /// Zones differ by multiples of this.
+        const QUARTER: u64 = 15 * 60 * SECOND;
+        let (Some(own), Some(local)) = (self.of_day, collected.of_day) else { return self };
+        if is_date(collected.nanos) {
+            return self;
+        }
+        let ahead = (own + DAY + QUARTER / 2 - local % DAY) % QUARTER;
+        let of_day = (local + ahead).saturating_sub(QUARTER / 2).min(DAY - 1);
+        let nanos = if is_date(self.nanos) { self.nanos } else { of_day };
+        Self { nanos, of_day: Some(of_day), day: collected.day }
+    }
+
+    /// Orders the times of one logger.
+    pub(crate) fn rank(self) -> u64 {
+        if is_date(self.nanos) { self.nanos } else { self.day.unwrap_or(0) * DAY + self.nanos }
+    }
+}
+
+/// Whether the nanoseconds since the Unix epoch fit 63 bits.
+fn is_year(year: u64) -> bool {
+    (1970..2262).contains(&year)
+}
+
+fn year(text: &str) -> Option<(u64, &str)> {
+    digits(text, 4).filter(|(year, _)| is_year(*year))
+}
+
+/// Splits off `2026-01-02T`, `2026/01/02 ` or `2026.01.02 `.
+fn numeric_date(text: &str) -> Option<(Date, &str)> {
+    const SEPARATORS: [char; 3] = ['-', '/', '.'];
+    let (year, rest) = year(text)?;
+    let (month, rest) = digits(rest.strip_prefix(SEPARATORS)?, 2)?;
+    let (day, rest) = digits(rest.strip_prefix(SEPARATORS)?, 2)?;
+    let rest = rest.strip_prefix(['T', ' ', '_', '-'])?.trim_start_matches(' ');
+    Some((Date { year: Some(year), month, day }, rest))
+}
+
+/// Splits off a date with the name of its month: `Fri Jan  2 `, `Jan 2, 2026 `, `02 Jan ` or `02/Jan/2026:`.
+fn named_date(text: &str) -> Option<(Date, &str)> {
+    const SEPARATORS: [char; 3] = [' ', '/', '-'];
+    let after_weekday = WEEKDAYS.iter().find_map(|name| text.strip_prefix(name));
+    let text = after_weekday.map_or(text, |rest| rest.trim_start_matches([',', ' ']));
+    let (month, day, rest) = if let Some((month, rest)) = month(text) {
+        let (day, rest) = one_or_two_digits(rest.strip_prefix(' ')?.trim_start_matches(' '))?;
+        (month, day, rest.strip_prefix(',').unwrap_or(rest))
+    } else {
+        let (day, rest) = one_or_two_digits(text)?;
+        let (month, rest) = month(rest.strip_prefix(SEPARATORS)?)?;
+        (month, day, rest)
+    };
+    let rest = rest.strip_prefix(SEPARATORS)?;
+    match year(rest) {
+        Some((year, rest)) => Some((Date { year: Some(year), month, day }, rest.strip_prefix([' ', ':'])?)),
+        None => Some((Date { year: None, month, day }, rest)),
+    }
+}
+
+fn month(text: &str) -> Option<(u64, &str)> {
+    (1..).zip(MONTHS).find_map(|(month, name)| Some((month, text.strip_prefix(name)?)))
+}
+
+fn one_or_two_digits(text: &str) -> Option<(u64, &str)> {
+    digits(text, 2).or_else(|| digits(text, 1))
+}
+
+/// Splits off `15:04:05`, `15:04:05.123` or `3:04:05 PM`.
+fn time_of_day(text: &str) -> Option<(u64, &str)> {
+    let (mut hour, rest) = one_or_two_digits(text)?;
+    let has_two_digits = text.len() - rest.len() == 2;
+    let (minute, rest) = digits(rest.strip_prefix(':')?, 2)?;
+    let (second, rest) = digits(rest.strip_prefix(':')?, 2)?;
+    let (fraction, mut rest) = milliseconds_after_colon(rest).unwrap_or_else(|| fraction(rest));
+    if let Some((first_hour, after)) = half_of_day(rest)
+        && hour <= 12
+    {
+        hour = first_hour + hour % 12;
+        rest = after;
+    } else if !has_two_digits {
+        // `0:00:05` is more often a duration.
+        return None;
+    }
+    Some((seconds_of_day(hour, minute, second)? + fraction, rest))
+}
+
+/// Splits off `150405`.
+fn compact_time_of_day(text: &str) -> Option<(u64, &str)> {
+    let (value, rest) = digits(text, 6)?;
+    Some((seconds_of_day(value / 10_000, value / 100 % 100, value % 100)?, rest))
+}
+
+fn seconds_of_day(hour: u64, minute: u64, second: u64) -> Option<u64> {
+    (hour < 24 && minute < 60 && second <= 60).then_some((hour * 3600 + minute * 60 + second) * SECOND)
+}
+
+/// Splits off the `:123` of Java's `HH:mm:ss:SSS`.
+fn milliseconds_after_colon(text: &str) -> Option<(u64, &str)> {
+    let (milliseconds, rest) = digits(text.strip_prefix(':')?, 3)?;
+    rest.starts_with([' ', ']']).then_some((milliseconds * 1_000_000, rest))
+}
+
+/// Splits off `AM` or `PM`, and returns the hour with which that half begins.
+fn half_of_day(text: &str) -> Option<(u64, &str)> {
+    let (half, rest) = text.strip_prefix(' ').unwrap_or(text).split_at_checked(2)?;
+    let first_hour = match half {
+        "AM" => 0,
+        "PM" => 12,
+        _ => return None,
+    };
+    (!rest.starts_with(char::is_alphanumeric)).then_some((first_hour, rest))
+}
