@@ -16,7 +16,7 @@ use crate::plumbing::Plumbing;
 use crate::report::Style;
 use crate::report::escape::clip;
 use crate::report::log::line::{label_of, line_of, name_test};
-use crate::report::log::{MAX_TEXT, Options, describe_with_arguments};
+use crate::report::log::{MAX_TEXT, Options, describe_with_arguments, time_of_day_of};
 use crate::words::event_text;
 use crate::words::filter::Query;
 
@@ -295,6 +295,9 @@ fn message_of(facts: &Facts<'_>, event: Event<'_>, news: News) -> String {
 
 /// Seconds since the start of the run, by the simulated clock if there is one. An imported log can have times of day.
 fn time_of(event: Event<'_>) -> String {
+    if event.trace().source(event.source()).time_of_day().is_some() {
+        return format!("{:15}", time_of_day_of(event).unwrap_or_default());
+    }
     match event.sim() {
         Some(ns) => Seconds(ns).to_string(),
         None if duration::is_unix_time(event.ts()) => duration::timestamp(event.ts()),

@@ -110,6 +110,22 @@ fn a_unix_time_is_printed_as_the_time_of_day() {
 }
 
 #[test]
+fn each_log_keeps_the_time_of_day_that_it_shows() {
+    let east = "2026-01-02T12:00:01+02:00 WARN second\n2026-01-02T11:00:00+02:00 INFO late\n";
+    let west = "banner\n2026-01-02T10:00:00.25Z INFO first\n";
+    for command in ["log", "log --columns --prints"] {
+        let out = run(command, &[east, west]).out;
+        let time_of = |text| out.lines().find(|line| line.contains(text)).map(|line| line.split_once(text).unwrap().0);
+        for (text, time) in [("first", "10:00:00.250000"), ("second", "12:00:01.000000"), ("late", "11:00:00.000000")] {
+            assert!(time_of(text).is_some_and(|start| start.contains(time)), "{out}");
+        }
+        assert!(time_of("banner").is_some_and(|start| !start.contains(':')), "{out}");
+    }
+    let out = run("log --format json --where level==warn", &[east, west]).out;
+    assert!(out.lines().count() == 1 && out.contains(r#""ts":750000000,"time_of_day":"12:00:01.000000""#), "{out}");
+}
+
+#[test]
 fn a_file_without_events_gets_no_verdict() {
     let run = run("check", &["{\"peerscope\":1,\"unit\":\"ns\"}\n{\"ts\":1,\"ki"]);
     assert!(run.status == 2 && run.out.starts_with("nothing was checked"), "{}", run.out);
@@ -202,7 +218,8 @@ fn the_files_of_nodes_are_peers_and_one_line_says_so() {
     let two = folder.file("node2.log", "ready\n");
     let run = peerscope(&["log", "--peer", "1", &one, &two]);
     assert!(run.out.contains("node 2 has joined") && !run.out.contains("ready"), "{}", run.out);
-    assert!(run.err.lines().count() == 1 && run.err.contains("guessed peers from file names"), "{}", run.err);
+    assert_eq!(run.err.matches("guessed peers from file names").count(), 1, "{}", run.err);
+    assert!(run.err.contains("node2.log: of 1 line, 1 has no time (line 1: `ready`)"), "{}", run.err);
     assert_eq!(peerscope(&["check", "--strict", &one, &two]).status, 3, "nothing was checked");
 }
 

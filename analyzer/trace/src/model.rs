@@ -32,6 +32,7 @@ mod stacks;
 mod table;
 mod tables;
 mod tasks;
+mod time_of_day;
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;

@@ -2,6 +2,7 @@
 //! from the crate.
 
 pub mod duration;
+pub mod time_of_day;
 
 /// `a`, `a and b`, `a, b and c`.
 pub fn enumerate(names: &[String]) -> String {

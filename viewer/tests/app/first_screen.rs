@@ -49,4 +49,5 @@ fn a_log_with_a_filter_opens_on_its_matching_lines() {
     assert!(viewer.arg(log).args(["--where", "leads", "--svg"]).arg(&picture).status().unwrap().success());
     let svg = std::fs::read_to_string(picture).unwrap();
     assert!(svg.contains("S1 leads") && !svg.contains("S0 votes"));
+    assert!(svg.contains(">10:00:01.000000<"), "the line has its time of day");
 }

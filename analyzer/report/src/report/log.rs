@@ -24,6 +24,7 @@ use peerscope_format::value::{FieldType, Id, MapRef, ValueRef};
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace};
 use peerscope_trace::text::duration::timestamp;
+use peerscope_trace::text::time_of_day::{self, TIME_OF_DAY};
 
 pub use self::json::{follow_json, write_json};
 
@@ -109,6 +110,14 @@ impl Options {
         format!("{}{}", if is_sure { "" } else { "~" }, timestamp(event.ts()))
     }
 
+    /// Like [`Self::stamp`], but a log with a clock keeps its own times. A line of it that has no time shows none.
+    fn printed_time(&self, event: Event<'_>) -> String {
+        if self.simulated || event.trace().source(event.source()).time_of_day().is_none() {
+            return self.stamp(event);
+        }
+        time_of_day_of(event).unwrap_or_default()
+    }
+
     pub(crate) fn selects(&self, trace: &Trace, event: Event<'_>) -> bool {
         let has_peer = || event.peer().map_or(self.peers.is_empty(), |peer| self.selects_peer(trace, peer));
         let has_task = || event.task().is_some_and(|task| names(trace.tasks(), task, &self.tasks));
@@ -124,6 +133,17 @@ impl Options {
     pub(crate) fn selects_peer(&self, trace: &Trace, peer: PeerId) -> bool {
         self.peers.is_empty() || names(trace.peers(), peer, &self.peers)
     }
+}
+
+/// The time that a line of an imported log shows, such as `10:00:05.250000`.
+pub(crate) fn time_of_day_of(event: Event<'_>) -> Option<String> {
+    event.time_of_day().map(|ns| time_of_day::format(ns, 6))
+}
+
+/// The width of the column of times.
+fn time_width(trace: &Trace) -> usize {
+    let has_times_of_day = trace.sources().iter().any(|source| source.time_of_day().is_some());
+    if has_times_of_day { "10:00:05.250000".len() } else { 14 }
 }
 
 /// The term under which `event` is listed. A line's own value `term` wins over the term of its peer, which a declared
@@ -281,6 +301,8 @@ pub(crate) fn describe_with(event: Event<'_>, names: bool) -> String {
         let absent = matches!(slot, Slot::Own(place) if own[usize::from(place)].ty != FieldType::Any);
         match value {
             ValueRef::Null if absent => {}
+            // It is shown in the column of times.
+            _ if name == TIME_OF_DAY && event.time_of_day().is_some() => {}
             ValueRef::Text(value) if value.is_empty() || value.contains(' ') => {
                 text.extend([" ", name, "=\"", value, "\""]);
             }
@@ -401,17 +423,20 @@ impl Page {
         self.peer_width = heads.peer_width().max("peer".len()).max(self.peer_width);
         self.task_width = heads.task_width().max("task".len()).max(self.task_width);
         let (peer_width, task_width) = (self.peer_width, self.task_width);
+        let time_width = time_width(trace);
         // Messages are not paired in a live log, because the other end may be in an earlier part.
         let guesses = matches!(self.marks, Marks::Numbers { .. }).then(|| Guesses::new(trace)).unwrap_or_default();
         for event in selected.events() {
             if !std::mem::replace(&mut self.begun, true) {
                 let (marks, event) = (self.marks.width(), self.marks.title());
                 let (time, peer, task) = ("time", "peer", "task");
-                let title =
-                    format!("{event:>marks$} {time:>14} {peer:<peer_width$} term {task:<task_width$} description");
+                let title = format!(
+                    "{event:>marks$} {time:>time_width$} {peer:<peer_width$} term {task:<task_width$} description"
+                );
                 pen.line(Ink::Strong, title)?;
             }
-            pen.put(Ink::Faint, format_args!("{} {:>14} ", self.marks.of(event), options.stamp(event)))?;
+            let time = options.printed_time(event);
+            pen.put(Ink::Faint, format_args!("{} {time:>time_width$} ", self.marks.of(event)))?;
             let guess = || guessed_term(event).map_or_else(String::new, |term| format!("t{term}?"));
             let term = filed_term(event).map_or_else(guess, |term| format!("t{term}"));
             let ink = event.peer().map_or(Ink::Plain, |peer| Ink::Color(print::color_of_peer(&label_of(trace, peer))));
@@ -435,7 +460,8 @@ impl Page {
     fn columns(&mut self, selected: Filtered<'_>, out: &mut dyn Write, style: Style) -> io::Result<()> {
         let Filtered { trace, options, .. } = selected;
         let marks = self.marks.width();
-        let heading = format!("{:>marks$} {:>14}", self.marks.title(), "time");
+        let time_width = time_width(trace);
+        let heading = format!("{:>marks$} {:>time_width$}", self.marks.title(), "time");
         let columns =
             self.columns.get_or_insert_with(|| Columns::new(&heading, options.width, style == Style::Coloured));
         let peers: BTreeSet<PeerId> = selected.events().filter_map(Event::peer).collect();
@@ -456,7 +482,7 @@ impl Page {
             }
             let peer = event.peer().map(|peer| label_of(trace, peer));
             let message = clip(&describe_with_arguments(event), MAX_TEXT).into_owned();
-            let margin = format!("{:>marks$} {:>14}", self.marks.of(event), options.stamp(event));
+            let margin = format!("{:>marks$} {:>time_width$}", self.marks.of(event), options.printed_time(event));
             columns.print(margin, &line_of(event, peer.as_deref(), &message), &mut text);
             out.write_all(text.as_bytes())?;
         }

@@ -57,7 +57,7 @@ impl Column {
             Column::Task => first.task().map(|task| names::task(trace, task)),
             Column::Outcome => Some(outcome(facts, row)),
             Column::Term => first.term().map(|term| term.to_string()),
-            Column::Start => Some(words::on_clock(clock, first.ts(), first.sim())),
+            Column::Start => Some(words::event_time(clock, first)),
             Column::Source => first.src().map(|src| names::name(names::file_name(src))),
         };
         text.unwrap_or_default()

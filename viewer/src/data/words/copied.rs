@@ -4,14 +4,14 @@ use peerscope_detect::facts::Facts;
 use peerscope_trace::model::EventId;
 
 use super::names::{author, name};
-use super::{event_fields, event_text, on_clock};
+use super::{event_fields, event_text, event_time};
 use crate::time::clock::Clock;
 
 /// Formats an event's id, kind and time, its author and description, and one line for each field.
 pub fn event_as_text(facts: &Facts<'_>, clock: Clock, event: EventId) -> String {
     let written = facts.trace().event(event);
     let kind = name(written.kind_name());
-    let mut text = format!("#{} {kind} at {}\n", event.0, on_clock(clock, written.ts(), written.sim()));
+    let mut text = format!("#{} {kind} at {}\n", event.0, event_time(clock, written));
     text.push_str(&format!("{}: {}\n", author(facts.trace(), event), event_text(facts, event)));
     for (field, value) in event_fields(facts, event) {
         text.push_str(&format!("  {field}: {value}\n"));

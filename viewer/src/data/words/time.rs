@@ -1,5 +1,8 @@
 //! Formats timestamps and durations for display, in the same style as the analyzer's reports.
 
+use peerscope_trace::model::{Event, Trace};
+use peerscope_trace::text::time_of_day::{self, DAY};
+
 use crate::time::clock::Clock;
 
 /// Formats a duration as reports do, with up to three decimals: "35 ns", "1.204 ms", "12.3 s", "2 m 03 s". Further
@@ -9,17 +12,32 @@ pub fn duration(ns: i64) -> String {
     format!("{sign}{}", peerscope_report::report::duration::format(ns.unsigned_abs()))
 }
 
-/// Formats a timestamp as reports do, to the microsecond: "0.802 ms".
-fn at_moment(ns: u64) -> String {
-    moment(i64::try_from(ns).unwrap_or(i64::MAX), 1_000.0)
+/// Formats the time of a finding on `clock`, to the microsecond: `ts` for real time, and `sim` for simulated time.
+pub fn on_clock(trace: &Trace, clock: Clock, ts: u64, sim: Option<u64>) -> String {
+    let at = |ns: u64| moment_in(trace, i64::try_from(ns).unwrap_or(i64::MAX), 1_000.0);
+    match clock {
+        Clock::Real => at(ts),
+        Clock::Simulated => sim.map_or_else(|| "no simulated time".to_owned(), at),
+    }
 }
 
-/// Formats the time of a finding or an event on `clock`: `ts` for real time, and `sim` for simulated time.
-pub fn on_clock(clock: Clock, ts: u64, sim: Option<u64>) -> String {
-    match clock {
-        Clock::Real => at_moment(ts),
-        Clock::Simulated => sim.map_or_else(|| "no simulated time".to_owned(), at_moment),
+/// Like [`on_clock`], for an event. The line of a log has the time that it shows.
+pub fn event_time(clock: Clock, event: Event<'_>) -> String {
+    match event.time_of_day() {
+        Some(ns) => time_of_day::format(ns, 6),
+        None => on_clock(event.trace(), clock, event.ts(), event.sim()),
     }
+}
+
+/// Like [`moment`], but as a time of day if `trace` is a log with a clock.
+pub fn moment_in(trace: &Trace, ns: i64, ns_per_point: f64) -> String {
+    let Some(at_start) = trace.time_of_day() else { return moment(ns, ns_per_point) };
+    time_of_day::format(at_start + ns.rem_euclid(DAY.cast_signed()).cast_unsigned(), decimals(ns_per_point))
+}
+
+/// The number of decimal places of a second that resolve `ns_per_point`. Nine resolve nanoseconds.
+fn decimals(ns_per_point: f64) -> usize {
+    (9.0 - ns_per_point.max(1.0).log10().floor()).clamp(0.0, 9.0) as usize
 }
 
 /// Formats a time since the start of the trace, with enough digits to resolve `ns_per_point`: "1.2 ms" in a wide view,
@@ -28,8 +46,7 @@ pub fn on_clock(clock: Clock, ts: u64, sim: Option<u64>) -> String {
 pub fn moment(ns: i64, ns_per_point: f64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
     let ns = ns.unsigned_abs();
-    // The number of decimal places of a second. Nine resolves nanoseconds.
-    let digits = (9.0 - ns_per_point.max(1.0).log10().floor()).clamp(0.0, 9.0) as usize;
+    let digits = decimals(ns_per_point);
     let (full, name) = match (digits, ns) {
         (..=2, 1_000_000_000..) => (9, "s"),
         (7.., ..1_000_000) => (3, "µs"),

@@ -11,9 +11,9 @@ const NARROWEST: f32 = 5.0;
 pub(super) fn ticks(view: &View<'_>) -> Vec<Tick> {
     let (scene, scale) = (view.scene, view.viewport.scale);
     if !scene.axis().is_adjusted() {
-        return scale.ticks();
+        return view.trace.time_of_day().map_or_else(|| scale.ticks(), |at_start| scale.ticks_of_day(at_start));
     }
-    scale.ticks_that_say(|place| {
+    scale.ticks_that_say(view.trace.time_of_day(), |place| {
         let place = scene.next_place(view.trace, place);
         (place, scene.moment(view.trace, place))
     })

@@ -21,6 +21,19 @@ fn labels_have_the_unit_and_the_decimals_of_their_step() {
 }
 
 #[test]
+fn times_of_day_are_labeled_at_whole_seconds_minutes_and_hours() {
+    const SECOND: i64 = 1_000_000_000;
+    let labels = |length: i64| {
+        let scale = TimeScale { visible: Span::new(0, length), left: 0.0, width: 400.0 };
+        let ticks = scale.ticks_of_day((10 * 3600 + 7) * SECOND.cast_unsigned());
+        Vec::from_iter(ticks.into_iter().map(|tick| tick.label).filter(|label| !label.is_empty()))
+    };
+    assert_eq!(labels(SECOND), ["10:00:07.0", "10:00:07.5"]);
+    assert_eq!(labels(100 * SECOND), ["10:00:30", "10:01:00", "10:01:30"]);
+    assert_eq!(labels(30 * 3600 * SECOND), ["12:00:00", "00:00:00 +1 d", "12:00:00 +1 d"]);
+}
+
+#[test]
 fn clamping_limits_the_length_and_the_overshoot_of_a_view() {
     let whole = Span::new(0, 1_000_000);
     assert_eq!(Span::new(500, 501).clamped(whole).length(), SHORTEST_VIEW);

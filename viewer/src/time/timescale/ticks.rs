@@ -1,5 +1,8 @@
 //! Chooses the positions and labels of the tick marks on the time axis. Labeled ticks are 1, 2 or 5 times a power of
-//! ten nanoseconds apart, and far enough apart that labels do not overlap.
+//! ten nanoseconds apart, and far enough apart that labels do not overlap. Times of day are at whole seconds, minutes
+//! or hours.
+
+use peerscope_trace::text::time_of_day::{self, DAY};
 
 use super::{Tick, TimeScale};
 
@@ -17,20 +20,35 @@ impl TimeScale {
     /// Returns the ticks of the axis: major ones, labeled with the trace's clock time as in logs and findings, and
     /// unlabeled minor ones between them. Labels do not overlap.
     pub fn ticks(&self) -> Vec<Tick> {
-        let begin = i128::from(self.visible.begin);
-        let end = i128::from(self.visible.end) - 1;
+        let largest = i128::from(self.visible.begin).abs().max((i128::from(self.visible.end) - 1).abs());
+        self.ticks_from(0, steps(), |ns, step| label(ns, step, largest))
+    }
+
+    /// Like [`Self::ticks`], for a log that starts `at_start` ns after midnight.
+    pub fn ticks_of_day(&self, at_start: u64) -> Vec<Tick> {
+        self.ticks_from(at_start.into(), steps_of_day(), label_of_day)
+    }
+
+    /// Returns ticks at the multiples of the first step that fits, on a clock that shows `offset` at position 0.
+    fn ticks_from(
+        &self,
+        offset: i128,
+        mut steps: impl Iterator<Item = Step>,
+        label: impl Fn(i128, Step) -> String,
+    ) -> Vec<Tick> {
+        let begin = i128::from(self.visible.begin) + offset;
+        let end = i128::from(self.visible.end) - 1 + offset;
         let points_per_ns = 1.0 / self.ns_per_point();
-        let label = |ns, step| label(ns, step, begin.abs().max(end.abs()));
         let fits = |step: &Step| {
             let widest = label(begin, *step).chars().count().max(label(end, *step).chars().count());
             step.ns as f64 * points_per_ns >= DISTANCE.max(widest as f64 * CHARACTER + GAP)
         };
-        let Some(step) = steps().find(fits) else { return Vec::new() };
+        let Some(step) = steps.find(fits) else { return Vec::new() };
         let minor = step.minor();
         let first = begin.div_euclid(minor) + i128::from(begin.rem_euclid(minor) != 0);
         let lines = (first..).map(|number| number * minor).take_while(|at| *at <= end);
         let tick = |at: i128| {
-            let moment = i64::try_from(at).ok()?;
+            let moment = i64::try_from(at - offset).ok()?;
             let label = if at % step.ns == 0 { label(at, step) } else { String::new() };
             Some(Tick { x: self.x(moment), label })
         };
@@ -42,8 +60,8 @@ impl TimeScale {
 
 impl TimeScale {
     /// Returns evenly spaced ticks for an axis that is not to scale. `says` maps a position to the nearest one at or
-    /// after it where a tick can be, and to the clock time there, in ns.
-    pub fn ticks_that_say(&self, says: impl Fn(i64) -> (i64, i64)) -> Vec<Tick> {
+    /// after it where a tick can be, and to the clock time there, in ns. A log may have a time of day `at_start`.
+    pub fn ticks_that_say(&self, at_start: Option<u64>, says: impl Fn(i64) -> (i64, i64)) -> Vec<Tick> {
         let points_per_ns = 1.0 / self.ns_per_point();
         let Some(step) = steps().find(|step| step.ns as f64 * points_per_ns >= WIDE) else { return Vec::new() };
         let (begin, end) = (i128::from(self.visible.begin), i128::from(self.visible.end) - 1);
@@ -62,33 +80,56 @@ impl TimeScale {
         let apart = lines.windows(2).map(|pair| pair[1].1.saturating_sub(pair[0].1)).filter(|apart| *apart > 0).min();
         let power = (apart.unwrap_or(1) / PARTS).max(1).ilog10();
         let step = Step { ns: 10_i128.pow(power), times: 1, power };
-        lines
-            .into_iter()
-            .map(|(x, moment)| Tick { x, label: label(moment.into(), step, i128::from(moment).abs()) })
-            .collect()
+        let label = |moment: i128| match at_start {
+            Some(at_start) => label_of_day(moment + i128::from(at_start), step),
+            None => label(moment, step, moment.abs()),
+        };
+        lines.into_iter().map(|(x, moment)| Tick { x, label: label(moment.into()) }).collect()
     }
 }
 
-/// The distance of two labels: 1, 2 or 5 times a power of ten ns.
+/// The distance of two labels: 1, 2 or 5 times a power of ten ns, or a number of seconds, minutes, hours or days.
 #[derive(Clone, Copy)]
 struct Step {
     ns: i128,
-    /// 1, 2, or 5.
     times: i128,
+    /// The power of ten that labels must resolve.
     power: u32,
 }
 
 impl Step {
-    /// The spacing of minor ticks: a fifth of the step, or a quarter for a multiple of 2. A step that does not divide
-    /// evenly has no minor ticks.
+    /// The spacing of minor ticks: a quarter of the step for 2 or 12 units, a third for 3, 6, 15 or 30, and else a
+    /// fifth. A step that does not divide evenly has no minor ticks.
     fn minor(self) -> i128 {
-        let parts = if self.times == 2 { 4 } else { 5 };
+        let parts = match self.times {
+            2 | 12 => 4,
+            3 | 6 | 15 | 30 => 3,
+            _ => 5,
+        };
         if self.ns % parts == 0 { self.ns / parts } else { self.ns }
     }
 }
 
 fn steps() -> impl Iterator<Item = Step> {
     (0..20).flat_map(|power| [1, 2, 5].map(|times| Step { ns: times * 10_i128.pow(power), times, power }))
+}
+
+const SECOND: i128 = 1_000_000_000;
+const HOUR: i128 = 3600 * SECOND;
+
+fn steps_of_day() -> impl Iterator<Item = Step> {
+    let of = |unit: i128| move |times: i128| Step { ns: times * unit, times, power: 9 };
+    let of_sixty = [SECOND, 60 * SECOND].into_iter().flat_map(move |unit| [1, 2, 5, 10, 15, 30].map(of(unit)));
+    let hours = [1, 2, 3, 6, 12].map(of(HOUR));
+    let days = steps().take_while(|step| step.power < 6).map(|step| step.ns).map(of(DAY.into()));
+    steps().take_while(|step| step.ns < SECOND).chain(of_sixty).chain(hours).chain(days)
+}
+
+/// Formats a time since the first midnight. In a view of many hours, it has the number of days since then.
+fn label_of_day(ns: i128, step: Step) -> String {
+    let days = ns.div_euclid(DAY.into());
+    let time = time_of_day::format(ns.rem_euclid(DAY.into()) as u64, 9_usize.saturating_sub(step.power as usize));
+    if days != 0 && step.ns >= HOUR { format!("{time} {days:+} d") } else { time }
 }
 
 /// Formats a time with as many decimals as the step needs. The unit is ms, so that the number matches reports and other

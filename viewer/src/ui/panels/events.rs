@@ -9,8 +9,8 @@ use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Align2, FontId, Id, Rect, Ui, pos2, vec2};
 use peerscope_detect::facts::Facts;
 
-pub(super) use self::columns::time;
 use self::columns::{Column, columns};
+pub(super) use self::columns::{time, time_length};
 use super::table::{List, ROW, Row, Rows};
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};

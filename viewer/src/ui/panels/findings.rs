@@ -22,7 +22,6 @@ use crate::control::command::Command;
 use crate::control::state::{FindingGroup, Grouping, Line, Loaded, State, Told, lines};
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
-use crate::time::clock::Clock;
 use crate::ui::right_click::{self, Target};
 
 /// The maximum title length. Titles contain names from the trace, which can be arbitrarily long.
@@ -188,7 +187,6 @@ enum Chain {
 
 fn row(ui: &mut Ui, state: &State, loaded: &Loaded, told: Told, is_followed: bool, commands: &mut Vec<Command>) {
     let Some(report) = &loaded.report else { return };
-    let clock = loaded.scene.clock();
     let Told { finding: place, depth } = told;
     let Some(group) = loaded.chains().group(place) else { return };
     let role = match depth {
@@ -205,7 +203,7 @@ fn row(ui: &mut Ui, state: &State, loaded: &Loaded, told: Told, is_followed: boo
         let text = text(
             ui,
             finding,
-            &facts_of(finding, group, clock),
+            &facts_of(finding, group, loaded),
             role,
             row.width() - 2.0 * ui.spacing().button_padding.x,
         );
@@ -250,8 +248,9 @@ fn text(ui: &Ui, finding: &FindingNote, summary: &str, role: Chain, width: f32) 
 }
 
 /// Summarizes a finding's time, number of occurrences, peers and term.
-fn facts_of(finding: &FindingNote, group: &Group, clock: Clock) -> String {
-    let mut facts = format!("at {}", words::on_clock(clock, finding.ts, finding.sim));
+fn facts_of(finding: &FindingNote, group: &Group, loaded: &Loaded) -> String {
+    let time = words::on_clock(loaded.run.trace(), loaded.scene.clock(), finding.ts, finding.sim);
+    let mut facts = format!("at {time}");
     if group.count > 1 {
         facts = format!("{} times, shown {facts}", group.count);
     }

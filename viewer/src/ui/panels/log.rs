@@ -99,8 +99,7 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
         let longest_name = peers.iter().map(|peer| peer_name(trace, Some(*peer)).chars().count()).max().unwrap_or(0);
         *columns = Columns { longest_name, ..Columns::new(peers.to_vec()) };
     }
-    let last = loaded.scene.time.end / 1_000_000;
-    let terms = area.left() + MARKS + (last.to_string().len() + 4) as f32 * LETTER + GAP;
+    let terms = area.left() + MARKS + events::time_length(trace, loaded.scene.time.end) as f32 * LETTER + GAP;
     let topics = terms + width_of_terms(loaded);
     let names = topics + width_of_topics(loaded) + GAP;
     let is_merged = state.tabs.is_log_merged;

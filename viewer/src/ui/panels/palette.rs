@@ -9,13 +9,14 @@ use eframe::egui::{
 };
 use peerscope_report::report::duration;
 use peerscope_trace::model::EventId;
+use peerscope_trace::text::time_of_day::{self, DAY};
 
 use crate::control::bookmarks::Bookmark;
 use crate::control::command::{Command, NAMED, sign};
 use crate::control::recent::Recent;
 use crate::control::state::{Loaded, State};
 use crate::data::scene::Group;
-use crate::data::words::names;
+use crate::data::words::{moment_in, names};
 
 /// The maximum number of entries.
 const MOST: usize = 40;
@@ -193,17 +194,20 @@ fn begin_of(loaded: &Loaded, term: u64) -> Option<Offer> {
 }
 
 fn go_to(loaded: &Loaded, event: EventId, title: String) -> Offer {
-    let at = crate::data::words::moment(loaded.scene.clock_times(loaded.run.trace()).at(event), 1_000.0);
+    let trace = loaded.run.trace();
+    let at = moment_in(trace, loaded.scene.clock_times(trace).at(event), 1_000.0);
     Offer { title, about: at, command: Command::Select(event) }
 }
 
-/// The entry for a time. The unit defaults to ms, as on the axis.
+/// The entry for a time. The unit defaults to ms, as on the axis. A log with a clock also has times of day.
 fn moment(text: &str, loaded: &Loaded) -> Option<Offer> {
     let text = text.replace(' ', "");
-    let time = duration::parse(&text).or_else(|| duration::parse(&format!("{text}ms")))?;
+    let trace = loaded.run.trace();
+    let of_day = || Some((time_of_day::parse(&text)? + DAY - trace.time_of_day()?) % DAY);
+    let time = duration::parse(&text).or_else(|| duration::parse(&format!("{text}ms"))).or_else(of_day)?;
     let at = i64::try_from(time).ok().filter(|at| loaded.scene.time.contains(*at))?;
-    let place = loaded.scene.place(loaded.run.trace(), at);
-    Some(Offer { title: crate::data::words::moment(at, 1_000.0), about: "time".into(), command: Command::Mark(place) })
+    let place = loaded.scene.place(trace, at);
+    Some(Offer { title: moment_in(trace, at, 1_000.0), about: "time".into(), command: Command::Mark(place) })
 }
 
 /// The entries for peers with exactly this name or number, which rank above findings that mention the peer.
@@ -250,7 +254,7 @@ fn bookmarks(state: &State, loaded: &Loaded, is_match: &dyn Fn(&str) -> bool) ->
         let title = if bookmark.note.is_empty() { what } else { &bookmark.note };
         is_match(&format!("bookmark {title}")).then(|| Offer {
             title: title.to_owned(),
-            about: format!("bookmark, {}", crate::data::words::moment(at(bookmark), 1_000.0)),
+            about: format!("bookmark, {}", moment_in(trace, at(bookmark), 1_000.0)),
             command: Command::GoToBookmark(place),
         })
     };

@@ -24,7 +24,7 @@ pub(crate) fn caption(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mu
     let excerpt = loaded.excerpt(question);
     let time = |event: EventId| {
         let event = loaded.run.trace().event(event);
-        words::on_clock(loaded.scene.clock(), event.ts(), event.sim())
+        words::event_time(loaded.scene.clock(), event)
     };
     let (back, on) = (question.page.checked_sub(1), excerpt.has_more.then_some(question.page + 1));
     let (mut title, earlier, later) = match &question.subject {

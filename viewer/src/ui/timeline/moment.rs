@@ -12,9 +12,9 @@ const BESIDE: f32 = 8.0;
 pub(super) fn at(timeline: &Timeline<'_>, scale: TimeScale, place: i64) -> String {
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
     if !scene.axis().is_adjusted() {
-        return words::moment(place, scale.ns_per_point());
+        return words::moment_in(trace, place, scale.ns_per_point());
     }
     let moment = scene.moment(trace, place);
     let beside = scene.moment(trace, place.saturating_add(scale.ns(BESIDE)));
-    words::moment(moment, beside.saturating_sub(moment) as f64 / f64::from(BESIDE))
+    words::moment_in(trace, moment, beside.saturating_sub(moment) as f64 / f64::from(BESIDE))
 }

@@ -8,7 +8,7 @@ use peerscope_trace::model::Trace;
 use serde::Serialize;
 
 use super::fields::Fields;
-use super::{Filtered, Options, describe, filed_term};
+use super::{Filtered, Options, describe, filed_term, time_of_day_of};
 
 #[derive(Serialize)]
 struct LineDto<'r> {
@@ -21,6 +21,9 @@ struct LineDto<'r> {
     own_ts: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sim: Option<u64>,
+    /// The time that the line of an imported log shows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time_of_day: Option<String>,
     peer: Option<String>,
     term: Option<u64>,
     task: Option<String>,
@@ -68,6 +71,7 @@ impl Filtered<'_> {
                 ts: event.ts(),
                 own_ts: (!trace.source(event.source()).clock.is_none()).then(|| event.own_ts()),
                 sim: event.sim(),
+                time_of_day: time_of_day_of(event),
                 peer: event.peer().map(|peer| trace.peers().id(peer).to_string()),
                 term: filed_term(event),
                 task: event.task().map(|task| trace.tasks().id(task).to_string()),

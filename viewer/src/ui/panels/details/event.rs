@@ -119,8 +119,7 @@ fn origin(
 }
 
 fn moment(trace: &Trace, clock: Clock, event: EventId) -> String {
-    let event = trace.event(event);
-    words::on_clock(clock, event.ts(), event.sim())
+    words::event_time(clock, trace.event(event))
 }
 
 /// Shows the event's author, description, id, kind, time and context.

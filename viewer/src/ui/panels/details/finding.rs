@@ -12,7 +12,6 @@ use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
-use crate::time::clock::Clock;
 
 /// The maximum number of listed witnesses.
 const MAX_WITNESSES: usize = 200;
@@ -49,7 +48,7 @@ impl Proof<'_> {
             }
         });
         title(ui, &names::safe(&note.title, 600));
-        weak(ui, &circumstances(note, loaded.scene.clock()));
+        weak(ui, &circumstances(note, loaded));
         if !note.fix.is_empty() {
             heading(ui, "Suggested fix");
             text(ui, &names::safe(&note.fix, 1000));
@@ -74,7 +73,7 @@ impl Proof<'_> {
     fn witness(&self, ui: &mut Ui, number: usize, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
         let witness = &self.note.witnesses[number];
         let event = EventId(witness.event);
-        let mut head = vec![words::on_clock(loaded.scene.clock(), witness.ts, witness.sim)];
+        let mut head = vec![words::on_clock(loaded.run.trace(), loaded.scene.clock(), witness.ts, witness.sim)];
         if (event.0 as usize) < loaded.run.trace().len() {
             let event = loaded.run.trace().event(event);
             head.extend(event.peer().map(|peer| names::peer(event.trace(), peer)));
@@ -98,14 +97,15 @@ impl Proof<'_> {
 }
 
 /// Describes the finding's certainty, time, phase, test and cluster.
-fn circumstances(note: &FindingNote, clock: Clock) -> String {
+fn circumstances(note: &FindingNote, loaded: &Loaded) -> String {
     let sure = match note.class {
         Class::Happened => "happened: observed in the trace",
         Class::Predicted => "predicted: possible in another interleaving",
         Class::Suspected => "suspected: likely, but unconfirmed",
     };
     let first = if note.count > 1 { "first " } else { "" };
-    let mut parts = vec![format!("{sure}; {first}at {}", words::on_clock(clock, note.ts, note.sim))];
+    let time = words::on_clock(loaded.run.trace(), loaded.scene.clock(), note.ts, note.sim);
+    let mut parts = vec![format!("{sure}; {first}at {time}")];
     parts.extend(note.phase.as_ref().map(|phase| format!("phase “{}”", names::safe(phase, 200))));
     parts.extend(note.test.as_ref().map(|test| format!("test {}", names::name(test))));
     parts.extend(note.cluster.as_ref().map(|cluster| format!("cluster {}", names::name(cluster))));

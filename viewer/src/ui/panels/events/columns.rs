@@ -3,6 +3,7 @@
 
 use peerscope_detect::facts::Facts;
 use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::text::time_of_day;
 
 use crate::data::words::{self, names};
 use crate::time::axis::Times;
@@ -63,10 +64,9 @@ const MOST_SOURCE: usize = 18;
 pub(super) fn columns(trace: &Trace, end: i64, left: f32, width: f32) -> Vec<Column> {
     // As wide as the longest number, at 7 points a digit.
     let wide = |longest: usize| longest as f32 * 7.0 + 4.0;
-    let last = end / 1_000_000;
     let own = |spec: &ColumnSpec| match spec.title {
         "#" => wide(trace.len().to_string().len()).max(28.0),
-        "ms" => wide(last.to_string().len() + 4).max(48.0),
+        "ms" => wide(time_length(trace, end)).max(48.0),
         _ => spec.width,
     };
     let is_there = |spec: &&ColumnSpec| match spec.title {
@@ -95,7 +95,7 @@ pub(super) fn columns(trace: &Trace, end: i64, left: f32, width: f32) -> Vec<Col
         let left = x;
         x += width + GAP;
         Column {
-            title: spec.title,
+            title: if spec.title == "ms" && trace.time_of_day().is_some() { "time" } else { spec.title },
             left,
             width,
             text: spec.text,
@@ -110,8 +110,17 @@ fn number(_: &Facts<'_>, _: Times<'_>, event: EventId) -> String {
     event.0.to_string()
 }
 
-/// Milliseconds since the trace's start, to the microsecond.
-pub(in crate::ui::panels) fn time(_: &Facts<'_>, times: Times<'_>, event: EventId) -> String {
+/// The number of characters of the longest [`time`]. `end` is the time of the latest event, in ns.
+pub(in crate::ui::panels) fn time_length(trace: &Trace, end: i64) -> usize {
+    if trace.time_of_day().is_some() { "10:00:05.250000".len() } else { (end / 1_000_000).to_string().len() + 4 }
+}
+
+/// Milliseconds since the trace's start, to the microsecond. A log with a clock has the times that its lines show.
+pub(in crate::ui::panels) fn time(facts: &Facts<'_>, times: Times<'_>, event: EventId) -> String {
+    let trace = facts.trace();
+    if trace.time_of_day().is_some() {
+        return trace.event(event).time_of_day().map_or_else(String::new, |ns| time_of_day::format(ns, 6));
+    }
     let ns = times.at(event);
     format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
 }
