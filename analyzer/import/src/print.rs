@@ -105,7 +105,7 @@ pub(crate) fn set_default(event: &mut Fields, name: &str, value: Option<impl Int
 }
 
 /// Replaces the no-break spaces that text copied from a web page has. Those in a quoted value are the program's.
-fn with_plain_spaces(line: &str) -> Cow<'_, str> {
+pub(crate) fn with_plain_spaces(line: &str) -> Cow<'_, str> {
     const NO_BREAK: char = '\u{a0}';
     if !line.contains(NO_BREAK) {
         return line.into();
@@ -310,7 +310,7 @@ impl PrintLog {
     fn guesses(&self) -> Option<String> {
         let bases = self.bases.iter().map(|basis| match basis {
             Basis::File => "file names",
-            Basis::Prefix => "the names of containers, units or pods",
+            Basis::Prefix => "container or unit names",
             Basis::Field => "fields",
             Basis::Text => "the start of each line",
         });

@@ -34,7 +34,8 @@ pub use self::messages::{leg_cut, leg_exit, leg_tooltip, rpc_fate, rpc_lines, rp
 pub use self::prose::{plain, prose};
 pub use self::related::{related, tie_tooltip};
 pub(crate) use self::streams::{stream_end, stream_labels, stream_tooltip};
-pub use self::time::{duration, event_time, moment, moment_in, on_clock};
+pub use self::time::{duration, moment, on_clock};
+pub(crate) use self::time::{event_time, moment_in, on_clock_in};
 pub use self::tooltips::{block_tooltip, event_tooltips};
 
 // The released names of the tooltips.

@@ -7,6 +7,7 @@ use super::line::{Line, pattern};
 use super::peers::{Peers, Subject};
 use crate::format::{Format, Parser};
 use crate::output::Output;
+use crate::print;
 
 pub(crate) const FORMAT: Format = Format {
     name: "etcd",
@@ -52,7 +53,8 @@ struct Etcd(Peers);
 
 impl Parser for Etcd {
     fn line(&mut self, line: &str, out: &mut Output) {
-        let line = self.0.begin(line, subject, out);
+        let plain = print::with_plain_spaces(line);
+        let line = self.0.begin(&plain, subject, out);
         if let Some(id) = cluster_id(&line) {
             out.cluster_id(id);
         }

@@ -10,6 +10,7 @@ use super::line::{Line, pattern};
 use super::peers::{Peers, Subject};
 use crate::format::{Format, Parser};
 use crate::output::Output;
+use crate::print;
 
 pub(crate) const FORMAT: Format = Format {
     name: "hashicorp-raft",
@@ -103,7 +104,8 @@ impl Hashicorp {
 
 impl Parser for Hashicorp {
     fn line(&mut self, line: &str, out: &mut Output) {
-        let line = self.peers.begin(line, subject, out);
+        let plain = print::with_plain_spaces(line);
+        let line = self.peers.begin(&plain, subject, out);
         let capture = |regex: &regex::Regex| regex.captures(&line.text).map(|found| found.extract::<1>().1[0]);
         let term = || capture(pattern!(r" (?:term=|in term )([0-9]+)"))?.parse().ok();
         if let Some(role) = role(&line) {

@@ -60,6 +60,12 @@ fn a_lower_term_is_a_regression_only_without_a_restart() {
 }
 
 #[test]
+fn a_log_that_was_copied_from_a_web_page_has_the_same_events() {
+    let log = "Mar 02 10:00:00 a etcd[8]: a1 became leader at term 2".replace(' ', "\u{a0}");
+    assert_eq!(outline(&etcd::FORMAT, &log), "a1 t2 leader");
+}
+
+#[test]
 fn tikv_regions_are_clusters() {
     let expected = "c20 21 t6 leader; c30 31 t6 leader; c40 41 t7 for 43; c20 21 t7 follower; \
         c20 21 i1 t7 restarted; c20 21 i1 t7 follower; 2 t3 precandidate";

@@ -5,6 +5,7 @@ use super::line::{Line, pattern};
 use super::peers::{Peers, Subject};
 use crate::format::{Format, Parser};
 use crate::output::Output;
+use crate::print;
 
 pub(crate) const FORMAT: Format =
     Format { name: "tikv", description: "TiKV or raft-rs log", recognizes, parser: || Box::<Tikv>::default() };
@@ -35,7 +36,8 @@ fn subject(line: &Line<'_>) -> Option<Subject> {
 
 impl Parser for Tikv {
     fn line(&mut self, line: &str, out: &mut Output) {
-        let line = self.0.begin(line, subject, out);
+        let plain = print::with_plain_spaces(line);
+        let line = self.0.begin(&plain, subject, out);
         if line.text.contains("connect to PD cluster")
             && let Some(id) = line.field("cluster_id")
         {

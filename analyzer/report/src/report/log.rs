@@ -258,7 +258,9 @@ pub(crate) fn describe_with_arguments(event: Event<'_>) -> String {
         }
         let is_shown_as_term =
             name == print::TERM_FIELD && print::term_of(value).is_some_and(|term| filed_term(event) == Some(term));
-        if is_shown_as_term || template::shows(msg, name) {
+        // The `pretty` format of `tracing` has no equals signs.
+        let is_in_text = is_imported && text.contains(&format!("{name}: "));
+        if is_shown_as_term || is_in_text || template::shows(msg, name) {
             continue;
         }
         let separator = if text.is_empty() { "" } else { " " };

@@ -12,25 +12,34 @@ pub fn duration(ns: i64) -> String {
     format!("{sign}{}", peerscope_report::report::duration::format(ns.unsigned_abs()))
 }
 
-/// Formats the time of a finding on `clock`, to the microsecond: `ts` for real time, and `sim` for simulated time.
-pub fn on_clock(trace: &Trace, clock: Clock, ts: u64, sim: Option<u64>) -> String {
-    let at = |ns: u64| moment_in(trace, i64::try_from(ns).unwrap_or(i64::MAX), 1_000.0);
+/// Formats the time of a finding or an event on `clock`, to the microsecond: `ts` for real time, and `sim` for simulated
+/// time.
+pub fn on_clock(clock: Clock, ts: u64, sim: Option<u64>) -> String {
+    let at = |ns: u64| moment(i64::try_from(ns).unwrap_or(i64::MAX), 1_000.0);
     match clock {
         Clock::Real => at(ts),
         Clock::Simulated => sim.map_or_else(|| "no simulated time".to_owned(), at),
     }
 }
 
-/// Like [`on_clock`], for an event. The line of a log has the time that it shows.
-pub fn event_time(clock: Clock, event: Event<'_>) -> String {
+/// Like [`on_clock`], but as a time of day if `trace` is a log with a clock.
+pub(crate) fn on_clock_in(trace: &Trace, clock: Clock, ts: u64, sim: Option<u64>) -> String {
+    match trace.time_of_day() {
+        Some(at_start) => time_of_day::format(at_start + ts % DAY, 6),
+        None => on_clock(clock, ts, sim),
+    }
+}
+
+/// Like [`on_clock_in`], for an event. The line of a log has the time that it shows.
+pub(crate) fn event_time(clock: Clock, event: Event<'_>) -> String {
     match event.time_of_day() {
         Some(ns) => time_of_day::format(ns, 6),
-        None => on_clock(event.trace(), clock, event.ts(), event.sim()),
+        None => on_clock_in(event.trace(), clock, event.ts(), event.sim()),
     }
 }
 
 /// Like [`moment`], but as a time of day if `trace` is a log with a clock.
-pub fn moment_in(trace: &Trace, ns: i64, ns_per_point: f64) -> String {
+pub(crate) fn moment_in(trace: &Trace, ns: i64, ns_per_point: f64) -> String {
     let Some(at_start) = trace.time_of_day() else { return moment(ns, ns_per_point) };
     time_of_day::format(at_start + ns.rem_euclid(DAY.cast_signed()).cast_unsigned(), decimals(ns_per_point))
 }
@@ -85,6 +94,18 @@ mod tests {
         for (ns, expected) in cases {
             assert_eq!(duration(ns), expected, "{ns}");
         }
+    }
+
+    #[test]
+    fn a_log_with_a_clock_has_times_of_day() {
+        let trace = peerscope_trace::testing::trace_from_jsonl(
+            r#"{"peerscope":1,"unit":"ns","meta":{"imported":"go-log","time_of_day":86399000000000}}
+            {"ts":1500000000,"kind":"log","msg":"a"}
+            {"ts":1500000000,"kind":"log","msg":"b","time_of_day":250000000}"#,
+        );
+        let times = Vec::from_iter(trace.events().map(|event| event_time(Clock::Real, event)));
+        assert_eq!(times, ["00:00:00.500000", "00:00:00.250000"]);
+        assert_eq!(moment_in(&trace, -1_000_000_000, 1e8), "23:59:58.0");
     }
 
     #[test]

@@ -13,7 +13,7 @@ pub(super) fn ticks(view: &View<'_>) -> Vec<Tick> {
     if !scene.axis().is_adjusted() {
         return view.trace.time_of_day().map_or_else(|| scale.ticks(), |at_start| scale.ticks_of_day(at_start));
     }
-    scale.ticks_that_say(view.trace.time_of_day(), |place| {
+    scale.adjusted_ticks(view.trace.time_of_day(), |place| {
         let place = scene.next_place(view.trace, place);
         (place, scene.moment(view.trace, place))
     })

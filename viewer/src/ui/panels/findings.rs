@@ -249,7 +249,7 @@ fn text(ui: &Ui, finding: &FindingNote, summary: &str, role: Chain, width: f32) 
 
 /// Summarizes a finding's time, number of occurrences, peers and term.
 fn facts_of(finding: &FindingNote, group: &Group, loaded: &Loaded) -> String {
-    let time = words::on_clock(loaded.run.trace(), loaded.scene.clock(), finding.ts, finding.sim);
+    let time = words::on_clock_in(loaded.run.trace(), loaded.scene.clock(), finding.ts, finding.sim);
     let mut facts = format!("at {time}");
     if group.count > 1 {
         facts = format!("{} times, shown {facts}", group.count);

@@ -171,7 +171,8 @@ impl Page<'_> {
         let (trace, palette) = (self.loaded.run.trace(), self.palette);
         let middle = area.top() + ROW / 2.0;
         ui.painter().rect_filled(area.with_max_y(area.top() + ROW), 0.0, palette.panel());
-        self.margin(ui, area, "ms", "term", "topic");
+        let time = if trace.time_of_day().is_some() { "time" } else { "ms" };
+        self.margin(ui, area, time, "term", "topic");
         self.name(ui, area, "peer", palette.text_weak());
         let test_of = |peer: &PeerId| trace.peers().scope(*peer).test;
         let has_tests = self.columns.peers.first().map(test_of) != self.columns.peers.last().map(test_of);
@@ -213,7 +214,15 @@ impl Page<'_> {
     fn description(&self, event: EventId) -> String {
         let event = self.loaded.run.trace().event(event);
         let text = names::safe(describe(event).trim_end(), names::MAX_TEXT);
-        if event.kind() == Some(Kind::Log) { words::with_own_fields(text, event) } else { text }
+        if event.kind() != Some(Kind::Log) {
+            return text;
+        }
+        let text = words::with_own_fields(text, event);
+        // The other levels would only repeat on most lines.
+        match event.level() {
+            Some(level @ ("warn" | "error")) => format!("{} {text}", level.to_ascii_uppercase()),
+            _ => text,
+        }
     }
 
     /// Lays out the line of `event`, and returns its left edge too.

@@ -73,7 +73,7 @@ impl Proof<'_> {
     fn witness(&self, ui: &mut Ui, number: usize, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
         let witness = &self.note.witnesses[number];
         let event = EventId(witness.event);
-        let mut head = vec![words::on_clock(loaded.run.trace(), loaded.scene.clock(), witness.ts, witness.sim)];
+        let mut head = vec![words::on_clock_in(loaded.run.trace(), loaded.scene.clock(), witness.ts, witness.sim)];
         if (event.0 as usize) < loaded.run.trace().len() {
             let event = loaded.run.trace().event(event);
             head.extend(event.peer().map(|peer| names::peer(event.trace(), peer)));
@@ -104,7 +104,7 @@ fn circumstances(note: &FindingNote, loaded: &Loaded) -> String {
         Class::Suspected => "suspected: likely, but unconfirmed",
     };
     let first = if note.count > 1 { "first " } else { "" };
-    let time = words::on_clock(loaded.run.trace(), loaded.scene.clock(), note.ts, note.sim);
+    let time = words::on_clock_in(loaded.run.trace(), loaded.scene.clock(), note.ts, note.sim);
     let mut parts = vec![format!("{sure}; {first}at {time}")];
     parts.extend(note.phase.as_ref().map(|phase| format!("phase “{}”", names::safe(phase, 200))));
     parts.extend(note.test.as_ref().map(|test| format!("test {}", names::name(test))));
