@@ -237,6 +237,7 @@ fn only_the_reader_touches_trace_files() {
         "report/src/executions/sources.rs",
         "report/src/executions/tests.rs",
         "report/src/forwards/tests.rs",
+        "report/src/labels/tests.rs",
         "report/src/project_files.rs",
         "report/src/report/ci/paths.rs",
         "report/src/report/custom/file.rs",

@@ -170,15 +170,15 @@ impl Words<'_> {
     }
 
     /// ``lock `raft` of peer 1``. The owner is omitted if it is `named`, the peer that the sentence already mentions.
-    /// The id is added if several locks share the name and owner: ``lock `Mutex<State>` (7)``.
+    /// The id is added if several locks share the name and owner: ``lock `state` (7)``.
     pub fn lock(self, facts: &Facts<'_>, lock: LockId, named: Option<PeerId>) -> String {
         let locks = self.0.locks();
-        let id = if facts.holds().has_namesake(lock) { format!(" ({})", locks.id(lock)) } else { String::new() };
+        let id = if facts.holds().has_shown_namesake(lock) { format!(" ({})", locks.id(lock)) } else { String::new() };
         // A listener's handlers also use the locks of the code around it.
         let is_doubtful = |owner: PeerId| named.is_none() && facts.sockets().is_listener(owner);
         let owner = facts.holds().owner(lock).filter(|owner| Some(*owner) != named && !is_doubtful(*owner));
         let owner = owner.map_or_else(String::new, |owner| format!(" of {}", self.peer(owner)));
-        format!("lock `{}`{id}{owner}", locks.name(lock))
+        format!("lock `{}`{id}{owner}", self.0.shown_name(lock))
     }
 
     /// What a task waits for: ``for lock `raft` ``; `named` as for [`Words::lock`].
@@ -190,7 +190,7 @@ impl Words<'_> {
             WaitOn::Rpc(rpc) => format!("for {}", self.reply(facts, rpc)),
             WaitOn::Sleep { .. } => "for a sleep to end".into(),
             // The Rust simulator names a wait after the function that blocks.
-            WaitOn::Condition(condition) => match tables.conditions.name(condition) {
+            WaitOn::Condition(condition) => match self.0.shown_name(condition) {
                 call if call.ends_with("()") => format!("in `{call}`"),
                 name => format!("on condition `{name}`"),
             },
@@ -202,16 +202,16 @@ impl Words<'_> {
                     (_, true) => "write to a connection of",
                     (_, false) => "read from a connection of",
                 };
-                format!("to {action} `{}`", tables.channels.name(channel))
+                format!("to {action} `{}`", self.0.shown_name(channel))
             }
             WaitOn::Channel { channel, sends: true } => {
-                format!("to send on channel `{}`", tables.channels.name(channel))
+                format!("to send on channel `{}`", self.0.shown_name(channel))
             }
             WaitOn::Channel { channel, sends: false } => {
-                format!("to receive from channel `{}`", tables.channels.name(channel))
+                format!("to receive from channel `{}`", self.0.shown_name(channel))
             }
-            WaitOn::Group(group) => format!("for group `{}` to finish", tables.groups.name(group)),
-            WaitOn::Semaphore(semaphore) => format!("for permits of `{}`", tables.semaphores.name(semaphore)),
+            WaitOn::Group(group) => format!("for group `{}` to finish", self.0.shown_name(group)),
+            WaitOn::Semaphore(semaphore) => format!("for permits of `{}`", self.0.shown_name(semaphore)),
             WaitOn::Timer(timer) => format!("for timer `{}`", tables.timers.name(timer)),
             WaitOn::Poll => "to be polled".into(),
         }

@@ -15,6 +15,8 @@ pub mod forwards;
 #[doc(hidden)]
 pub mod html;
 #[doc(hidden)]
+pub mod labels;
+#[doc(hidden)]
 pub mod plumbing;
 #[doc(hidden)]
 pub mod prints;

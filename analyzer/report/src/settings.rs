@@ -139,8 +139,11 @@ impl Settings {
         Ok(reading)
     }
 
-    /// Adds the configured Raft variant to `trace`, unless the program recorded its own.
+    /// Adds the configured Raft variant to `trace`, unless the program recorded its own. Findings then call a Rust
+    /// program's locks and channels by their names in the source, which is read from [`Options::source_root`] or else the
+    /// working directory.
     pub fn complete(&self, trace: &mut Trace) {
+        crate::labels::attach(trace, self.options.source_root.as_deref().unwrap_or(Path::new(".")));
         if let Some(leader_id) = self.leader_id {
             trace.assume(LEADER_ID, &Value::Text(leader_id.into()));
         }

@@ -1,7 +1,8 @@
 //! Builds the stuck report (the wait-for graph) of programs that are still running.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use peerscope_report::labels;
 use peerscope_report::report::stuck::{Evidence, StuckReport};
 use peerscope_trace::model::Source;
 use peerscope_trace::read::{self, Reading};
@@ -63,6 +64,7 @@ pub fn snapshot(files: &[PathBuf], with_events: bool) -> Result<StuckReport, Str
     let clock = os::monotonic_ns();
     let (Reading { mut trace, problems, .. }, evidence) = reading(files, with_events)?;
     clock.into_iter().for_each(|clock| trace.observe(clock));
+    labels::attach(&mut trace, Path::new("."));
     let now: Vec<_> = trace.sources().iter().map(Source::stopped_ns).collect();
     Ok(StuckReport::live(&trace, &problems, &now, evidence))
 }

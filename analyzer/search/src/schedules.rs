@@ -108,7 +108,9 @@ pub(crate) fn install_text(folder: &Path, text: &str) -> Result<(&'static str, S
 /// Reads the trace that `report` is about.
 pub(crate) fn trace_of(report: &Report) -> Option<Trace> {
     let files: Vec<_> = report.traces.iter().map(|trace| PathBuf::from(&trace.path)).collect();
-    Some(read::read(&files).ok()?.0)
+    let (mut trace, _) = read::read(&files).ok()?;
+    peerscope_report::labels::attach(&mut trace, Path::new("."));
+    Some(trace)
 }
 
 /// The delays and preemptions that happened in a run.

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use peerscope_detect::facts::Facts;
+use peerscope_report::labels;
 use peerscope_report::report::{ProblemNote, unexpected_problems};
 use peerscope_report::settings::Settings;
 use peerscope_trace::model::Trace;
@@ -55,7 +56,8 @@ pub(crate) fn open_even_if_empty(paths: &[PathBuf], settings: &Settings) -> Resu
     let watched = Progress::new();
     let how_far = || format!("{}: {:.0} %", watched.stage().name(), watched.share() * 100.0);
     let reading = progress::shown(how_far, || read::open_with(paths, settings.rules(), &watched, None));
-    let reading = reading.map_err(|error| Failure::Input(error.to_string()))?;
+    let mut reading = reading.map_err(|error| Failure::Input(error.to_string()))?;
+    labels::attach(&mut reading.trace, Path::new("."));
     say(&reading.notes);
     Ok(reading)
 }

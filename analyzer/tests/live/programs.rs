@@ -83,7 +83,7 @@ fn counts_in_two_tests() {
 
 /// Two threads transfer money between two accounts in opposite directions, and each locks its own account first.
 fn deadlock() {
-    let accounts = Arc::new((Mutex::new(1), Mutex::new(2)));
+    let accounts = Arc::new((Mutex::new(1), Mutex::new(2))); // line: accounts
     let both_have_one = Arc::new(Barrier::new(2));
     let movers = [0, 1].map(|me| {
         let (accounts, both_have_one) = (Arc::clone(&accounts), Arc::clone(&both_have_one));

@@ -25,12 +25,14 @@ fn sigquit_prints_the_wait_for_graph_of_a_hung_program() {
     run.send(libc::SIGQUIT);
     let report = run.reads_until(&marked("join")).lines().map(without_times).collect::<Vec<_>>().join("\n");
     let (own, other, join) = (marked("own"), marked("other"), marked("join"));
+    // One line creates both locks, so it names neither.
+    let lock = format!("Mutex<i32> at {}", marked("accounts").rsplit(['/', '\\']).next().unwrap());
     let mover = |me: usize| {
         let (task, next) = (me + 2, 3 - me);
         format!(
-            "  task `mover {me}` ({task}) of peer {me} waits for lock `Mutex<i32>` of peer {}, held by task {next}
+            "  task `mover {me}` ({task}) of peer {me} waits for lock `{lock}` of peer {}, held by task {next}
       for TIME at {other}
-      holds lock `Mutex<i32>` for TIME at {own}",
+      holds lock `{lock}` for TIME at {own}",
             1 - me
         )
     };

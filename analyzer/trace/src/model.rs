@@ -20,6 +20,7 @@ mod events;
 mod grants;
 mod grouped;
 mod id;
+mod labels;
 mod lines;
 mod naming;
 #[doc(hidden)]
@@ -57,6 +58,8 @@ pub use self::id::{
     ChannelId, ClientId, ClusterId, ConditionId, Dense, EventId, GroupId, LineId, LockId, MessageId, OnceId, PeerId,
     RpcId, SemaphoreId, SourceId, TaskId, TestId, TimerId, VariableId,
 };
+use self::labels::Labeling;
+pub use self::labels::{Labeled, Labeler, Labels, Primitive};
 pub use self::lines::EventList;
 pub use self::lines::EventLists;
 use self::packed::BLOCK;
@@ -89,6 +92,7 @@ pub struct Trace {
     lines: OnceLock<EventLists>,
     has_terms: OnceLock<bool>,
     tables: Tables,
+    labeling: Labeling,
     /// The lifetimes of tasks. Built on first use, because most queries do not need them.
     tasks: OnceLock<Tasks>,
     edges: Edges,

@@ -30,6 +30,10 @@ pub const TASKS_KEY: &str = "tasks";
 /// process.
 pub const MONOTONIC_START: &str = "monotonic_start";
 
+/// The `meta` key for the time at which the program was built, in ms since 1970. A source file that is newer may no
+/// longer have the lines that the trace names.
+pub const BUILT_MS: &str = "built_ms";
+
 /// The `meta` key for an id that all traces of one run share.
 pub const RUN: &str = "run";
 

@@ -98,7 +98,12 @@ impl Picture {
         if let Body::LockNew(body) = record.body() {
             // The task that created the lock may have ended long ago.
             if let (Some(lock), Some(name)) = (body.lock, body.name) {
-                self.locks.insert(lock.to_string(), escaped(name));
+                // A type such as `Mutex<u64>` does not say which lock it is. A traced program reads no source files.
+                let place = match record.common::<&str>(Common::Src) {
+                    Some(src) if name.ends_with('>') => format!(" at {src}"),
+                    _ => String::new(),
+                };
+                self.locks.insert(lock.to_string(), escaped(&format!("{name}{place}")));
             }
             return;
         }

@@ -66,6 +66,9 @@ fn a_trace_knows_its_process() {
     assert_eq!(header.meta("seed"), Some(&Value::U64(43)), "the last value wins");
     let program = std::env::current_exe().expect("a path").file_stem().expect("a name").to_string_lossy().into_owned();
     assert_eq!(header.meta("program"), Some(&Value::Text(program)));
+    let built = std::env::current_exe().and_then(|path| path.metadata()?.modified()).expect("a time");
+    let built_ms = built.duration_since(std::time::UNIX_EPOCH).expect("it is after 1970").as_millis();
+    assert_eq!(header.meta("built_ms"), Some(&Value::U64(built_ms as u64)));
     let Some(Value::List(args)) = header.meta("args") else { panic!("the arguments are kept") };
     assert_eq!(args[1], Value::from("--exact"));
 }

@@ -13,7 +13,7 @@ use crate::common::{Stage, eventually, marked, until_recorded_times};
 #[test]
 fn a_deadlock_is_reported_with_names_and_lines() {
     let stage = Stage::new(|| {
-        let locks = Arc::new((Mutex::named("one", ()), Mutex::named("other", ())));
+        let locks = Arc::new((Mutex::new(()), Mutex::named("other", ()))); // line: locks
         let both_hold = Arc::new(Barrier::new(2));
         for number in [0, 1_u64] {
             let (locks, both_hold) = (Arc::clone(&locks), Arc::clone(&both_hold));
@@ -35,6 +35,7 @@ fn a_deadlock_is_reported_with_names_and_lines() {
     let report = &ended.stderr;
     assert!(report.contains("waited for 20ms and cannot make progress ---\n"), "{report}");
     assert!(report.contains("  task `taker-0` (2) of peer 0 waits for lock `other`"), "{report}");
+    assert!(report.contains(&format!("waits for lock `Mutex<()> at {}`", marked(file!(), "locks"))), "{report}");
     assert!(report.contains(", held by task `taker-1` (3) of peer 1\n"), "{report}");
     for mark in ["first", "second"] {
         assert!(report.contains(&format!(" at {}\n", marked(file!(), mark))), "{report}");

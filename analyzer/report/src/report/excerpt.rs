@@ -5,6 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use peerscope_format::header::BUILT_MS;
+use peerscope_format::value::Value;
+use peerscope_trace::model::Trace;
+
 use crate::project_files::find;
 
 /// Longer lines are clipped.
@@ -18,12 +22,15 @@ pub(crate) struct Excerpts {
     files: HashMap<String, Option<String>>,
     /// When the run was recorded. A file that has changed since is not quoted.
     recorded: Option<SystemTime>,
+    /// The same for the time at which the program was built.
+    built: Option<SystemTime>,
 }
 
 impl Excerpts {
     /// Only files under `root` are quoted, after resolving symbolic links.
     pub(crate) fn new(root: Option<&Path>) -> Self {
-        Excerpts { root: root.and_then(|root| fs::canonicalize(root).ok()), files: HashMap::new(), recorded: None }
+        let root = root.and_then(|root| fs::canonicalize(root).ok());
+        Excerpts { root, files: HashMap::new(), recorded: None, built: None }
     }
 
     /// Leaves out the files that were edited after this trace file was written.
@@ -31,18 +38,42 @@ impl Excerpts {
         Excerpts { recorded: trace.and_then(|trace| fs::metadata(trace).ok()?.modified().ok()), ..self }
     }
 
+    /// Leaves out the files that were edited after a program of this trace was built.
+    pub(crate) fn unchanged_since_build(self, trace: &Trace) -> Self {
+        let times = trace.sources().iter().filter_map(|source| match source.header.meta(BUILT_MS)? {
+            // The recorded time is rounded down.
+            Value::U64(ms) => SystemTime::UNIX_EPOCH.checked_add(Duration::from_millis(ms.saturating_add(1))),
+            _ => None,
+        });
+        Excerpts { built: times.min(), ..self }
+    }
+
+    /// The whole text of `file`.
+    pub(crate) fn file(&self, file: &str) -> Option<String> {
+        let path = find(self.root.as_deref()?, file)?;
+        if let Some(text) = peerscope_trace::read::pinned::text(&path) {
+            return text.ok();
+        }
+        let modified = path.metadata().ok()?.modified().ok();
+        let limits = [self.recorded.and_then(|recorded| recorded.checked_add(COPY_TIME)), self.built];
+        let is_edited = limits.into_iter().flatten().any(|limit| modified > Some(limit));
+        if is_edited { None } else { fs::read_to_string(path).ok() }
+    }
+
     /// The line that `src` ("file:line") names, without its indentation.
     pub(crate) fn line(&mut self, src: &str) -> Option<String> {
-        let root = self.root.as_deref()?;
         let (file, line) = split(src)?;
-        let text = self.files.entry(file.to_owned()).or_insert_with(|| read(root, file, self.recorded)).as_deref()?;
+        if !self.files.contains_key(file) {
+            self.files.insert(file.to_owned(), self.file(file));
+        }
+        let text = self.files[file].as_deref()?;
         let text = text.lines().nth(line.checked_sub(1)?)?.trim();
         (!text.is_empty()).then(|| super::escape::clip(text, MAX_LINE).into_owned())
     }
 
     /// The lines of `file` that are at most `distance` from `line`, with their numbers and indentation.
     pub(crate) fn around(&mut self, file: &str, line: usize, distance: usize) -> Vec<(usize, String)> {
-        let text = self.root.as_deref().and_then(|root| read(root, file, self.recorded)).unwrap_or_default();
+        let text = self.file(file).unwrap_or_default();
         let near = (1..).zip(text.lines()).filter(|(number, _)| line.abs_diff(*number) <= distance);
         near.map(|(number, text)| (number, super::escape::clip(text, MAX_LINE).into_owned())).collect()
     }
@@ -58,18 +89,14 @@ pub(crate) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     (line > 0).then(|| (root.join(below), line))
 }
 
+/// Strips the directories from `path/file:line`.
+pub(crate) fn file_name(src: &str) -> &str {
+    src.rsplit(['/', '\\']).next().unwrap_or(src)
+}
+
 pub(crate) fn split(src: &str) -> Option<(&str, usize)> {
     let (file, line) = src.rsplit_once(':')?;
     Some((file, line.parse().ok()?))
-}
-
-fn read(root: &Path, file: &str, recorded: Option<SystemTime>) -> Option<String> {
-    let path = find(root, file)?;
-    if let Some(text) = peerscope_trace::read::pinned::text(&path) {
-        return text.ok();
-    }
-    let age = recorded.and_then(|recorded| path.metadata().ok()?.modified().ok()?.duration_since(recorded).ok());
-    if age > Some(COPY_TIME) { None } else { fs::read_to_string(path).ok() }
 }
 
 #[cfg(test)]

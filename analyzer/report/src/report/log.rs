@@ -7,6 +7,7 @@
 pub(crate) mod fields;
 mod json;
 pub(crate) mod line;
+pub(crate) mod primitive;
 #[cfg(test)]
 mod tests;
 
@@ -242,9 +243,19 @@ pub fn describe(event: Event<'_>) -> String {
     describe_with(event, true)
 }
 
-/// As [`describe`], followed by the arguments of a log line that its message does not show.
+/// As [`describe`], followed by the name of the lock or channel that the event has only the id of.
+#[doc(hidden, alias = "internal")]
+pub fn describe_with_name(event: Event<'_>) -> String {
+    let text = describe(event);
+    match primitive::primitive_of(event).and_then(|primitive| primitive.label.or(primitive.recorded)) {
+        Some(name) if event.field("name") != Some(name) => format!("{text} ({name})"),
+        _ => text,
+    }
+}
+
+/// As [`describe_with_name`], followed by the arguments of a log line that its message does not show.
 pub(crate) fn describe_with_arguments(event: Event<'_>) -> String {
-    let mut text = describe(event);
+    let mut text = describe_with_name(event);
     let Body::Log(line) = event.body() else { return text };
     let (Some(msg), Some(arguments)) = (line.msg, line.args) else { return text };
     // An imported line has its fields in its text. Those of a service's step are for detectors.

@@ -62,7 +62,8 @@ impl Flaky {
     /// If the twin is missing or damaged. The runs would then seem to part at the damage.
     pub fn twin(&self, failing: &Trace) -> Result<(Trace, Comparison), Error> {
         let path = self.dir.join(PASSING);
-        let Reading { trace, problems, .. } = read::open(std::slice::from_ref(&path))?;
+        let Reading { mut trace, problems, .. } = read::open(std::slice::from_ref(&path))?;
+        trace.label_like(failing);
         let damage = [ProblemKind::Truncated, ProblemKind::Corrupt, ProblemKind::Unreadable];
         let problem = problems.into_iter().find(|problem| damage.contains(&problem.kind));
         if let Some(why) = problem.map(|it| it.detail).or(trace.is_empty().then(|| "no usable event".into())) {

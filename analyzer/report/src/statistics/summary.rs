@@ -41,6 +41,9 @@ pub struct Summary {
 #[derive(Clone, Debug, Serialize)]
 struct Distribution {
     name: Option<String>,
+    /// What reports call the lock or channel, if that is not its recorded name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    label: Option<String>,
     count: usize,
     unfinished: usize,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -69,8 +72,10 @@ struct Holder {
     held_ns: u64,
 }
 
+/// A recorded name and a label.
+type Name<'a> = (Option<Id<'a>>, Option<&'a str>);
 /// A name, an outcome, the first event and the duration.
-type Sample<'a> = (Option<Id<'a>>, Option<&'a str>, u32, Option<u64>);
+type Sample<'a> = (Name<'a>, Option<&'a str>, u32, Option<u64>);
 
 /// One distribution per name, the largest total first.
 fn distributions<'a>(samples: impl Iterator<Item = Sample<'a>>) -> Vec<Distribution> {
@@ -89,12 +94,13 @@ fn distributions<'a>(samples: impl Iterator<Item = Sample<'a>>) -> Vec<Distribut
             *group.outcomes.entry(outcome).or_default() += 1;
         }
     }
-    let all = groups.into_iter().map(|(name, Group { count, outcomes, mut durations })| {
+    let all = groups.into_iter().map(|((name, label), Group { count, outcomes, mut durations })| {
         durations.sort_unstable();
         let nearest_rank =
             |percent: usize| Some(durations[(durations.len() * percent).div_ceil(100).checked_sub(1)?].0);
         Distribution {
             name: name.map(|name| name.to_string()),
+            label: label.map(str::to_owned),
             count,
             unfinished: count - durations.len(),
             outcomes: owned(outcomes),
@@ -127,12 +133,12 @@ impl Summary {
         for event in trace.events().filter(|event| counter.is_wanted(event.id())) {
             *kinds.entry(event.kind_name()).or_default() += 1;
         }
-        let name = |lock| Some(trace.locks().label(lock));
+        let name = |lock| (Some(trace.locks().label(lock)), trace.label_of(lock));
         let wanted = messages(facts).into_iter().filter(|message| counter.is_wanted(message.first));
         let (guessed, certain): (Vec<_>, Vec<_>) = wanted.partition(|message| message.is_guess);
         let messages = certain.into_iter().map(|message| {
             let ns = message.send.and_then(|send| counter.length(send, message.recv));
-            (message.method, message.outcome(), message.first.0, ns)
+            ((message.method, message.label), message.outcome(), message.first.0, ns)
         });
         let mut lock_waits =
             distributions(counter.lock_waits().map(|(lock, wait, ns)| (name(lock), None, wait.begin.0, ns)));
@@ -142,7 +148,7 @@ impl Summary {
             events: kinds.values().sum(),
             kinds: owned(kinds),
             rpcs: distributions(
-                counter.calls().map(|(rpc, event, ns)| (rpc.method.map(Id::Text), rpc.outcome, event.0, ns)),
+                counter.calls().map(|(rpc, event, ns)| ((rpc.method.map(Id::Text), None), rpc.outcome, event.0, ns)),
             ),
             messages: distributions(messages),
             guessed_messages: NonZeroUsize::new(guessed.len()),
@@ -183,6 +189,10 @@ impl Summary {
 }
 
 impl Distribution {
+    fn shown_name(&self) -> Option<&str> {
+        self.label.as_deref().or(self.name.as_deref())
+    }
+
     fn add_holders(&mut self, counter: &Counter<'_, '_>) {
         let Some(wait) = self.max_event else { return };
         let trace = counter.facts.trace();
@@ -196,7 +206,7 @@ impl Distribution {
     }
 
     fn cells(&self, has_outcomes: bool) -> Vec<String> {
-        let mut cells = vec![names::name(self.name.as_deref().unwrap_or("(unnamed)")), self.count.to_string()];
+        let mut cells = vec![names::name(self.shown_name().unwrap_or("(unnamed)")), self.count.to_string()];
         let failed = self.outcomes.iter().filter(|(outcome, _)| !matches!(outcome.as_str(), "ok" | "delivered"));
         cells.extend(has_outcomes.then(|| failed.map(|(_, count)| count).sum::<usize>().to_string()));
         cells.push(self.unfinished.to_string());
@@ -210,7 +220,7 @@ impl Distribution {
 /// Writes a line for the slowest wait of each row of the table above.
 fn write_holders(out: &mut dyn Write, rows: &[Distribution]) -> io::Result<()> {
     for row in rows.iter().take(MAX_ROWS).filter(|row| !row.max_holders.is_empty()) {
-        if let (Some(name), Some(event)) = (&row.name, row.max_event) {
+        if let (Some(name), Some(event)) = (row.shown_name(), row.max_event) {
             writeln!(out, "  {} #{event}: held by {}", names::name(name), row.held_by)?;
         }
     }
@@ -245,8 +255,10 @@ mod tests {
 
     #[test]
     fn percentiles_use_the_nearest_rank_and_skip_unfinished_samples() {
-        let finished = (1..=101).map(|ns| (None, Some("ok"), 200 - ns, Some(u64::from(ns))));
-        let rows = distributions(finished.chain([(None, None, 0, None), (Some(Id::Text("lost")), None, 1, None)]));
+        let finished = (1..=101).map(|ns| ((None, None), Some("ok"), 200 - ns, Some(u64::from(ns))));
+        let rows = distributions(
+            finished.chain([((None, None), None, 0, None), ((Some(Id::Text("lost")), None), None, 1, None)]),
+        );
         let [row, lost] = &rows[..] else { panic!("{rows:?}") };
         assert_eq!([row.p50_ns, row.p90_ns, row.p99_ns, row.max_ns], [51, 91, 100, 101].map(Some));
         assert_eq!((row.count, row.unfinished, row.total_ns, row.max_event), (102, 1, 5151, Some(99)));

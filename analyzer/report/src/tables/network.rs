@@ -63,7 +63,7 @@ table! {
     MESSAGES = "messages", |input, trace| for message in messages(input.facts), head trace.event(message.first);
     /// The message's id. If it is null, the message used a channel, or was paired by its content
     msg: Text = message.id,
-    /// The message type, or the name of the channel
+    /// The message type, or the recorded name of the channel
     method: Text = message.method,
     /// The peer that sent it
     sender: Text = message.sender,
@@ -85,12 +85,16 @@ table! {
     drop_event: Event = message.drop,
     /// Whether the message has no id and no certain pair. Its `outcome`, `latency_ns`, `deliveries` and `recv_event` may then be wrong
     guessed: Bool = message.is_guess,
+    /// What reports call the channel: its name in the source or its place, or else `method`
+    label: Text = message.label.map(Id::Text).or(message.method),
 }
 
 #[derive(Default)]
 pub(crate) struct Message<'t> {
     pub(crate) first: EventId,
     pub(crate) method: Option<Id<'t>>,
+    /// The label of its channel.
+    pub(crate) label: Option<&'t str>,
     pub(crate) send: Option<EventId>,
     pub(crate) recv: Option<EventId>,
     pub(crate) is_guess: bool,
@@ -115,6 +119,7 @@ pub(crate) fn messages<'t>(facts: &Facts<'t>) -> Vec<Message<'t>> {
     rows.extend(facts.transfers().all().iter().map(|transfer| Message {
         first: transfer.send,
         method: Some(trace.tables().channels.label(transfer.channel)),
+        label: trace.label_of(transfer.channel),
         send: Some(transfer.send),
         recv: Some(transfer.receive),
         sender: Some(trace.peers().id(transfer.sender)),

@@ -10,7 +10,7 @@ use super::declare::{elapsed, table};
 table! {
     /// One row per successful lock acquisition. `event` is the `lock.acquire`.
     HOLDS = "holds", |input, trace| for hold in input.facts.holds().all(), head trace.event(hold.acquire);
-    /// The lock's name, or its id if it has none
+    /// The lock's recorded name, or its id if it has none
     lock: Text = trace.locks().label(hold.lock),
     /// The lock's id, unique within `process`
     lock_id: Text = trace.locks().id(hold.lock),
@@ -26,6 +26,8 @@ table! {
     duration_ns: Nanos = elapsed(trace, hold.acquire, hold.release.filter(|_| hold.lost.is_none())),
     /// The release
     end_event: Event = hold.release,
+    /// What reports call the lock: its name in the source or its place, or else `lock`
+    label: Text = trace.label_of(hold.lock).map_or(trace.locks().label(hold.lock), Id::Text),
 }
 
 table! {
@@ -34,12 +36,25 @@ table! {
         head Head::with(trace.event(wait.begin), |scope| scope.task = Some(wait.task));
     /// `lock`, `join`, `rpc`, `sleep`, `condition`, `send`, `receive`, `group`, `semaphore` or `timer`
     kind: Text = target(input.facts, wait.on).0,
-    /// The name of the lock, task, channel or other object; for an RPC, the method
+    /// The recorded name of the lock, task, channel or other object; for an RPC, the method
     object: Text = target(input.facts, wait.on).1,
     /// How long the task waited; null if the wait never ended or events were lost meanwhile
     duration_ns: Nanos = elapsed(trace, wait.begin, wait.end.filter(|_| wait.lost.is_none())),
     /// The event that ended the wait
     end_event: Event = wait.end,
+    /// What reports call the object: its name in the source or its place, or else `object`
+    label: Text = label(trace, wait.on).map(Id::Text).or(target(input.facts, wait.on).1),
+}
+
+fn label(trace: &Trace, on: WaitOn) -> Option<&str> {
+    match on {
+        WaitOn::Lock(lock) => trace.label_of(lock),
+        WaitOn::Condition(condition) => trace.label_of(condition),
+        WaitOn::Channel { channel, .. } => trace.label_of(channel),
+        WaitOn::Group(group) => trace.label_of(group),
+        WaitOn::Semaphore(semaphore) => trace.label_of(semaphore),
+        WaitOn::Join(_) | WaitOn::Rpc(_) | WaitOn::Sleep { .. } | WaitOn::Timer(_) | WaitOn::Poll => None,
+    }
 }
 
 fn target<'a>(facts: &'a Facts<'_>, on: WaitOn) -> (&'static str, Option<Id<'a>>) {

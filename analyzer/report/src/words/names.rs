@@ -11,11 +11,12 @@ use peerscope_format::vocabulary::{
     Body, ChanClose, ChanNew, ChanReceived, ChanRecv, ChanSend, ChanSent, Kind, VarRead, VarWrite,
 };
 use peerscope_trace::model::{
-    ChannelId, ClientId, Dense, Event, EventId, LockId, PeerId, RpcId, Table, TaskId, Trace, VariableId,
+    ChannelId, ClientId, Dense, Event, EventId, Labeled, LockId, PeerId, RpcId, Table, TaskId, Trace, VariableId,
 };
 
 use crate::report::duration;
 use crate::report::escape::{clip, escape};
+use crate::report::log::primitive::{Primitive, primitive_of};
 
 /// Longer names are truncated to this many characters.
 const MAX_NAME: usize = 60;
@@ -86,7 +87,7 @@ pub(crate) fn holders(trace: &Trace, holders: &Holders, most: usize) -> String {
 /// The name of a channel, or `channel 3`.
 #[doc(hidden, alias = "internal")]
 pub fn channel(trace: &Trace, channel: ChannelId) -> String {
-    thing("channel", &trace.tables().channels, channel)
+    object("channel", trace, channel)
 }
 
 /// `acceptor.rs:56`. A value in a channel is recorded without its contents, so the line of its send says what it is.
@@ -121,7 +122,7 @@ pub fn spawned_at(trace: &Trace, task: TaskId) -> Option<&str> {
 
 /// Strips the directories from `path/file:line`.
 pub fn file_name(src: &str) -> &str {
-    src.rsplit(['/', '\\']).next().unwrap_or(src)
+    crate::report::excerpt::file_name(src)
 }
 
 /// The task that a field of `event` names.
@@ -133,17 +134,67 @@ pub fn named_task(event: Event<'_>, id: Option<Id<'_>>) -> String {
     }
 }
 
-/// `Mutex<State>`, or `Mutex<State> (1)` where another lock has that name as well; `lock 7` if it has no name.
+/// `state`, or `state (1)` where another lock has that name as well; `lock 7` if it has no name.
 pub fn lock(facts: &Facts<'_>, lock: LockId) -> String {
-    let locks = facts.trace().locks();
-    if facts.holds().has_namesake(lock) { full_lock(facts.trace(), lock) } else { thing("lock", locks, lock) }
+    let trace = facts.trace();
+    if facts.holds().has_shown_namesake(lock) { full_lock(trace, lock) } else { object("lock", trace, lock) }
 }
 
-/// `Mutex<State> (1)`, `lock 7` if it has no name.
+/// `state (1)`, `lock 7` if it has no name.
 pub fn full_lock(trace: &Trace, lock: LockId) -> String {
+    with_id(trace, lock, object("lock", trace, lock))
+}
+
+/// As [`lock`], with the name that was recorded, such as `Mutex<State>`.
+fn recorded_lock(facts: &Facts<'_>, lock: LockId) -> String {
+    let recorded = thing("lock", facts.trace().locks(), lock);
+    if facts.holds().has_namesake(lock) { with_id(facts.trace(), lock, recorded) } else { recorded }
+}
+
+fn with_id(trace: &Trace, lock: LockId, own: String) -> String {
     let id = name(&trace.locks().id(lock).to_string());
-    let own = thing("lock", trace.locks(), lock);
     if own == id || own == format!("lock {id}") { own } else { format!("{own} ({id})") }
+}
+
+/// The label of a lock, a channel or another primitive. Without one, this is as [`thing`].
+#[doc(hidden, alias = "internal")]
+pub fn object<I: Labeled>(sort: &str, trace: &Trace, id: I) -> String {
+    trace.label_of(id).map_or_else(|| thing(sort, I::table(trace), id), name)
+}
+
+/// Replaces the labels in the `text` of `event` by the recorded names, which do not depend on the source files. Returns
+/// `None` if it has no label.
+#[doc(hidden, alias = "internal")]
+pub fn with_recorded_names(facts: &Facts<'_>, event: Event<'_>, text: &str) -> Option<String> {
+    let mut replaced = None;
+    // A wait on a condition variable names both that and a lock.
+    if let Some(id) = lock_of(event)
+        && facts.trace().label_of(id).is_some()
+    {
+        replaced = Some(replace_word(text, &lock(facts, id), &recorded_lock(facts, id)));
+    }
+    if event.kind()?.topic() != "lock"
+        && let Some(Primitive { label: Some(label), recorded: Some(recorded) }) = primitive_of(event)
+    {
+        let text = replaced.as_deref().unwrap_or(text);
+        replaced = Some(replace_word(text, &name(label), &name(recorded)));
+    }
+    replaced
+}
+
+/// Replaces `word` wherever it is not part of a longer one.
+fn replace_word(text: &str, word: &str, replacement: &str) -> String {
+    let is_letter = |character: char| character.is_alphanumeric() || character == '_';
+    let mut replaced = String::new();
+    let mut copied = 0;
+    for (start, _) in text.match_indices(word) {
+        let end = start + word.len();
+        if !text[..start].ends_with(is_letter) && !text[end..].starts_with(is_letter) {
+            replaced.extend([&text[copied..start], replacement]);
+            copied = end;
+        }
+    }
+    replaced + &text[copied..]
 }
 
 /// The name of an object. If it has only a number, `sort` is put in front: `channel 3`.

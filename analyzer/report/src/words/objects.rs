@@ -7,7 +7,7 @@ use std::hash::Hash;
 
 use peerscope_format::value::{Id, ValueRef};
 use peerscope_format::vocabulary::Body;
-use peerscope_trace::model::{Dense, Event, SourceId, Table};
+use peerscope_trace::model::{ChannelId, ConditionId, Dense, Event, GroupId, Labeled, SemaphoreId, SourceId, Table};
 
 use super::names::{self, count, name, named_task};
 
@@ -30,13 +30,20 @@ fn thing<I: Dense + Eq + Hash>(event: Event<'_>, sort: &str, table: &Table<I, So
     }
 }
 
+/// As [`thing`], for a primitive that can have a label.
+fn object<I: Labeled + Eq + Hash>(event: Event<'_>, sort: &str, id: Option<Id<'_>>) -> String {
+    let table = I::table(event.trace());
+    let label = id.and_then(|id| event.trace().label_of(table.get(event.source(), id)?));
+    label.map_or_else(|| thing(event, sort, table, id), name)
+}
+
 /// The outcome, unless it is `ok`.
 fn trouble(outcome: Option<&str>) -> Option<String> {
     outcome.filter(|outcome| *outcome != "ok").map(name)
 }
 
 fn condition(event: Event<'_>) -> Option<String> {
-    let named = |id| thing(event, "condition", &event.trace().tables().conditions, id);
+    let named = |id| object::<ConditionId>(event, "condition", id);
     Some(match event.body() {
         Body::CondNew(body) => format!("creates {}", named(body.cond)),
         Body::CondWait(body) => format!("waits for a notification on {}", named(body.cond)),
@@ -60,7 +67,7 @@ fn condition(event: Event<'_>) -> Option<String> {
 }
 
 fn channel(event: Event<'_>) -> Option<String> {
-    let named = |id| thing(event, "channel", &event.trace().tables().channels, id);
+    let named = |id| object::<ChannelId>(event, "channel", id);
     Some(match event.body() {
         Body::ChanNew(body) => {
             let buffering = match body.capacity {
@@ -86,7 +93,7 @@ fn channel(event: Event<'_>) -> Option<String> {
 }
 
 fn group(event: Event<'_>) -> Option<String> {
-    let named = |id| thing(event, "group", &event.trace().tables().groups, id);
+    let named = |id| object::<GroupId>(event, "group", id);
     let now = |now: Option<i64>| now.map_or_else(String::new, |now| format!(", now {now}"));
     Some(match event.body() {
         Body::GroupNew(body) => format!("creates {}", named(body.group)),
@@ -104,7 +111,7 @@ fn group(event: Event<'_>) -> Option<String> {
 }
 
 fn semaphore(event: Event<'_>) -> Option<String> {
-    let named = |id| thing(event, "semaphore", &event.trace().tables().semaphores, id);
+    let named = |id| object::<SemaphoreId>(event, "semaphore", id);
     let permits = |n: Option<i64>| count(usize::try_from(n.unwrap_or(1)).unwrap_or(0), "permit");
     Some(match event.body() {
         Body::SemNew(body) => format!("creates {}", named(body.sem)),

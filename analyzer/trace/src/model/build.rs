@@ -64,6 +64,7 @@ impl Draft {
             lines: OnceLock::new(),
             has_terms: OnceLock::new(),
             tables: Tables::default(),
+            labeling: Default::default(),
             tasks: OnceLock::new(),
             edges: Edges::default(),
             is_corrected: false,

@@ -98,6 +98,12 @@ pub(super) fn program() -> String {
     path.as_ref().and_then(|path| path.file_stem()).map_or("program".into(), |name| name.to_string_lossy().into_owned())
 }
 
+/// Returns the modification time of the executable, in ms since 1970.
+pub(super) fn built_ms() -> Option<u64> {
+    let modified = std::env::current_exe().ok()?.metadata().ok()?.modified().ok()?;
+    modified.duration_since(std::time::UNIX_EPOCH).ok()?.as_millis().try_into().ok()
+}
+
 /// Allows debuggers to attach to this process, if the environment names the process that starts them.
 pub(super) fn allow_debuggers() {
     let process = std::env::var(DEBUGGER_VARIABLE).ok().and_then(|id| id.parse().ok());

@@ -144,6 +144,10 @@ fn words(facts: &Facts<'_>, event: Event<'_>) -> String {
         None | Some(Kind::Log) => with_own_fields(describe(event), event),
         // The term identifies the entry. Its command may be random.
         Some(Kind::Apply) => format!("{} {:?}", sentence(facts, event), event.field::<u64>("entry_term")),
-        _ => sentence(facts, event),
+        // The source files may name the channels of only one of the runs.
+        _ => {
+            let text = sentence(facts, event);
+            names::with_recorded_names(facts, event, &text).unwrap_or(text)
+        }
     }
 }

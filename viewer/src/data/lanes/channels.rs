@@ -11,8 +11,7 @@ use peerscope_trace::vocabulary::{Body, ChanNew, Kind};
 
 use super::locks::queue;
 use super::material::{Material, NEVER};
-use super::tasks::names::stem;
-use super::things::{Life, Things, labels, name_of};
+use super::things::{Life, Things, common_name, labels_by, name_of};
 use super::{Whose, push_track, shown};
 use crate::data::lane::{Block, Lane, Look, Place, Subject, Track};
 use crate::data::words::names;
@@ -34,7 +33,10 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
         return;
     }
     let rows: Vec<&[ChannelId]> = material.channels.of(whose.peer()).collect();
-    for (row, label) in rows.iter().zip(labels(SORT, &material.trace.tables().channels, &rows)) {
+    for (row, label) in rows
+        .iter()
+        .zip(labels_by(SORT, &material.trace.tables().channels, &rows, |channel| channel_name(material.trace, channel)))
+    {
         let mut walk = Walk::default();
         row.iter().for_each(|channel| walk.channel(material, *channel));
         let about = walk.about(material, row);
@@ -42,12 +44,17 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     }
 }
 
+/// The name of a channel without the word "channel".
+fn channel_name(trace: &Trace, channel: ChannelId) -> String {
+    trace.label_of(channel).map_or_else(|| name_of(SORT, &trace.tables().channels, channel), names::name)
+}
+
 /// Returns the name and lifetime that decide a channel's lane, or `None` if it was never used. A closed channel frees
 /// its lane after its last event.
 fn life(trace: &Trace, channel: ChannelId, events: &[EventId]) -> Option<Life> {
     let mut kinds = events.iter().filter_map(|event| trace.event(*event).kind());
     let is_used = kinds.any(|kind| !matches!(kind, Kind::ChanNew | Kind::ChanClose));
-    let name = names::thing(SORT, &trace.tables().channels, channel);
+    let name = names::object(SORT, trace, channel);
     is_used.then(|| Life { name, until: end_of(trace, events).unwrap_or(NEVER) })
 }
 
@@ -166,10 +173,10 @@ impl Walk {
         };
         let src = events.first().filter(|_| made.is_some()).and_then(|first| trace.event(*first).src());
         let src = src.map_or_else(String::new, |src| format!(", created at {}", shown(src)));
-        let name = name_of(SORT, &trace.tables().channels, row[0]);
+        let name = common_name(row, |channel| channel_name(trace, channel));
         let who = match row.len() {
             1 => format!("Channel {name}{room}{src}"),
-            count => format!("{count} successive channels “{}”, the first{room}{src}", stem(&name)),
+            count => format!("{count} successive channels “{name}”, the first{room}{src}"),
         };
         let unknown = self.unknown.map_or_else(String::new, |why| format!(" Queue length unknown: {why}."));
         let values = names::count(self.sent, "value");

@@ -136,9 +136,19 @@ fn rows<I: Dense>(mut spans: Vec<Span<I>>) -> Vec<(usize, Vec<I>)> {
 /// Returns the labels of `lanes`, such as "channel work" or "channel reply ×20". Labels that would be equal also get
 /// the number of their lane's first thing.
 pub(super) fn labels<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I, S>, lanes: &[&[I]]) -> Vec<String> {
+    labels_by(sort, table, lanes, |thing| name_of(sort, table, thing))
+}
+
+/// As [`labels`], with other names than those in `table`.
+pub(super) fn labels_by<I: Dense, S: Copy + Eq + Hash>(
+    sort: &str,
+    table: &Table<I, S>,
+    lanes: &[&[I]],
+    name: impl Fn(I) -> String,
+) -> Vec<String> {
     let label = |lane: &&[I]| {
-        let own = name_of(sort, table, lane[0]);
-        match (lane.len(), stem(&own)) {
+        let own = name(lane[0]);
+        match (lane.len(), common_name(lane, &name)) {
             (1, _) => format!("{sort} {own}"),
             (count, stem) if stem == "…" => format!("{sort}s ×{count}"),
             (count, stem) => format!("{sort} {stem} ×{count}"),
@@ -152,6 +162,12 @@ pub(super) fn labels<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I,
         _ => label.clone(),
     });
     distinct.collect()
+}
+
+/// The name that the things of a `lane` share. Its numbers are left out only if they differ.
+pub(super) fn common_name<I: Dense>(lane: &[I], name: impl Fn(I) -> String) -> String {
+    let first = name(lane[0]);
+    if lane[1..].iter().all(|thing| name(*thing) == first) { first } else { stem(&first) }
 }
 
 /// The name of `thing` without the `sort` prefix: "work", or "3" if it has only a number.

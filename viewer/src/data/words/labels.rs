@@ -229,19 +229,19 @@ pub(super) fn waits_for(facts: &Facts<'_>, on: WaitOn) -> String {
         WaitOn::Sleep { for_ns: None } => "sleeps".into(),
         WaitOn::Condition(id) => {
             // The Rust simulator names a wait after the function that blocks, such as `scope()`.
-            match names::thing("condition", &tables.conditions, id) {
+            match names::object("condition", facts.trace(), id) {
                 function if function.ends_with("()") => format!("waits in {function}"),
                 condition => format!("waits for a notification on {condition}"),
             }
         }
         WaitOn::Channel { channel, sends: true } => {
-            format!("waits to send on {}", names::thing("channel", &tables.channels, channel))
+            format!("waits to send on {}", names::object("channel", facts.trace(), channel))
         }
         WaitOn::Channel { channel, .. } => {
-            format!("waits to receive from {}", names::thing("channel", &tables.channels, channel))
+            format!("waits to receive from {}", names::object("channel", facts.trace(), channel))
         }
-        WaitOn::Group(id) => format!("waits for {}", names::thing("group", &tables.groups, id)),
-        WaitOn::Semaphore(id) => format!("waits for permits of {}", names::thing("semaphore", &tables.semaphores, id)),
+        WaitOn::Group(id) => format!("waits for {}", names::object("group", facts.trace(), id)),
+        WaitOn::Semaphore(id) => format!("waits for permits of {}", names::object("semaphore", facts.trace(), id)),
         WaitOn::Timer(id) => format!("waits for {}", names::thing("timer", &tables.timers, id)),
         WaitOn::Poll => "waits to be polled".into(),
     }
@@ -250,7 +250,7 @@ pub(super) fn waits_for(facts: &Facts<'_>, on: WaitOn) -> String {
 fn hold(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let Some(lock) = lock_of_block(facts, lane, block) else { return vec!["held".into()] };
     if !matches!(lane.subject, Subject::Lock(_)) {
-        return vec![names::lock(facts, lock), names::thing("lock", facts.trace().locks(), lock)];
+        return vec![names::lock(facts, lock), names::object("lock", facts.trace(), lock)];
     }
     let holder = facts.holds().holders_at(lock, block.begin).next().and_then(|hold| hold.task);
     match holder {

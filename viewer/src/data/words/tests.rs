@@ -491,3 +491,18 @@ fn a_task_is_named_with_its_peer_unless_it_works_for_several() {
     let all = Vec::from_iter(trace.tasks().ids().map(|task| names::task_with_peer(&facts, task)));
     assert_eq!(all, ["task 1 of peer 0", "task 2"]);
 }
+
+#[test]
+fn a_release_that_repeats_the_line_of_its_acquisition_has_no_line() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":10000,"task":1,"kind":"lock.acquire","lock":"mu","src":"a.rs:7"}
+        {"ts":20000,"task":1,"kind":"lock.release","lock":"mu","src":"a.rs:7"}
+        {"ts":30000,"task":1,"kind":"lock.acquire","lock":"mu","src":"a.rs:7"}
+        {"ts":40000,"task":2,"kind":"lock.release","lock":"mu","src":"a.rs:7"}
+        "#,
+    );
+    let of = |acquire| tooltip(&trace, Subject::Lock(LockId(0)), block(acquire, Some(acquire + 1), Look::Held));
+    assert_eq!(of(0), "mu held by task 1\nlasted 10 µs\nacquired at a.rs:7");
+    assert_eq!(of(2), "mu held by task 1\nlasted 10 µs\nacquired at a.rs:7\nreleased by task 2");
+}

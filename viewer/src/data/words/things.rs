@@ -32,7 +32,7 @@ pub(super) fn waits(block: Block) -> String {
 pub(super) fn channel_tooltip(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let trace = facts.trace();
     let channel = channel_of(trace.event(block.begin));
-    let name = channel.map_or_else(|| "the channel".into(), |id| names::thing("channel", &trace.tables().channels, id));
+    let name = channel.map_or_else(|| "the channel".into(), |id| names::channel(trace, id));
     let one = block.depth == 1;
     let title = match block.look {
         Look::Stored => format!("{} {} in {name}", values(block.depth), if one { "is" } else { "are" }),

@@ -263,9 +263,13 @@ fn clash_tooltip(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block)
 }
 
 fn released(trace: &Trace, hold: &Hold, release: EventId) -> Option<String> {
-    let line = at_source(trace, "released", release)?;
-    let by = trace.event(release).task();
-    Some(if by == hold.task { line } else { format!("{line} by {}", author(trace, release)) })
+    // A Rust guard cannot know the line at which it is dropped, so its release repeats the line of the acquisition.
+    let has_own_line = trace.event(release).src() != trace.event(hold.acquire).src();
+    let line = if has_own_line { at_source(trace, "released", release) } else { None };
+    if trace.event(release).task() == hold.task {
+        return line;
+    }
+    Some(format!("{} by {}", line.as_deref().unwrap_or("released"), author(trace, release)))
 }
 
 /// Describes a hold whose end is inferred from `grant`, at which another task acquired the lock.

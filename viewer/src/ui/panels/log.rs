@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Align2, Color32, FontId, Galley, Id, Label, Painter, Panel, Pos2, Rect, Ui, pos2, vec2};
 use peerscope_detect::facts::Facts;
-use peerscope_report::report::log::describe;
+use peerscope_report::report::log::describe_with_name;
 use peerscope_report::words::field::topic;
 use peerscope_trace::model::{Dense, EventId, PeerId};
 use peerscope_trace::vocabulary::Kind;
@@ -213,7 +213,7 @@ impl Page<'_> {
 
     fn description(&self, event: EventId) -> String {
         let event = self.loaded.run.trace().event(event);
-        let text = names::safe(describe(event).trim_end(), names::MAX_TEXT);
+        let text = names::safe(describe_with_name(event).trim_end(), names::MAX_TEXT);
         if event.kind() != Some(Kind::Log) {
             return text;
         }

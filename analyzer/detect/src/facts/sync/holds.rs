@@ -12,6 +12,9 @@ mod index;
 mod spans;
 mod walk;
 
+use std::borrow::Cow;
+use std::sync::OnceLock;
+
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 use peerscope_trace::model::{Dense, EventId, LineId, LockId, OrNone, PeerId, TaskId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -121,6 +124,8 @@ pub struct Holds<'t> {
     owners: Vec<Option<PeerId>>,
     /// Locks that share their name and their owner with another.
     namesakes: FxHashSet<LockId>,
+    /// The same for the names that are shown. Those may have to be read from the source, so this is lazy.
+    shown_namesakes: OnceLock<FxHashSet<LockId>>,
     /// The locks that share their name with a lock which was released by a task other than its holder.
     passed_on: FxHashSet<LockId>,
     /// Locks that were ever acquired in shared mode.
@@ -157,11 +162,24 @@ impl<'t> Holds<'t> {
         let held_bits = HeldBits::new(trace, spans.acquires().zip(ends.into_iter().map(OrNone::get)));
         let takers: Vec<_> = walk.locks.iter().map(|lock| lock.takers).collect();
         let owners = owners(trace, &takers, &spans, &by_lock);
-        let namesakes = namesakes(trace, &owners);
+        let namesakes = namesakes(trace, &owners, |lock| trace.locks().name(lock));
         let passed_on = of_the_same_name(trace, |lock| walk.locks[lock.index()].passed_on);
         let shared = trace.locks().ids().filter(|lock| walk.locks[lock.index()].was_shared).collect();
         let (changes, policies) = (walk.changes, policies(trace));
-        Holds { trace, spans, by_lock, by_line, held_bits, changes, owners, namesakes, passed_on, shared, policies }
+        Holds {
+            trace,
+            spans,
+            by_lock,
+            by_line,
+            held_bits,
+            changes,
+            owners,
+            namesakes,
+            shown_namesakes: OnceLock::new(),
+            passed_on,
+            shared,
+            policies,
+        }
     }
 
     /// All holds in the order of their acquires.
@@ -286,6 +304,13 @@ impl<'t> Holds<'t> {
     pub fn has_namesake(&self, lock: LockId) -> bool {
         self.namesakes.contains(&lock)
     }
+
+    /// As [`Holds::has_namesake`], for the name that reports show.
+    #[doc(hidden, alias = "internal")]
+    pub fn has_shown_namesake(&self, lock: LockId) -> bool {
+        let find = || namesakes(self.trace, &self.owners, |lock| self.trace.shown_name(lock));
+        self.shown_namesakes.get_or_init(find).contains(&lock)
+    }
 }
 
 fn policies(trace: &Trace) -> FxHashMap<LockId, Policy> {
@@ -339,12 +364,13 @@ fn owners(trace: &Trace, takers: &[Takers], spans: &Spans, by_lock: &Index) -> V
     takers.iter().enumerate().map(owner).collect()
 }
 
-fn namesakes(trace: &Trace, owners: &[Option<PeerId>]) -> FxHashSet<LockId> {
+fn namesakes<'t>(trace: &Trace, owners: &[Option<PeerId>], name: impl Fn(LockId) -> Cow<'t, str>) -> FxHashSet<LockId> {
     let mut first: FxHashMap<_, LockId> = FxHashMap::default();
     let mut found = FxHashSet::default();
     for (lock, owner) in trace.locks().ids().zip(owners) {
-        let other = *first.entry((trace.locks().name(lock), owner)).or_insert(lock);
-        if other != lock {
+        let other = *first.entry((name(lock), owner)).or_insert(lock);
+        // A restarted process gives its lock the same id again, which then tells nothing apart.
+        if trace.locks().id(other) != trace.locks().id(lock) {
             found.extend([other, lock]);
         }
     }

@@ -8,6 +8,7 @@ use peerscope_trace::model::Trace;
 use serde::Serialize;
 
 use super::fields::Fields;
+use super::primitive::primitive_of;
 use super::{Filtered, Options, describe, filed_term, time_of_day_of};
 
 #[derive(Serialize)]
@@ -29,6 +30,9 @@ struct LineDto<'r> {
     task: Option<String>,
     kind: &'r str,
     text: String,
+    /// What reports call the event's lock or channel, if that is not its recorded name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    label: Option<&'r str>,
     /// The send that this receive without an id probably belongs to.
     #[serde(skip_serializing_if = "Option::is_none")]
     guessed: Option<u32>,
@@ -77,6 +81,7 @@ impl Filtered<'_> {
                 task: event.task().map(|task| trace.tasks().id(task).to_string()),
                 kind: event.kind_name(),
                 text: describe(event),
+                label: primitive_of(event).and_then(|primitive| primitive.label),
                 guessed: guesses.send_of(event.id()).map(|send| send.0),
                 src: event.src(),
                 test: event.test().map(|test| trace.tests().name(test)),

@@ -9,7 +9,7 @@ use peerscope_trace::model::{Dense, Event, EventId};
 use peerscope_trace::parallel;
 
 use crate::report::log::{describe, describe_with};
-use crate::words::event_text;
+use crate::words::{event_text, names};
 
 /// The descriptions that do not fit are formatted for each search.
 const MAX_BYTES: usize = 256 << 20;
@@ -86,7 +86,11 @@ pub(super) fn descriptions<'t>(facts: &Facts<'t>, event: Event<'t>, of_log: bool
     let logged = of_log.then(|| describe(event));
     // A constant also matches by its number.
     let numbered = (of_log && has_names(event)).then(|| describe_with(event, false));
-    let shown = std::iter::once_with(move || event_text(facts, event.id()));
+    let shown = std::iter::once_with(move || event_text(facts, event.id())).flat_map(move |text| {
+        // A filter for `Mutex<State>` matches whatever the source calls that lock.
+        let unlabeled = names::with_recorded_names(facts, event, &text);
+        std::iter::once(text).chain(unlabeled)
+    });
     logged.into_iter().chain(numbered).chain(shown).map(into_lowercase)
 }
 

@@ -112,7 +112,7 @@ impl Closes {
     /// Reports the channels that were explicitly closed twice.
     fn twice(&self, facts: &Facts<'_>) -> Vec<Finding> {
         let words = Words(facts.trace());
-        let name = |channel: ChannelId| facts.trace().tables().channels.name(channel);
+        let name = |channel: ChannelId| facts.trace().shown_name(channel);
         let mut twice: Vec<_> =
             self.explicit_closes.keys().map(|channel| (*channel, &self.by_channel[channel])).collect();
         twice.sort();
@@ -179,7 +179,7 @@ fn refused(
     survived: bool,
 ) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
-    let name = trace.tables().channels.name(refusal.channel);
+    let name = trace.shown_name(refusal.channel);
     let who = words.author(refusal.event);
     let by = refusal.close.map_or_else(|| "was closed".into(), |close| format!("{} had closed", words.author(close)));
     let title = if refusal.sends {
@@ -251,7 +251,7 @@ fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
 
 fn race(facts: &Facts<'_>, channel: ChannelId, send: EventId, close: EventId) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
-    let name = trace.tables().channels.name(channel);
+    let name = trace.shown_name(channel);
     let (sender, closer) = (words.author(send), words.author(close));
     // Only a trace of all tasks can rule out other synchronization.
     let is_whole = shows_all_of(facts, trace.event(close).source());

@@ -207,7 +207,7 @@ fn evaluate(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, b
     if !all_are_blocked && (by_another || !sends || users.others(channel, sends, wait.task).count > 0) {
         return None;
     }
-    let name = trace.tables().channels.name(channel);
+    let name = trace.shown_name(channel);
     let (does, where_to, did) =
         if sends { ("send on", "from which", "received") } else { ("receive from", "on which", "sent") };
     let partner = match &partners.first[..] {

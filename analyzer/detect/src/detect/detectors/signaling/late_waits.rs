@@ -65,7 +65,7 @@ fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed
     let words = Words(trace);
     let Missed { look, write, notify } = missed;
     let variable = trace.tables().variables.name(look.variable);
-    let name = trace.tables().conditions.name(condition);
+    let name = trace.shown_name(condition);
     let who = words.author(wait.begin);
     let title = format!(
         "{who} waits on condition `{name}` but missed the notification: {} changed `{variable}` between the \
@@ -98,7 +98,7 @@ fn suspected(
     let had_no_waiters = notified.all.iter().all(|notify| notify.waiters == Some(0));
     let last = notified.all.last().filter(|_| had_no_waiters && stuck.root == Root::Standstill)?;
     let words = Words(facts.trace());
-    let name = facts.trace().tables().conditions.name(condition);
+    let name = facts.trace().shown_name(condition);
     let who = words.author(wait.begin);
     let title = format!(
         "{who} waits on condition `{name}`, but every notification preceded the wait (it may already have \

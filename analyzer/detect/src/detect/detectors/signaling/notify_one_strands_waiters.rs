@@ -186,7 +186,7 @@ fn evaluate(
     };
 
     let words = Words(facts.trace());
-    let name = facts.trace().tables().conditions.name(condition);
+    let name = facts.trace().shown_name(condition);
     let variable = facts.trace().tables().variables.name(look.variable);
     let tasks: Vec<_> = group.iter().map(|stranded| stranded.wait.task).collect();
     let (wait, are) = if tasks.len() == 1 { ("waits", "is") } else { ("wait", "are") };

@@ -140,7 +140,7 @@ impl Missable {
     fn report(&self, facts: &Facts<'_>) -> Finding {
         let (trace, words) = (facts.trace(), Words(facts.trace()));
         let variable = trace.tables().variables.name(self.look.variable);
-        let condition = trace.tables().conditions.name(self.condition);
+        let condition = trace.shown_name(self.condition);
         let lock = words.lock(facts, self.lock, trace.event(self.write).peer());
         let (who, waiter) = (words.author(self.write), words.waiter(&self.wait));
         let title = format!(

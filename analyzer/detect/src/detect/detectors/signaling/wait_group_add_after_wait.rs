@@ -75,7 +75,7 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let worst = unordered.iter().find(|unordered| unordered.too_late).or(unordered.first())?;
     let words = Words(trace);
     let (waits, adds) = (words.author(worst.pass), words.author(worst.add.event));
-    let name = trace.tables().groups.name(id);
+    let name = trace.shown_name(id);
     let (class, title) = if worst.too_late {
         let title = format!("{waits} does not wait for {adds}, which adds to group `{name}` too late");
         (Class::Happened, title)

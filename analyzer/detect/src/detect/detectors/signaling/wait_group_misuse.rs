@@ -53,7 +53,7 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let mut below = group.changes.iter().filter(is_below);
     let first = below.next()?;
     let words = Words(facts.trace());
-    let (who, name) = (words.author(first.event), facts.trace().tables().groups.name(id));
+    let (who, name) = (words.author(first.event), facts.trace().shown_name(id));
     let now = first.now.unwrap_or_default();
     let title = format!("{who} calls `done` too often on group `{name}`, whose counter drops to {now}");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, first.event, title, "");

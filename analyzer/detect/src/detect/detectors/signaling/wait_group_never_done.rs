@@ -98,7 +98,7 @@ fn report(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
         _ => "which has not finished".to_owned(),
     };
     let name = match wait.on {
-        WaitOn::Group(group) => trace.tables().groups.name(group),
+        WaitOn::Group(group) => trace.shown_name(group),
         _ => Default::default(),
     };
     let sure = stuck.is_some_and(|stuck| shows_all(facts, stuck));

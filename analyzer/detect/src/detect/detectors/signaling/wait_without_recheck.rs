@@ -144,7 +144,7 @@ fn report(facts: &Facts<'_>, woken: &Woken) -> Finding {
         looks.all.iter().map(|look| format!("`{}`", trace.tables().variables.name(look.variable))).collect();
     variables.reverse();
     let (variables, are) = (enumerate(&variables), if variables.len() == 1 { "is unchanged" } else { "are unchanged" });
-    let name = condition(wait).map(|condition| trace.tables().conditions.name(condition)).unwrap_or_default();
+    let name = condition(wait).map(|condition| trace.shown_name(condition)).unwrap_or_default();
     let who = words.author(*wake);
     let title = format!(
         "{who} wakes from condition `{name}` and continues, although {variables} {are} since it decided to wait"
