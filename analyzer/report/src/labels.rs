@@ -239,13 +239,17 @@ impl<'t> Objects<'t> {
 
         // 2. Collect what those lines call each lock. `None` is a reference that is not the name of that lock.
         let mut names_of: BTreeMap<LockId, BTreeSet<Option<String>>> = BTreeMap::new();
+        // A line that may hide an acquisition can contradict a name, but not prove it.
+        let mut proven: BTreeSet<LockId> = BTreeSet::new();
         for (src, locks) in locks_at {
             if !locks.iter().any(|lock| self.uses.contains_key(&lock.index())) {
                 continue;
             }
-            let Some(reference) = files.line(src).and_then(|(tokens, line)| acquired::reference(tokens, line)) else {
-                continue;
-            };
+            let Some((tokens, line)) = files.line(src) else { continue };
+            let Some(reference) = acquired::reference(tokens, line) else { continue };
+            if !acquired::may_hide_acquisition(tokens, line) {
+                proven.extend(&locks);
+            }
             let kinds = BTreeSet::from_iter(
                 locks.iter().map(|lock| (trace.locks().label(*lock), self.origin(*lock).and_then(Origin::creation))),
             );
@@ -262,7 +266,8 @@ impl<'t> Objects<'t> {
 
         // 3. Keep the names on which all lines agree.
         for (lock, mut names) in names_of {
-            if let (Some(uses), 1) = (self.uses.get_mut(&lock.index()), names.len()) {
+            let is_certain = names.len() == 1 && proven.contains(&lock);
+            if is_certain && let Some(uses) = self.uses.get_mut(&lock.index()) {
                 uses.name = names.pop_first().flatten();
             }
         }

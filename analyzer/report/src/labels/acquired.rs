@@ -15,17 +15,7 @@ pub(super) enum Reference {
 
 /// Returns how `line` refers to the lock that it acquires, or `None` if the line does not show which call that is.
 pub(super) fn reference(tokens: &Tokens, line: usize) -> Option<Reference> {
-    let mut calls = Vec::new();
-    for index in tokens.of_line(line) {
-        // The locks that a macro acquires have the line of its call. A wait on a condition acquires a lock too.
-        let is_macro = tokens.at(index) == "!" && matches!(tokens.at(index + 1), "(" | "[" | "{");
-        if is_macro || tokens.at(index).starts_with("wait") && tokens.at(index + 1) == "(" {
-            return None;
-        }
-        if acquires(tokens, index) {
-            calls.push(index);
-        }
-    }
+    let calls = Vec::from_iter(tokens.of_line(line).filter(|index| acquires(tokens, *index)));
     let [method] = calls[..] else { return None };
     let name = tokens.before(method, 2);
     if !is_word(name) || matches!(name, "self" | "await") {
@@ -37,6 +27,16 @@ pub(super) fn reference(tokens: &Tokens, line: usize) -> Option<Reference> {
         before if before == "." || is_static => Some(Reference::Item(name.to_owned())),
         _ => Some(Reference::Variable(name.to_owned())),
     }
+}
+
+/// Whether `line` may acquire a lock that it does not name. The locks of a macro have the line of its call, and a wait on a
+/// condition variable acquires a lock too.
+pub(super) fn may_hide_acquisition(tokens: &Tokens, line: usize) -> bool {
+    tokens.of_line(line).any(|index| match (tokens.at(index), tokens.at(index + 1)) {
+        ("!", "(" | "[" | "{") => true,
+        (method, "(") => method.starts_with("wait"),
+        _ => false,
+    })
 }
 
 /// Whether the token is a method that acquires a lock, such as `lock`, `try_read` or `write_owned`.
@@ -68,8 +68,6 @@ mod tests {
             ("self.0.lock()", Some(Reference::Unnamed)),
             ("self.lock()", Some(Reference::Unnamed)),
             ("*a.lock() + *b.lock()", None),
-            ("log!(self.state.lock().term);", None),
-            ("guard = ready.wait(guard).unwrap(); self.other.lock();", None),
             ("helper(&self.state)", None),
         ] {
             assert_eq!(reference(&Tokens::new(text.into()), text.lines().count()), expected, "{text}");

@@ -107,6 +107,15 @@ fn acquisitions_name_a_lock_only_if_they_agree() {
 }
 
 #[test]
+fn a_macro_or_a_wait_can_contradict_a_name_but_not_prove_it() {
+    let source = "shared.lock()\nassert!(*state.lock());\nassert!(*shared.lock());\nready.wait(guard); shared.lock()";
+    let of = |acquired: &[usize]| shown(source, &[("Mutex", acquired[0], acquired)]).remove(0);
+    assert_eq!(of(&[1, 3, 4]), "shared");
+    assert_eq!(of(&[1, 2]), "Mutex first used at main.rs:1");
+    assert_eq!(of(&[3, 4]), "Mutex first used at main.rs:3");
+}
+
+#[test]
 fn channels_and_conditions_are_named_in_events() {
     let source = "let (votes_tx, votes_rx) = mpsc::channel();\nlet ready = Condvar::new();\nspawn(channel());";
     let (root, _) = run(source, "", &[("lock", 1, &[])]);
