@@ -37,36 +37,60 @@ pub(super) struct Difference {
     pub(super) weight: Weight,
     /// Whether the other run has the first step too, but less often.
     pub(super) is_surplus: bool,
-    /// The input that it handles if both runs have that, and else the anchor. It pairs the differences of the two runs.
-    context: Option<usize>,
+    lane: usize,
+    /// The input that it handles, if both runs have that.
+    input: Option<usize>,
     /// The index of the failing run's step at which it happens, or after which it would.
     position: Option<usize>,
+}
+
+impl Difference {
+    /// The keys by which it finds its counterpart in the other run. A routine step has none.
+    fn origins(&self) -> impl Iterator<Item = (usize, Option<usize>)> + use<> {
+        let lane = self.lane;
+        let steps = self.input.map(Some).into_iter().chain([self.anchor]);
+        let origins = steps.map(move |step| (lane, step));
+        (self.weight != Weight::Routine).then_some(origins).into_iter().flatten()
+    }
 }
 
 /// All differences: the suspects in the order of the failing run, and then the others.
 pub(super) fn differences(steps: &Steps, failure: Option<&Failure<'_>>) -> Vec<Difference> {
     let tallies = steps.of_run.each_ref().map(|run| Tally::new(run));
     let mut all = of_run(steps, FAILING, &tallies);
-    let lane = |difference: &Difference, run: usize| difference.first[run].map(|index| steps.of_run[run][index].lane);
-    let mut unpaired = HashMap::new();
-    for (index, ours) in all.iter().enumerate().filter(|(_, ours)| ours.weight != Weight::Routine) {
-        unpaired.entry((lane(ours, FAILING), ours.context)).or_insert(index);
-    }
-    for theirs in of_run(steps, PASSING, &tallies) {
-        let is_routine = theirs.weight == Weight::Routine;
-        match if is_routine { None } else { unpaired.remove(&(lane(&theirs, PASSING), theirs.context)) } {
-            Some(index) => {
-                all[index].first[PASSING] = theirs.first[PASSING];
-                all[index].weight = all[index].weight.min(theirs.weight);
-            }
-            None => all.push(theirs),
-        }
-    }
+    merge(&mut all, of_run(steps, PASSING, &tallies));
     if let Some(failure) = failure {
         relate(&mut all, &steps.of_run[FAILING], failure);
     }
     all.sort_by_key(|difference| (difference.weight, difference.position, difference.first[FAILING].is_none()));
     all
+}
+
+/// Adds the differences of the passing run to those of the failing one. Two are one if they handle the same input, or else
+/// follow the same step.
+fn merge(all: &mut Vec<Difference>, passing: Vec<Difference>) {
+    let mut by_origin = HashMap::new();
+    for (index, ours) in all.iter().enumerate() {
+        for origin in ours.origins() {
+            by_origin.entry(origin).or_insert(index);
+        }
+    }
+    // A step of the passing run would come after the differences that precede it there, which may be its cause.
+    let mut earliest = None;
+    for theirs in passing {
+        let mut partners = theirs.origins().filter_map(|origin| by_origin.get(&origin).copied());
+        match partners.find(|index| all[*index].first[PASSING].is_none()) {
+            Some(index) => {
+                all[index].first[PASSING] = theirs.first[PASSING];
+                all[index].weight = all[index].weight.min(theirs.weight);
+                earliest = earliest.max(all[index].position);
+            }
+            None => {
+                earliest = earliest.max(theirs.position);
+                all.push(Difference { position: earliest, ..theirs });
+            }
+        }
+    }
 }
 
 /// Lowers the weight of the differences that cannot have led to the failure. `steps` are those of the failing run.
@@ -166,13 +190,11 @@ fn of_run(steps: &Steps, run: usize, tallies: &[Tally; 2]) -> Vec<Difference> {
             _ => task.open = (weight != Weight::Routine).then_some(all.len()),
         }
         let anchor = task.anchor.or(lane_anchors[step.lane]);
-        // A step of the passing run would come after all that precedes it there, which may be its cause.
-        let previous = all.last().and_then(|last| last.position);
-        let position = if run == FAILING { Some(index) } else { anchor.max(latest_anchor).max(previous) };
+        let position = if run == FAILING { Some(index) } else { anchor.max(latest_anchor) };
         let mut first = [None; 2];
         first[run] = Some(index);
-        let context = task.common_input.or(anchor);
-        all.push(Difference { first, anchor, context, weight, is_surplus: other.count(step) > 0, position });
+        let is_surplus = other.count(step) > 0;
+        all.push(Difference { first, anchor, weight, is_surplus, lane: step.lane, input: task.common_input, position });
     }
     all
 }

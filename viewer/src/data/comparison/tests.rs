@@ -149,3 +149,18 @@ fn if_only_the_failure_differs_the_order_comes_first() {
     let all = partings(&of_events(&[VOTE_OF_2, VOTE_OF_1, FAILS]), &of_events(&[VOTE_OF_1, VOTE_OF_2]));
     assert!(all[0].0 == [Some(0), Some(0)] && all[1].1.ends_with("It is not before the failure."), "{all:?}");
 }
+
+#[test]
+fn two_ways_to_handle_an_input_are_one_difference_and_come_before_their_consequences() {
+    let failing = of_events(&[VOTE_OF_1, CANDIDATE, LEADER]);
+    let all = partings(&failing, &of_events(&[VOTE_OF_1, COUNTS_1, CANDIDATE, COMMITS]));
+    assert_eq!(Vec::from_iter(all.iter().map(|(events, _)| *events)), [[Some(2), Some(1)], [None, Some(3)]]);
+}
+
+#[test]
+fn entries_of_different_terms_differ_and_their_commands_do_not() {
+    let applies = |entry: &str| of_events(&[&format!(r#""peer":0,"kind":"apply","index":1,{entry}"#)]);
+    let passing = applies(r#""entry_term":1,"digest":"a""#);
+    assert_eq!(partings(&applies(r#""entry_term":2,"digest":"a""#), &passing)[0].0, [Some(0), Some(0)]);
+    assert_eq!(partings(&applies(r#""entry_term":1,"digest":"b""#), &passing)[0].0, [None, None]);
+}
