@@ -1,7 +1,9 @@
 //! Paints the bands of steady streams of messages. A band has the color of its sender's term, and a tick for each message
 //! if there is room. A band of failed messages is hollow, in the color of a lost message.
 
-use eframe::egui::{Color32, FontId, Painter, Rangef, Rect, pos2, vec2};
+use std::sync::Arc;
+
+use eframe::egui::{Color32, FontId, Galley, Painter, Rangef, Rect, pos2, vec2};
 
 use super::canvas::Canvas;
 use super::focus::BACK;
@@ -49,7 +51,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, bands: &[Band<'_>], pa
 pub(super) fn words(painter: &Painter, picture: &Picture, bands: &[Band<'_>], labels: &Labels<'_>, palette: Palette) {
     let lay_out = |text: String| painter.layout_no_wrap(text, FontId::proportional(SIZE), palette.text());
     for band in bands.iter().filter(|band| area(band).width() >= LABELED.0 && area(band).height() >= LABELED.1) {
-        let colors = (palette.text(), colors(picture, band, palette).1);
+        let fill = colors(picture, band, palette).1;
         let mut room = area(band).shrink2(vec2(MARGIN, 1.0));
         let labels = Vec::from_iter(labels(band.stream).into_iter().map(lay_out));
         if band.stops {
@@ -58,14 +60,23 @@ pub(super) fn words(painter: &Painter, picture: &Picture, bands: &[Band<'_>], la
             // The sender matters more.
             let shortest = labels.last().map_or(0.0, |label| label.size().x);
             if room.left() + shortest + MARGIN <= left {
-                labels::put(painter, picture, palette, room.with_min_x(left), end, colors);
+                write(painter, picture, room.with_min_x(left), end, fill, palette);
                 room.max.x = left - MARGIN;
             }
         }
         if let Some(label) = labels.into_iter().find(|label| label.size().x <= room.width()) {
-            labels::put(painter, picture, palette, room, label, colors);
+            write(painter, picture, room, label, fill, palette);
         }
     }
+}
+
+/// Draws `text` at the left of `room`. Its patch has the full height, because the rest of a tick would look like a comma.
+fn write(painter: &Painter, picture: &Picture, room: Rect, text: Arc<Galley>, fill: Color32, palette: Palette) {
+    let patch = room.with_max_x(room.left() + text.size().x).expand2(vec2(MARGIN / 2.0, 0.0));
+    let ground = labels::shaded(picture, palette, patch.center(), fill);
+    painter.rect_filled(patch, 0.0, ground);
+    let corner = pos2(room.left(), room.center().y - text.size().y / 2.0).round();
+    painter.galley_with_override_text_color(corner, text, Palette::legible(palette.text(), ground));
 }
 
 /// The full color of a band, and its fill.

@@ -208,11 +208,15 @@ pub(super) fn put(
     (color, ground): (Color32, Color32),
 ) {
     let rect = Rect::from_min_size(pos2(room.left(), middle(painter, room, text.size().y)), text.size());
-    let shade = picture.shade_at(rect.center().x, rect.center().y);
-    let ground = shade.map_or(ground, |shade| ground.blend(palette.shade(shade.coverage)));
+    let ground = shaded(picture, palette, rect.center(), ground);
     let patch = text.mesh_bounds.translate(rect.min.to_vec2()).expand2(vec2(PATCH, 0.0));
     painter.rect_filled(patch, 0.0, ground);
     painter.galley_with_override_text_color(rect.min, text, Palette::legible(color, ground));
+}
+
+/// How the color `ground` looks at a position, which an outage may shade.
+pub(super) fn shaded(picture: &Picture, palette: Palette, at: Pos2, ground: Color32) -> Color32 {
+    picture.shade_at(at.x, at.y).map_or(ground, |shade| ground.blend(palette.shade(shade.coverage)))
 }
 
 /// Draws the longest of `labels` that fits, and `end` at the right if there is room for both. A shorter label is used
