@@ -95,6 +95,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) -> V
     let severity = picture.markers.iter().find(|marker| marker.number.is_some()).map(|marker| marker.severity);
     let mut heads = Canvas::new(painter);
     let roles = roles(picture);
+    let mut crowds = Vec::new();
     for (is_in_focus, is_wrong, place) in &order {
         let stands_out = *is_in_focus || is_effect(*place);
         let strength = match &picture.past {
@@ -110,8 +111,15 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) -> V
         }
         let size = if is_over_roles(picture, &arrows[*place]) { SMALL } else { 1.0 };
         one(painter, &mut heads, &arrows[*place], (strength, size), order.len() <= MANY, &roles, palette);
+        if is_crowd(&arrows[*place]) {
+            crowds.push((&arrows[*place], size));
+        }
     }
     heads.paint(painter);
+    // Numbers come last, so that no arrow crosses them.
+    for (arrow, size) in crowds {
+        crowd(painter, arrow, size, palette);
+    }
     counts(painter, picture, &order, palette)
 }
 
@@ -191,7 +199,6 @@ fn one(
         _ if !arrow.arrived => {}
         _ => head(painter, to, direction, long.min(way.length().max(3.0)), color),
     }
-    crowd(painter, arrow, to, size, line.color, palette);
 }
 
 /// The area of each peer's roles, from top to bottom.
@@ -223,12 +230,18 @@ fn parts_beside(roles: &[Rect], arrow: &Arrow, line: [Pos2; 2]) -> Vec<[Pos2; 2]
     parts
 }
 
-/// If the arrow represents several undelivered messages, draws their count to the right of its end mark.
-fn crowd(painter: &Painter, arrow: &Arrow, at: Pos2, size: f32, color: Color32, palette: Palette) {
+/// Whether the arrow represents several undelivered messages.
+fn is_crowd(arrow: &Arrow) -> bool {
+    let is_lost = !arrow.arrived && matches!(arrow.fate, Fate::Dropped | Fate::Unanswered);
+    is_lost && arrow.piece.count.saturating_add(arrow.others) > 1
+}
+
+/// Draws their count to the right of its end mark.
+fn crowd(painter: &Painter, arrow: &Arrow, size: f32, palette: Palette) {
+    let Some((from, to)) = ends(painter, arrow) else { return };
+    let at = from + (to - from) * size;
     let count = arrow.piece.count.saturating_add(arrow.others);
-    if count <= 1 || arrow.arrived || !matches!(arrow.fate, Fate::Dropped | Fate::Unanswered) {
-        return;
-    }
+    let color = palette.message(arrow.fate, arrow.is_reply).color;
     let galley = painter.layout_no_wrap(count.to_string(), FontId::proportional(10.0), color);
     let rect = Align2::LEFT_CENTER.anchor_size(at + vec2(7.0 * size.sqrt(), 0.0), galley.size());
     painter.rect_filled(rect.shrink2(vec2(-1.0, 1.0)), 2.0, palette.background());
