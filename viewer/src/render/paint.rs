@@ -47,7 +47,7 @@ pub(crate) struct Messages<'a> {
 }
 
 impl Messages<'_> {
-    pub(crate) const UNNAMED: Self = Messages { names: &|_| None, bands: &[], band_labels: &|_| Vec::new() };
+    pub(crate) const UNNAMED: Self = Messages { names: &|_| None, bands: &[], band_labels: &|_| Default::default() };
 }
 
 /// The same with the bands and names of `messages`. It calls `paint_marks` just before the labels are painted, so that those marks

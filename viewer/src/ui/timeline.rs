@@ -218,7 +218,8 @@ impl Timeline<'_> {
                 let leg = scene.route(arrow.route)?.legs.get(arrow.piece.first as usize)?;
                 words::leg_name(facts, leg)
             };
-            let band_labels = |stream: &Stream| words::stream_labels(facts.trace(), stream);
+            let trace = facts.trace();
+            let band_labels = |stream: &Stream| (words::stream_labels(trace, stream), words::stream_end(trace, stream));
             let messages = paint::Messages { names: &names, bands, band_labels: &band_labels };
             paint::picture_with(&painter, picture, self.palette, &labels, messages, &|| {
                 selection::paint(self, &painter, picture);

@@ -2,7 +2,7 @@
 
 use peerscope_trace::model::Trace;
 
-use super::{duration, moment, names, rate};
+use super::{duration, moment_in, names, rate};
 use crate::data::scene::Stream;
 
 const MAX_METHOD: usize = 40;
@@ -22,8 +22,8 @@ pub(crate) fn stream_labels(trace: &Trace, stream: &Stream) -> Vec<String> {
 }
 
 /// The label at the end of a band.
-pub(crate) fn stream_end(stream: &Stream) -> String {
-    format!("until {}", time(stream, stream.time.end))
+pub(crate) fn stream_end(trace: &Trace, stream: &Stream) -> String {
+    format!("until {}", time(trace, stream, stream.time.end))
 }
 
 /// Says how many messages a stream has, between which peers, and from when to when.
@@ -31,7 +31,7 @@ pub(crate) fn stream_tooltip(trace: &Trace, stream: &Stream) -> Vec<String> {
     let count = names::count(stream.sends.len(), noun(stream));
     let way = format!("from {} to {}", names::peer(trace, stream.from), names::peer(trace, stream.to));
     let name = method(stream).map(|method| format!(": {method}")).unwrap_or_default();
-    let [first, last] = [stream.time.begin, stream.time.end].map(|at| time(stream, at));
+    let [first, last] = [stream.time.begin, stream.time.end].map(|at| time(trace, stream, at));
     let term = if stream.term > 0 { format!(", in term {}", stream.term) } else { String::new() };
     let mut lines = vec![
         format!("{count} {way}{name}"),
@@ -71,8 +71,8 @@ fn pace(stream: &Stream) -> String {
 }
 
 /// A time, with enough digits to distinguish two messages of the stream.
-fn time(stream: &Stream, at: i64) -> String {
-    moment(at, (stream.period as f64 / 10.0).min(1e6))
+fn time(trace: &Trace, stream: &Stream, at: i64) -> String {
+    moment_in(trace, at, (stream.period as f64 / 10.0).min(1e6))
 }
 
 /// Rounds to two significant digits.

@@ -9,12 +9,11 @@ use super::canvas::Canvas;
 use super::focus::BACK;
 use super::labels;
 use crate::data::scene::{Fate, Stream};
-use crate::data::words;
 use crate::render::colors::{Palette, mix};
 use crate::render::picture::{Band, Picture};
 
-/// Returns the labels of a stream, longest first.
-pub(crate) type Labels<'a> = dyn Fn(&Stream) -> Vec<String> + 'a;
+/// Returns the labels of a stream, longest first, and the one for its end.
+pub(crate) type Labels<'a> = dyn Fn(&Stream) -> (Vec<String>, String) + 'a;
 
 /// The share of a band's color in its fill, and in its ticks.
 const FILL: f32 = 0.28;
@@ -53,9 +52,10 @@ pub(super) fn words(painter: &Painter, picture: &Picture, bands: &[Band<'_>], la
     for band in bands.iter().filter(|band| area(band).width() >= LABELED.0 && area(band).height() >= LABELED.1) {
         let fill = colors(picture, band, palette).1;
         let mut room = area(band).shrink2(vec2(MARGIN, 1.0));
-        let labels = Vec::from_iter(labels(band.stream).into_iter().map(lay_out));
+        let (labels, end) = labels(band.stream);
+        let labels = Vec::from_iter(labels.into_iter().map(lay_out));
         if band.stops {
-            let end = lay_out(words::stream_end(band.stream));
+            let end = lay_out(end);
             let left = room.right() - end.size().x;
             // The sender matters more.
             let shortest = labels.last().map_or(0.0, |label| label.size().x);

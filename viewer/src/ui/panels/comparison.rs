@@ -139,8 +139,8 @@ fn times(page: &Page, traces: [&Trace; 2], clock: Clock) -> [Vec<String>; 2] {
     });
     let gaps = times.iter().flat_map(|times| times.windows(2)).map(|pair| pair[0].abs_diff(pair[1]));
     let resolution = gaps.filter(|gap| *gap > 0).min().unwrap_or(1_000_000).min(1_000_000);
-    let format = |ns: u64| words::moment(i64::try_from(ns).unwrap_or(i64::MAX), resolution as f64);
-    times.map(|times| times.into_iter().map(format).collect())
+    let format = |trace, ns: u64| words::moment_in(trace, i64::try_from(ns).unwrap_or(i64::MAX), resolution as f64);
+    [0, 1].map(|side| times[side].iter().map(|ns| format(traces[side], *ns)).collect())
 }
 
 impl Half<'_> {
