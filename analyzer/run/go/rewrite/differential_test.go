@@ -123,6 +123,28 @@ func TestLimitedAddressSpaceAndFullDisk(t *testing.T) {
 	}
 }
 
+func TestAFullTraceTakesFailuresAndItsEnding(t *testing.T) {
+	f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
+		"go.mod": "module m\ngo 1.15\n",
+		"m_test.go": `package m
+import "testing"
+func TestFills(t *testing.T) { for i := 0; i < 200000; i++ { close(make(chan int)) } }
+func TestFails(t *testing.T) { t.Error("got 2") }
+func TestPanics(t *testing.T) { go func() { panic("boom") }(); select {} }`,
+	}))
+	f.env = append(f.env, "PEERSCOPE_LIMIT=1MiB")
+	out, events := f.trace("test")
+	if strings.Count(out, "has reached its size limit") != 1 {
+		t.Error("expected one warning")
+	}
+	expectEvents(t, events, 1, traceEvent{"kind": "test.begin"})
+	expectEvents(t, events, 1, traceEvent{"kind": "log", "msg": "got 2", "src": "m_test.go:4"})
+	expectEvents(t, events, 1, traceEvent{"kind": "test.end", "name": "TestFails", "verdict": "fail"})
+	expectEvents(t, events, 1, traceEvent{"topic": "panic", "src": "m_test.go:5"})
+	expectEvents(t, events, 1, traceEvent{"kind": "task.end", "how": "panic: boom"})
+	expectEvents(t, events, 1, traceEvent{"kind": "process.end", "how": "panic"})
+}
+
 func TestManifestNamesTestsAndUntracedPackages(t *testing.T) {
 	f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
 		"go.mod":      "module m\ngo 1.15\n",

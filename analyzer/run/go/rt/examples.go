@@ -41,7 +41,7 @@ func endExample(failure string) {
 		g.endTest("pass")
 	default:
 		message := strings.ReplaceAll(strings.TrimSpace(failure), "\n", " ")
-		g.emit(g.test.site, "log", "msg", message, "level", "error", "topic", "test")
+		g.emitUrgent(assertionEvent, g.test.site, "log", "msg", message, "level", "error", "topic", "test")
 		g.abortTest(nil, message)
 	}
 	g.test, g.Scope = nil, processScope

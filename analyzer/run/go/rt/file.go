@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -51,8 +50,12 @@ type traceFile struct {
 	fd      int
 	mapped  []byte
 	chunks  uint32
-	full    bool
 	started int64
+	path    string
+	limit   int // In bytes, for ordinary events.
+
+	urgency      urgency // Of what is being recorded.
+	leastUrgency urgency // That the file still takes.
 }
 
 type chunk struct {
@@ -69,35 +72,15 @@ func tracePath(pattern string) string {
 	return strings.NewReplacer("%%", "%", "%p", strconv.Itoa(os.Getpid()), "%n", filepath.Base(os.Args[0])).Replace(pattern)
 }
 
-// create opens and locks the file. The lock shows readers that the process is alive.
-// If the trace at path is being written or belongs to keptRun, the process adds its id to the name.
-func (f *traceFile) create(path, keptRun string) (err error) {
-	if err = os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+// create claims a file, and writes and maps its head.
+func (f *traceFile) create(path, run string) (err error) {
+	if err = f.claim(path, run); err != nil {
 		return err
-	}
-	if f.fd, err = syscall.Open(path, syscall.O_RDWR|syscall.O_CREAT|syscall.O_CLOEXEC, 0o600); err != nil {
-		return err
-	}
-	// A reader holds the lock briefly; another recorder holds it until it exits.
-	for tries := 0; syscall.Flock(f.fd, syscall.LOCK_EX|syscall.LOCK_NB) == syscall.EWOULDBLOCK; tries++ {
-		if tries == 20 {
-			return f.createBeside(path, keptRun)
-		}
-		time.Sleep(time.Millisecond)
-	}
-	// ext4 writes a truncated file to disk when it is closed, even one that was empty.
-	if size, _ := syscall.Seek(f.fd, 0, io.SeekEnd); size != 0 {
-		if f.isOfRun(keptRun) {
-			return f.createBeside(path, keptRun)
-		}
-		if err = syscall.Ftruncate(f.fd, 0); err != nil {
-			return err
-		}
 	}
 	f.started = nanotime()
 	defer func() {
 		if err != nil {
-			os.Remove(path)
+			os.Remove(f.path)
 		}
 	}()
 	if n, err := syscall.Pwrite(f.fd, encodeFileHead(), 0); err != nil {
@@ -109,26 +92,6 @@ func (f *traceFile) create(path, keptRun string) (err error) {
 		return fmt.Errorf("cannot map it into memory (see `ulimit -v`): %w", err)
 	}
 	return nil
-}
-
-// createBeside leaves the open file at path as it is, and creates one with the process id in its name.
-func (f *traceFile) createBeside(path, keptRun string) error {
-	syscall.Close(f.fd)
-	return f.create(fmt.Sprintf("%s.%d.pscope", strings.TrimSuffix(path, ".pscope"), os.Getpid()), keptRun)
-}
-
-// isOfRun reports whether the open file is a trace of run, which is among the first definitions of a trace.
-func (f *traceFile) isOfRun(run string) bool {
-	if run == "" {
-		return false
-	}
-	definition := encoder{bytes: make([]byte, maxDefinition)}
-	definition.byte(defineMeta)
-	definition.text("run")
-	definition.value(run)
-	first := make([]byte, chunkSize)
-	n, err := syscall.Pread(f.fd, first, fileHead)
-	return err == nil && strings.Contains(string(first[:n]), string(definition.bytes[:definition.n]))
 }
 
 // mappingSize leaves most of a limited address space to the program.
@@ -172,19 +135,25 @@ func publish(at []byte, value uint32) {
 	raceEnable()
 }
 
+const (
+	cannotGrow = "cannot grow, as on a full disk; later events are dropped and counted"
+	atLimit    = "has reached its size limit; events other than failures are dropped and counted"
+)
+
 // reserve writes zeros, so that a full disk is an error here and not a SIGBUS later.
 func (f *traceFile) reserve(start, end int) bool {
 	raceDisable()
-	for at := start; at < end && !f.full; at += len(zeros) {
+	for at := start; at < end && !f.isFull(); at += len(zeros) {
 		part := zeros[:]
 		if end-at < len(part) {
 			part = part[:end-at]
 		}
-		n, _ := syscall.Pwrite(f.fd, part, int64(at))
-		f.full = n != len(part)
+		if n, _ := syscall.Pwrite(f.fd, part, int64(at)); n != len(part) {
+			f.markFull(cannotGrow)
+		}
 	}
 	raceEnable()
-	return !f.full
+	return !f.isFull()
 }
 
 // extend reserves the rest of a chunk that has only a part. It reports whether the chunk has gained space.
@@ -200,14 +169,20 @@ func (f *traceFile) extend(c *chunk) bool {
 // the recorder's cost. Their first two chunks therefore begin with only a part, which extend completes.
 func (f *traceFile) grow(role uint32, ts uint64) (chunk, bool) {
 	offset, size := fileHead+int(f.chunks)*chunkSize, chunkSize
-	if f.full = f.full || offset+chunkSize > len(f.mapped); f.full {
+	if f.isFull() {
+		return chunk{}, false
+	}
+	if end := offset + chunkSize; end > f.limit+f.urgency.extraSpace() || end > len(f.mapped) {
+		f.markFull(atLimit)
 		return chunk{}, false
 	}
 	if isSimulated && f.chunks < 2 && role != slotChunk {
 		if size = firstPart; role == definitionChunk {
 			size += maxDefinition
 		}
-		f.full = syscall.Ftruncate(f.fd, int64(offset+chunkSize)) != nil
+		if syscall.Ftruncate(f.fd, int64(offset+chunkSize)) != nil {
+			f.markFull(cannotGrow)
+		}
 	}
 	if !f.reserve(offset, offset+size) {
 		return chunk{}, false

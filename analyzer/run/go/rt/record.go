@@ -71,6 +71,7 @@ func newRecorder(pattern string) *recorder {
 		os.WriteFile(path+".error", []byte(err.Error()), 0o600)
 		return r
 	}
+	r.file.limit = sizeLimit(len(r.file.mapped))
 	r.open = true
 	r.meta("program", filepath.Base(os.Args[0]))
 	r.meta("language", "go")
@@ -124,6 +125,9 @@ func (r *recorder) nextID() uint64 {
 
 // beginDefinition returns an encoder for a definition's body. If the file is full, nothing fits in it.
 func (r *recorder) beginDefinition(tag byte) encoder {
+	if r.file.isFull() {
+		return encoder{n: 1}
+	}
 	if len(r.definitions.free()) < maxDefinition && !r.file.extend(&r.definitions) {
 		r.file.renew(&r.definitions, definitionChunk, r.last.ts)
 	}
@@ -132,18 +136,22 @@ func (r *recorder) beginDefinition(tag byte) encoder {
 	return e
 }
 
-func (r *recorder) endDefinition(e encoder) {
-	if e.fits() {
-		littleEndian.PutUint32(e.bytes, uint32(e.n-8))
-		littleEndian.PutUint32(e.bytes[4:], checksum(e.bytes[8:e.n], nil))
-		r.definitions.commit(e.n)
-		if body := e.bytes[8:e.n]; isInBatch && body[0] != defineContext {
-			r.lasting = push(r.lasting, string(body))
-		}
+// endDefinition reports whether the definition is in the file. No event may refer to one that is not.
+func (r *recorder) endDefinition(e encoder) bool {
+	if !e.fits() {
+		return false
 	}
+	littleEndian.PutUint32(e.bytes, uint32(e.n-8))
+	littleEndian.PutUint32(e.bytes[4:], checksum(e.bytes[8:e.n], nil))
+	r.definitions.commit(e.n)
+	if body := e.bytes[8:e.n]; isInBatch && body[0] != defineContext {
+		r.lasting = push(r.lasting, string(body))
+	}
+	return true
 }
 
 func (r *recorder) meta(key string, value interface{}) {
+	defer r.file.restore(r.file.raise(stateEvent))
 	e := r.beginDefinition(defineMeta)
 	e.text(key)
 	e.value(value)
@@ -234,13 +242,12 @@ func (s *Site) shape(key uint64) uint32 {
 }
 
 // define adds a shape whose variable fields have this encoding. Bit i of absent omits the i-th of them.
+// It returns 0 if the trace does not take it.
 func (s *Site) define(key uint64, k *kind, encoding byte, absent uint64) uint32 {
-	if !rec.open {
+	if !rec.open || rec.file.isFull() {
 		return 0
 	}
 	id := firstShape + rec.shapes
-	rec.shapes++
-	s.shapes = push(s.shapes, eventShape{key, id})
 	e := rec.beginDefinition(defineShape)
 	e.varint(uint64(id))
 	e.text(k.name)
@@ -262,7 +269,11 @@ func (s *Site) define(key uint64, k *kind, encoding byte, absent uint64) uint32 
 	if s.via != nil {
 		e.constant("via", s.via)
 	}
-	rec.endDefinition(e)
+	if !rec.endDefinition(e) {
+		return 0
+	}
+	rec.shapes++
+	s.shapes = push(s.shapes, eventShape{key, id})
 	return id
 }
 
@@ -313,10 +324,10 @@ func (s *Scope) SetTerm(term int64) {
 
 func (s *Scope) restoreTerm(stored uint64) { s.term = stored }
 
+// context returns the scope's id in the trace, or 0 if the trace does not take its definition.
 func (s *Scope) context() uint32 {
 	if s.id == 0 {
-		rec.contexts++
-		s.id = rec.contexts
+		id := rec.contexts + 1
 		var test, inc interface{}
 		if s.Test != "" {
 			test = s.Test
@@ -325,11 +336,14 @@ func (s *Scope) context() uint32 {
 			inc = s.Inc
 		}
 		e := rec.beginDefinition(defineContext)
-		e.varint(uint64(s.id))
+		e.varint(uint64(id))
 		for _, value := range [...]interface{}{test, s.Cluster, s.Peer, inc, nil} {
 			e.value(value)
 		}
-		rec.endDefinition(e)
+		if rec.endDefinition(e) {
+			rec.contexts = id
+			s.id = id
+		}
 	}
 	return s.id
 }
@@ -357,7 +371,8 @@ func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
 	}
 	scope := g.Scope
 	s := stamp{now(), g.ID, scope.term, scope.context(), shape}
-	for !rec.file.full {
+	isDefined := s.shape != 0 && s.context != 0
+	for isDefined && !rec.file.isFull() {
 		e := encoder{bytes: rec.events.free()}
 		// Only a context record can clear the task, for an event that has none.
 		switched := s.context != rec.last.context || s.term != rec.last.term || s.task == 0
@@ -442,9 +457,21 @@ func (g *G) emit(site *Site, name string, pairs ...interface{}) {
 	if site == nil {
 		site = &unknownSite
 	}
-	if g.write(site.shapeFor(name, pairs), nil, pairs); name == "log" {
+	before := rec.file.urgency
+	if describesPeer(name) {
+		rec.file.raise(stateEvent)
+	}
+	g.write(site.shapeFor(name, pairs), nil, pairs)
+	rec.file.restore(before)
+	if name == "log" {
 		latestLog = eventCount
 	}
+}
+
+// emitUrgent is like emit, for an event that a full trace still takes.
+func (g *G) emitUrgent(u urgency, site *Site, name string, pairs ...interface{}) {
+	defer rec.file.restore(rec.file.raise(u))
+	g.emit(site, name, pairs...)
 }
 
 // latestLog is the eventCount just after the latest log line.

@@ -1,32 +1,12 @@
 package rt
 
 import (
-	"os"
-	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"sync"
-	"syscall"
 	"testing"
 	"unsafe"
 )
-
-func TestARecorderKeepsTheTracesOfItsOwnRunOnly(t *testing.T) {
-	t.Setenv(parentEnv, "") // A new recorder sets it.
-	folder := t.TempDir()
-	for _, step := range []struct {
-		run   string
-		files int
-	}{{"", 1}, {"", 1}, {"run-12", 1}, {"run-1", 1}, {"run-1", 2}, {"run-1", 3}, {"run-2", 3}} {
-		t.Setenv("PEERSCOPE_RUN", step.run)
-		file := newRecorder(filepath.Join(folder, "trace.pscope")).file
-		syscall.Munmap(file.mapped)
-		syscall.Close(file.fd)
-		if files, _ := os.ReadDir(folder); len(files) != step.files {
-			t.Fatalf("run %q leaves %d files, expected %d", step.run, len(files), step.files)
-		}
-	}
-}
 
 func TestGoroutineReservesTheStackOfItsPredecessor(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // A collection shrinks stacks.

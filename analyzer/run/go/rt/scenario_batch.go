@@ -108,7 +108,7 @@ func redirectOutput(path string) {
 
 // continueIn begins another trace file. The ids of shapes stay valid there.
 func (r *recorder) continueIn(path string) error {
-	r.file = traceFile{}
+	r.file = traceFile{limit: r.file.limit}
 	if err := r.file.create(path, ""); err != nil {
 		return err
 	}

@@ -398,6 +398,7 @@ func (g *G) recordCrash(site *Site, message string, status interface{}) {
 	callers := crashCallers()
 	rec.Lock()
 	defer rec.Unlock()
+	defer rec.file.restore(rec.file.raise(failureEvent))
 	fields := []interface{}{"msg", "panicked: {message}", "args", Fields{"message", message}, "level", "error", "topic", "panic"}
 	if status != nil {
 		fields[1] = "exited: {message}"
@@ -434,7 +435,7 @@ func endProcess(how string) {
 	if runsOfTest.size > 0 {
 		recordChoices() // TestMain may have continued after the tests.
 	}
-	mainTask.emit(nil, "process.end", "how", how)
+	mainTask.emitUrgent(exitEvent, nil, "process.end", "how", how)
 	rec.open = false
 }
 

@@ -175,7 +175,11 @@ func (g *G) endTest(verdict string) {
 	if verdict == "pass" {
 		recordIfSequential(run.name)
 	}
-	g.emit(run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
+	u := ordinaryEvent
+	if verdict == "fail" {
+		u = failureEvent
+	}
+	g.emitUrgent(u, run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
 	g.Scope = scope
 }
 
@@ -337,11 +341,11 @@ func (t TracedTest) note(level, text string) string {
 	}
 	rec.Lock()
 	defer rec.Unlock()
-	if level == "error" || !g.repeatsLine(text) {
-		g.emit(site, "log", "msg", text, "level", level, "topic", "test")
-	}
 	if level == "error" {
+		g.emitUrgent(assertionEvent, site, "log", "msg", text, "level", level, "topic", "test")
 		g.noteFailure(site, text)
+	} else if !g.repeatsLine(text) {
+		g.emit(site, "log", "msg", text, "level", level, "topic", "test")
 	}
 	g.lastLogged = text
 	return text
