@@ -6,6 +6,7 @@
 mod agreement;
 mod children;
 mod common;
+mod failures;
 mod follow;
 mod interrupted;
 mod parts;

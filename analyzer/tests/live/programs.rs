@@ -56,6 +56,7 @@ fn plays() {
         Ok("ticks forever") => loop {
             thread::sleep(Duration::from_millis(50));
         },
+        Ok(program) if program.starts_with(crate::failures::PREFIX) => crate::failures::play(program),
         Ok(scenario) => {
             let _watchdog = std::env::var_os(WATCHDOG).map(|_| peerscope::watchdog(Duration::from_millis(200)));
             crate::scenarios::play(scenario);

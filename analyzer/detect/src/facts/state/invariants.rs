@@ -9,13 +9,20 @@
 //!
 //! The protecting lock is the one that the event names, or else one that the task holds. Failing both, it is the lock
 //! under which the same peer checks the same invariant elsewhere.
+//!
+//! Missing events may hide a hold, and a process may die before it unlocks. A violation then counts unless the rest of
+//! the trace shows that this check can fail in the middle of an update.
 
+use std::cell::LazyCell;
+
+use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::MapRef;
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Event, EventId, LineId, LockId, PeerId, VariableId};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::versions::{self, Version, accessed};
+use crate::facts::trace::aftermath::Aftermath;
 use crate::facts::{Facts, Hold, Mode};
 
 /// An invariant that did not hold when the program evaluated it.
@@ -30,6 +37,8 @@ pub(crate) struct Broken<'t> {
     pub(crate) variables: Vec<VariableId>,
     /// What it proves.
     pub(crate) place: Place,
+    /// Whether the trace shows that this check can fail in the middle of an update.
+    pub(crate) may_be_temporary: bool,
 }
 
 impl Broken<'_> {
@@ -62,6 +71,8 @@ struct Found<'t> {
     hold: Option<Hold>,
     /// Whether the invariant was true at the task's next check during the same hold.
     restored: bool,
+    /// Whether the invariant has a lock, and the same line has made a successful check without it.
+    is_made_unlocked: bool,
     section: Section,
 }
 
@@ -80,20 +91,74 @@ struct Section {
 pub(crate) fn broken<'t>(facts: &Facts<'t>) -> Vec<Broken<'t>> {
     let found = find(facts);
     let writes = versions::writes(facts, found.iter().flat_map(|found| found.section.seen.iter().copied()));
-    let evaluate = |found: Found<'t>| {
-        let place = match (found.hold, found.lock) {
-            (Some(hold), _) => under_lock(facts, &found, hold, &writes)?,
-            (None, Some(lock)) if !is_free(facts, lock, found.look.id()) => Place::Amid(lock),
-            (None, _) => Place::Quiet { write: None },
+    let places = Vec::from_iter(found.iter().map(|found| place(facts, found, &writes)));
+    let mut were_restored = FxHashSet::default();
+    let mut limits = Limits::default();
+    for (found, place) in found.iter().zip(&places) {
+        if place.is_none() && !limits.is_beyond(found.look) {
+            were_restored.insert(found.name);
+        }
+    }
+    let aftermath = LazyCell::new(|| Aftermath::new(facts));
+    let mut broken = Vec::new();
+    for (found, place) in found.iter().zip(places) {
+        let may_be_temporary = found.is_made_unlocked || were_restored.contains(found.name);
+        let is_never_released = found.hold.is_some_and(|hold| hold.release.is_none());
+        let dies_with_lock = is_never_released && aftermath.is_unresolved(found.look);
+        let place = match place {
+            // The holds that were open when the trace became full say nothing about a later check.
+            _ if limits.is_beyond(found.look) => Place::Quiet { write: None },
+            // A program may abort at a violation, without unlocking.
+            Some(Place::Amid(_)) if dies_with_lock && !may_be_temporary => Place::Quiet { write: None },
+            Some(place) => place,
+            None => continue,
         };
         let values = found.values.map_or_else(String::new, |values| {
             let values: Vec<_> = values.iter().map(|(name, value)| format!("{name} = {value}")).collect();
             values.join(", ")
         });
         let variables = found.section.seen.iter().map(|(variable, _)| *variable).collect();
-        Some(Broken { look: found.look.id(), name: found.name, values, variables, place })
-    };
-    found.into_iter().filter_map(evaluate).collect()
+        broken.push(Broken { look: found.look.id(), name: found.name, values, variables, place, may_be_temporary });
+    }
+    broken
+}
+
+/// Classifies a failed check. `None` if its task may have been about to restore the invariant.
+fn place(facts: &Facts<'_>, found: &Found<'_>, writes: &FxHashMap<Version, EventId>) -> Option<Place> {
+    match (found.hold, found.lock) {
+        (Some(hold), _) => under_lock(facts, found, hold, writes),
+        (None, Some(lock)) if !is_free(facts, lock, found.look.id()) => Some(Place::Amid(lock)),
+        (None, _) => Some(Place::Quiet { write: None }),
+    }
+}
+
+/// By line: its last event of a kind that a full trace drops.
+#[derive(Default)]
+struct Limits(FxHashMap<LineId, Option<EventId>>);
+
+impl Limits {
+    /// Whether `look` may have been recorded after its trace had reached the size limit.
+    fn is_beyond(&mut self, look: Event<'_>) -> bool {
+        let trace = look.trace();
+        let Some(line) = look.line() else { return false };
+        if trace.source(look.source()).lost_events == 0 {
+            return false;
+        }
+        let is_ordinary = |event: &EventId| !may_be_urgent(trace.event(*event));
+        let last = self.0.entry(line).or_insert_with(|| trace.line_events(line).iter().rev().find(is_ordinary));
+        *last < Some(look.id())
+    }
+}
+
+/// Whether a full trace may still take this event.
+fn may_be_urgent(event: Event<'_>) -> bool {
+    match event.body() {
+        Body::Invariant(body) => body.holds == Some(false),
+        Body::Log(_) => event.topic() == Some(PANIC_TOPIC),
+        Body::TaskEnd(body) => body.how.is_some_and(|how| how.starts_with("panic")),
+        Body::TestEnd(_) | Body::ProcessEnd(_) | Body::PeerStart(_) | Body::PeerStop(_) | Body::Role(_) => true,
+        _ => false,
+    }
 }
 
 fn find<'t>(facts: &Facts<'t>) -> Vec<Found<'t>> {
@@ -111,6 +176,8 @@ fn find<'t>(facts: &Facts<'t>) -> Vec<Found<'t>> {
     // By peer and invariant: the lock under which it is checked.
     let mut locks: FxHashMap<(Option<PeerId>, &str), LockId> = FxHashMap::default();
     let mut last: FxHashMap<(Option<LineId>, &str), usize> = FxHashMap::default();
+    // The source lines of checks that succeeded without a lock.
+    let mut unlocked: FxHashSet<(Option<&str>, &str)> = FxHashSet::default();
     for (look, body, name) in looks() {
         let named = body.lock.and_then(|id| facts.trace().lock_of(look, id));
         let holds = look.line().into_iter().flat_map(|line| facts.holds().held_by_line_at(line, look.id()));
@@ -120,16 +187,21 @@ fn find<'t>(facts: &Facts<'t>) -> Vec<Found<'t>> {
         if let Some(lock) = lock {
             locks.entry((look.peer(), name)).or_insert(lock);
         }
+        if body.holds == Some(true) && hold.is_none() {
+            unlocked.insert((look.src(), name));
+        }
         if body.holds == Some(false) {
             last.insert((look.line(), name), found.len());
             let section = hold.map_or_else(Section::default, |hold| Section::before(look, &hold));
-            found.push(Found { look, name, values: body.values, lock, hold, restored: false, section });
+            let values = body.values;
+            found.push(Found { look, name, values, lock, hold, restored: false, is_made_unlocked: false, section });
         } else if let Some(before) = last.remove(&(look.line(), name)) {
             found[before].restored = found[before].hold.is_some() && found[before].hold == hold;
         }
     }
-    for found in found.iter_mut().filter(|found| found.lock.is_none()) {
-        found.lock = locks.get(&(found.look.peer(), found.name)).copied();
+    for found in &mut found {
+        found.lock = found.lock.or_else(|| locks.get(&(found.look.peer(), found.name)).copied());
+        found.is_made_unlocked = found.lock.is_some() && unlocked.contains(&(found.look.src(), found.name));
     }
     found
 }

@@ -1,6 +1,7 @@
 //! Finds the tests that failed in a trace, each with its name, its message and the event at which it failed.
 //!
-//! A run that was killed for not finishing also counts as a failure. Root cause analysis starts from these failures.
+//! A run that was killed for not finishing also counts as a failure, and so does an exit by a panic that is not in the
+//! trace. Root cause analysis starts from these failures.
 
 use std::borrow::Cow;
 use std::cell::LazyCell;
@@ -10,7 +11,8 @@ use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Event, EventId, TestId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::panics::{last_panic, message};
+use super::aftermath::test_of_thread;
+use super::panics::{is_exit_by_panic, last_panic, message, panic_at_exit};
 
 /// A failed test.
 #[doc(hidden)]
@@ -81,12 +83,11 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
         }
     }
     for task in trace.tasks().ids().filter(|task| failed_programs.contains(&trace.tasks().scope(*task))) {
-        let Some(first) = trace.task_events(task).iter().next().map(|first| trace.event(first)) else { continue };
-        let name = trace.tasks().name(task);
         if !with_verdict.contains(&task)
-            && first.test().is_some_and(|test| trace.tests().name(test) == name)
+            && let Some(test) = test_of_thread(trace, task)
             && let Some(event) = last_panic(trace, task, EventId(u32::MAX))
         {
+            let name = trace.tests().name(test);
             failures.push(Failure { name, message: message(trace.event(event)), event, subtest: None });
         }
     }
@@ -96,6 +97,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     if failures.is_empty() {
         failures.extend(timed_out(trace));
     }
+    failures.extend(unexplained_exits(trace, &failures));
     failures.sort_by_key(|failure| failure.event);
     failures
 }
@@ -129,12 +131,46 @@ fn assertions_before_panics(trace: &Trace) -> FxHashMap<Option<TestId>, Event<'_
     before_panics
 }
 
-/// The first failed assertion of a test that went on, and was then stopped before its verdict.
+/// The first failed assertion of a test that went on, and was then stopped or killed before its verdict.
 fn failed_without_verdict(trace: &Trace) -> Option<Failure<'_>> {
-    trace.sources().iter().find(|source| source.header.stopped().is_some())?;
-    let assertion = trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log))?;
+    let was_stopped = trace.sources().iter().any(|source| source.header.stopped().is_some());
+    let ended = FxHashSet::from_iter(trace.events_of(&[Kind::TestEnd]).map(|end| end.test()));
+    // In other languages, a program's own log line can have this topic and level.
+    let is_open_go_test = |event: Event<'_>| trace.source(event.source()).is_go() && !ended.contains(&event.test());
+    if !was_stopped && !trace.events_of(&[Kind::TestBegin]).any(is_open_go_test) {
+        return None;
+    }
+    let mut assertions = trace.events_of(&[Kind::Log]).filter(|log| is_failed_assertion(*log));
+    let assertion = assertions.find(|it| was_stopped || it.test().is_some() && is_open_go_test(*it))?;
     let name = assertion.test().map(|test| trace.tests().name(test));
     Some(Failure { name: name.unwrap_or_default(), message: message(assertion), event: assertion.id(), subtest: None })
+}
+
+/// The processes that exited as after a panic or a failed test, although their traces show neither. A ring may have
+/// overwritten the panic, and a Rust test that returns an error has none.
+///
+/// Other exit statuses are a program's own results, which its caller may expect.
+fn unexplained_exits<'t>(trace: &'t Trace, failures: &[Failure<'t>]) -> Vec<Failure<'t>> {
+    let mut unexplained = Vec::new();
+    for end in trace.events_of(&[Kind::ProcessEnd]) {
+        let Some(how) = end.field::<&str>("how") else { continue };
+        let source = trace.source(end.source());
+        // Status 101 has its meaning only in Rust.
+        let is_own_status = how != "panic" && source.is_go();
+        if !is_exit_by_panic(how) || is_own_status || source.is_imported() {
+            continue;
+        }
+        let is_of_process = |event: Event<'_>| event.source() == end.source();
+        let is_panicked = |end: Event<'_>| end.field::<&str>("how").is_some_and(|how| how.starts_with("panic"));
+        let has_failure = failures.iter().any(|failure| is_of_process(trace.event(failure.event)));
+        let has_panicked_task = || trace.events_of(&[Kind::TaskEnd]).any(|end| is_of_process(end) && is_panicked(end));
+        if has_failure || panic_at_exit(trace, end).is_some() || has_panicked_task() {
+            continue;
+        }
+        let message = if how == "panic" { "a panic ended the process" } else { "the process exited with status 101" };
+        unexplained.push(Failure { name: Cow::default(), message, event: end.id(), subtest: None });
+    }
+    unexplained
 }
 
 /// Whether a `log` event is an error that a test has reported without a panic, as with Go's `t.Error`.

@@ -10,6 +10,7 @@ use peerscope_format::vocabulary::{Body, Kind, TaskJoined};
 use peerscope_trace::model::{Event, EventId, TaskId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::aftermath::{Aftermath, Ending};
 use crate::facts::Facts;
 
 /// A panic that ended a task.
@@ -20,7 +21,7 @@ pub struct Panic<'t> {
     /// The event that ended the task or the program, or else the task's last event.
     pub end: EventId,
     pub(crate) message: &'t str,
-    /// Whether the only evidence that the panic ended the task is that the trace ends there.
+    /// Whether the panic is the task's last event, but may have been caught or expected.
     pub(crate) is_last_word: bool,
 }
 
@@ -44,32 +45,81 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
                 let message = message.trim_start_matches([':', ' ']);
                 panics.push(Panic { task, said: said(trace, event), end, message, is_last_word: false });
             }
-            // A Rust program exits with status 101 if its main thread panics.
-            Body::ProcessEnd(body) if matches!(body.how, Some("panic" | "exit 101")) => {
-                let said = said(trace, event).or_else(|| last_logged(trace, event));
-                let Some((said, task)) = said.and_then(|said| Some((said, trace.event(said).task()?))) else {
-                    continue;
-                };
+            Body::ProcessEnd(body) if body.how.is_some_and(is_exit_by_panic) => {
+                let Some(said) = panic_at_exit(trace, event) else { continue };
+                let Some(task) = trace.event(said).task() else { continue };
                 let message = message(trace.event(said));
                 panics.push(Panic { task, said: Some(said), end, message, is_last_word: false });
             }
             _ => {}
         }
     }
-    if facts.coverage().cut_off {
-        let last_words = trace.tasks().ids().filter_map(|task| Some((task, trace.lifetime(task).last?)));
-        let said = last_words.filter(|(_, last)| is_panic(trace.event(*last)));
-        for (task, end) in said {
+    let aftermath = Aftermath::new(facts);
+    add_unresolved(trace, &aftermath, &mut panics);
+    add_passed_on(facts, &mut panics);
+    add_last_words(trace, &aftermath, &mut panics);
+    let stops = facts.stops();
+    panics.retain(|panic| !stops.before(trace.event(panic.key_event())).is_some_and(|stop| stop.by_force));
+    panics.sort_by_key(Panic::key_event);
+    panics
+}
+
+/// Whether the `how` of a `process.end` means a panic. A Rust program exits with status 101 if its main thread panics,
+/// or a test has failed.
+pub(super) fn is_exit_by_panic(how: &str) -> bool {
+    matches!(how, "panic" | "exit 101")
+}
+
+/// The log event of the panic that led to this `process.end`.
+pub(super) fn panic_at_exit(trace: &Trace, end: Event<'_>) -> Option<EventId> {
+    said(trace, end).or_else(|| last_logged(trace, end))
+}
+
+/// Adds the panics of processes that then were killed, aborted or failed, unless the program got over them.
+///
+/// No event shows how these ended: the thread is untracked, or was still unwinding, or the trace was full.
+fn add_unresolved<'t>(trace: &'t Trace, aftermath: &Aftermath<'_>, panics: &mut Vec<Panic<'t>>) {
+    if !aftermath.has_abnormal_ending() {
+        return;
+    }
+    let mut known = FxHashSet::from_iter(panics.iter().map(|panic| panic.task));
+    let logged = Vec::from_iter(trace.events_of(&[Kind::Log]).filter(|log| is_panic(*log)));
+    // Only a task's last panic can have ended it.
+    for panic in logged.into_iter().rev() {
+        let Some(task) = panic.task() else { continue };
+        let source = trace.source(panic.source());
+        // The Go runtime and the importers record the end of a task with its panic.
+        if source.is_go() || source.is_imported() || !known.insert(task) {
+            continue;
+        }
+        if aftermath.is_unresolved(panic) {
+            let said = unwinding_at_abort(trace, panic.id()).unwrap_or(panic.id());
+            let end = trace.lifetime(task).last.unwrap_or(said);
+            panics.push(Panic {
+                task,
+                said: Some(said),
+                end,
+                message: message(trace.event(said)),
+                is_last_word: false,
+            });
+        }
+    }
+}
+
+/// Adds the remaining panics after which a task recorded nothing, in processes that are not known to have ended well.
+fn add_last_words<'t>(trace: &'t Trace, aftermath: &Aftermath<'_>, panics: &mut Vec<Panic<'t>>) {
+    let known = FxHashSet::from_iter(panics.iter().map(|panic| panic.task));
+    for task in trace.tasks().ids() {
+        if aftermath.ending(trace.tasks().scope(task)) == Ending::Success || known.contains(&task) {
+            continue;
+        }
+        let Some(end) = trace.lifetime(task).last else { continue };
+        if is_panic(trace.event(end)) {
             let said = unwinding_at_abort(trace, end).unwrap_or(end);
             let message = message(trace.event(said));
             panics.push(Panic { task, said: Some(said), end, message, is_last_word: said == end });
         }
     }
-    add_passed_on(facts, &mut panics);
-    let stops = facts.stops();
-    panics.retain(|panic| !stops.before(trace.event(panic.key_event())).is_some_and(|stop| stop.by_force));
-    panics.sort_by_key(Panic::key_event);
-    panics
 }
 
 /// Adds the panics of untracked Rust threads that a failed test has passed on.
@@ -184,6 +234,7 @@ pub(crate) fn survivors(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Option<E
     let trace = facts.trace();
     let mut survivors = vec![None; panics.len()];
     let place_of: FxHashMap<TaskId, usize> = panics.iter().enumerate().map(|(at, panic)| (panic.task, at)).collect();
+    let aftermath = LazyCell::new(|| Aftermath::new(facts));
     for event in trace.events_of(&[Kind::TaskJoined]) {
         let child = event.typed::<TaskJoined<'_>>().and_then(|body| trace.task_of(event, body.child?));
         let Some(place) = child.and_then(|child| place_of.get(&child)) else { continue };
@@ -198,7 +249,8 @@ pub(crate) fn survivors(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Option<E
             Body::ProcessEnd(body) => body.how.is_none_or(|how| how == "exit 0"),
             _ => true,
         });
-        if went_on {
+        // A task that only reports the panic and then aborts has not continued either.
+        if went_on && !aftermath.is_unresolved(event) {
             survivors[*place] = Some(event.id());
         }
     }

@@ -80,7 +80,10 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, 
         (None, None) => format!("{lock} is released while `{name}` does not hold: {looker} {sees}"),
     };
     // Missing events may have restored the invariant, or may include the write that broke it.
-    let is_sure = !facts.losses().may_hide(trace.event(hold.acquire), release.max(broken.look));
+    let may_hide = facts.losses().may_hide(trace.event(hold.acquire), release.max(broken.look));
+    // A full trace lacks its later events, and it still has this release.
+    let is_full = trace.source(trace.event(release).source()).lost_events > 0;
+    let is_sure = !may_hide || is_full && !broken.may_be_temporary;
     let class = if is_sure { Class::Happened } else { Class::Suspected };
     let mut finding = Finding::new(class, Nature::Violation, release, title, "");
     if let Some(write) = write {

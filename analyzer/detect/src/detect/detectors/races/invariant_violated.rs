@@ -56,7 +56,8 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
     let lock = |lock| words.lock(facts, lock, facts.trace().event(broken.look).peer());
     // Missing events may hide a lock hold, and thus an update in progress.
     let coverage = facts.coverage();
-    let is_sure = !coverage.lost && !coverage.damaged && filtered::gaps(facts, &[Kind::LockAcquire]).is_empty();
+    let may_hide_update = (coverage.lost || coverage.damaged) && broken.may_be_temporary;
+    let is_sure = !may_hide_update && filtered::gaps(facts, &[Kind::LockAcquire]).is_empty();
     let (class, but) = match broken.place {
         Place::Amid(id) => {
             (Class::Suspected, format!(" (possibly temporary: the holder of {} may restore it)", lock(id)))
@@ -145,6 +146,28 @@ mod tests {
               a.rs:5 task 2 of peer 1 observes the violation
             "#,
         );
+    }
+
+    #[test]
+    fn lost_events_excuse_only_a_check_that_is_known_to_see_updates() {
+        let after = |earlier: &str, severity: &str, doubt: &str| {
+            check_ended_in_task(&format!(
+                r#"
+                {{"ts":1,"task":1,"kind":"lock.acquire","lock":"bank","seq":1}}
+                {{"ts":2,"task":1,"kind":"invariant","name":"total","holds":{earlier},"src":"bank.rs:2"}}
+                {{"ts":3,"task":1,"kind":"invariant","name":"total","holds":true,"src":"bank.rs:3"}}
+                {{"ts":4,"task":1,"kind":"lock.release","lock":"bank","seq":1}}
+                {{"ts":5,"kind":"lost","events":9}}
+                {{"ts":6,"task":1,"kind":"invariant","name":"total","holds":false,"src":"bank.rs:2"}}
+
+                {severity} invariant-violated: `total` does not hold: task 1 observes the violation{doubt}
+                  bank.rs:2 task 1 observes the violation
+                gap invariant-violated: events of unknown peers were lost while recording
+                "#
+            ));
+        };
+        after("true", "error", "");
+        after("false", "info", " (possibly temporary: an update may have been in progress)");
     }
 
     #[test]

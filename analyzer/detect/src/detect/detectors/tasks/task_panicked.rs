@@ -2,7 +2,8 @@
 //! that it left without a reply.
 //!
 //! A panic may be intended if another task joined the task and continued, and nothing else was harmed. It is then only
-//! `info`. A panic in a peer that had already been killed is not counted as the program's bug.
+//! `info`. A panic in a peer that had already been killed is not counted as the program's bug. One that may have been
+//! caught counts if its process then ended abnormally, without having got over it.
 
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 use peerscope_trace::model::{Event, EventId, LockId, TaskId};
@@ -359,17 +360,98 @@ mod tests {
         ));
     }
 
+    /// The events of `task`, from the time 10 on.
+    fn steps(task: u32, kinds: &[&str]) -> String {
+        let step = |(ts, kind)| format!("{{\"ts\":{ts},\"task\":{task},\"kind\":{kind}}}\n");
+        (10..).zip(kinds).map(step).collect()
+    }
+
+    const LOG: &str = r#""log","msg":"a line""#;
+    const TRUNCATED: &str = "gap task-panicked: the trace is truncated; later events are unknown";
+    const BOOM: &str = "error task-panicked: task 1 panicked: boom\nmain.rs:5 task 1 panics: boom";
+
     #[test]
-    fn where_the_trace_ends_with_a_panic_it_may_have_ended_the_program() {
+    fn a_panic_counts_if_its_process_then_ends_abnormally() {
+        let boom = panics(2, 1, "boom", "main.rs:5");
+        let releases = [r#""lock.release","lock":"state""#; 30];
+        for then in [&[][..], &[LOG], &releases, &[r#""task.end""#]] {
+            let then = steps(1, then);
+            check(&format!("{boom}\n{then}\n{BOOM}\n{TRUNCATED}"));
+            check(&format!("{boom}\n{then}{{\"ts\":99,\"kind\":\"process.end\",\"how\":\"exit 1\"}}\n{BOOM}"));
+            let other = r#"{"ts":98,"task":2,"kind":"task.end","how":"ok"}"#;
+            check_ended(&format!("{boom}\n{then}{other}\nclean task-panicked"));
+        }
+    }
+
+    #[test]
+    fn a_task_that_returns_to_work_has_got_over_its_panic() {
+        let boom = panics(2, 1, "boom", "main.rs:5");
+        for then in [&[LOG; 21][..], &[r#""sleep","for":5"#], &[r#""task.end","how":"ok""#]] {
+            check(&format!("{boom}\n{}\n{TRUNCATED}", steps(1, then)));
+        }
+    }
+
+    #[test]
+    fn a_thread_of_tokio_outlives_the_task_that_panicked() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"task.begin","name":"tokio-runtime-worker"}}
+            {}
+            {}
+            error task-panicked: task `tokio-runtime-worker` (1) panicked: boom
+              main.rs:5 task `tokio-runtime-worker` (1) panics: boom
+            {TRUNCATED}
+            "#,
+            panics(2, 1, "boom", "main.rs:5"),
+            steps(1, &[LOG; 30]),
+        ));
+    }
+
+    #[test]
+    fn a_joiner_that_only_reports_the_panic_has_not_got_over_it() {
+        check(&format!(
+            r#"
+            {{"ts":1,"task":1,"kind":"task.end","how":"panic: boom","src":"main.rs:5"}}
+            {}
+            {BOOM}
+            {TRUNCATED}
+            "#,
+            steps(2, &[r#""task.joined","child":1"#, LOG]),
+        ));
+    }
+
+    #[test]
+    fn a_test_may_expect_a_panic() {
+        let begin = r#"{"ts":1,"task":1,"test":"t","kind":"task.begin","name":"t"}"#;
+        let own = panics(2, 1, "expected", "lib.rs:5");
+        let helper = format!("{}\n{}", panics(2, 2, "expected", "lib.rs:5"), steps(2, &[r#""task.end""#]));
+        // The process is killed during a later test.
+        check(&format!("{begin}\n{own}\n{}\n{TRUNCATED}", steps(1, &[r#""task.end""#])));
+        let unnamed = r#"{"ts":1,"task":1,"test":"t","kind":"log","msg":"after a ring has lost its beginning"}"#;
+        check(&format!("{unnamed}\n{own}\n{}\n{TRUNCATED}", steps(1, &[r#""task.end""#])));
+        for end in [r#""task.end""#, r#""test.end","verdict":"pass""#] {
+            check(&format!("{begin}\n{helper}\n{}\n{TRUNCATED}", steps(1, &[LOG, end])));
+        }
+        check(&format!(
+            "{begin}
+            {own}
+
+            info task-panicked: task `t` (1) panicked at the end of the trace: expected
+              lib.rs:5 task `t` (1) panics: expected
+            {TRUNCATED}"
+        ));
+    }
+
+    #[test]
+    fn without_an_exit_status_the_last_panic_may_have_ended_the_program() {
         let last = panics(2, 1, "no way out", "main.rs:5");
         check(&format!(
             r#"
-            {{"ts":1,"task":2,"kind":"task.end","how":"ok"}}
             {last}
+            {{"ts":3,"kind":"process.end","how":"exit"}}
 
             info task-panicked: task 1 panicked at the end of the trace: no way out
               main.rs:5 task 1 panics: no way out
-            gap task-panicked: the trace is truncated; later events are unknown
             "#
         ));
     }

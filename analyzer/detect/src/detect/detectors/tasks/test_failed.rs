@@ -93,11 +93,13 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
         finding.peers.push(peer);
         finding.witness(changed, format!("{name}: {}", describe(facts, state, is_torn_down)));
     }
+    let is_exit = trace.event(failure.event).kind() == Some(Kind::ProcessEnd);
     match last_step_of_test(trace, failure.event) {
         Some(last) => {
             finding.deed = last;
             finding.witness(last, "the test's last recorded step");
         }
+        None if is_exit => finding.witness(failure.event, "the process ends"),
         None => match &failure.subtest {
             Some(subtest) => finding.witness(failure.event, format!("subtest `{subtest}` fails")),
             None => finding.witness(failure.event, "the test fails"),
@@ -263,5 +265,31 @@ mod tests {
             error test-failed: test `b` failed
               test.end the test fails"#
         ));
+    }
+
+    #[test]
+    fn an_exit_by_a_panic_is_a_failure_even_if_the_panic_is_missing() {
+        let exits = |how: &str, verdict: &str| {
+            check(&format!("{{\"ts\":1,\"kind\":\"process.end\",\"how\":\"{how}\"}}\n{verdict}"));
+        };
+        let failed = |why| format!("error test-failed: the run failed: {why}\nprocess.end the process ends");
+        exits("exit 101", &failed("the process exited with status 101"));
+        exits("panic", &failed("a panic ended the process"));
+        exits("exit 1", "idle test-failed: no test records its verdict");
+    }
+
+    #[test]
+    fn a_go_test_has_failed_even_if_it_is_killed_before_its_verdict() {
+        check(
+            r#"
+            {"peerscope":1,"unit":"ns","meta":{"language":"go"}}
+            {"ts":1,"task":1,"test":"TestA","kind":"test.begin","name":"TestA"}
+            {"ts":2,"task":1,"test":"TestA","kind":"log","topic":"test","level":"error","msg":"got 2","src":"a_test.go:7"}
+
+            error test-failed: test `TestA` failed: got 2
+              a_test.go:7 the test fails
+            gap test-failed: the trace is truncated; later events are unknown
+            "#,
+        );
     }
 }
