@@ -29,7 +29,7 @@ use crate::report::excerpt::{Excerpts, file_name, split};
 /// The most source that is read for one sort of object. Further objects have their place.
 const MAX_SOURCE_BYTES: usize = 8 << 20;
 /// Only this many acquisitions and waits are read for names, so that a long run costs no more than a short one.
-const MAX_ACQUISITIONS: usize = 50_000;
+const MAX_ACQUISITIONS: usize = 20_000;
 /// A longer type is shortened in front of its place, so that clipping the label does not remove the place.
 const MAX_TYPE: usize = 32;
 
