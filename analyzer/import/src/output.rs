@@ -167,9 +167,12 @@ impl Output {
             if let Some(time) = event.time {
                 self.advance_to(time);
             }
-            if let Ok(event) = serde_json::from_slice(&event.json) {
-                self.event(event);
+            // Adding the times to the text is much faster than parsing it again.
+            self.bytes.extend(event.json.strip_suffix(b"}").unwrap_or(&event.json));
+            if let Some(printed) = self.other_time_of_day() {
+                self.bytes.extend(format!(",\"{TIME_OF_DAY}\":{printed}").bytes());
             }
+            self.bytes.extend(format!(",\"ts\":{}}}\n", self.ts).bytes());
         }
         self.exit = exit;
         self.of_day = of_day;
@@ -203,17 +206,25 @@ impl Output {
     pub(crate) fn event(&mut self, mut event: Value) {
         let Some(fields) = event.as_object_mut() else { return };
         fields.entry("line").or_insert(self.line().into());
+        self.summary.events += 1;
         if let Some(merge) = &mut self.merge {
-            return merge.push(event.to_string().into_bytes(), self.of_day);
+            fields.remove("ts");
+            let of_day = if fields.contains_key(TIME_OF_DAY) { None } else { self.of_day };
+            let mut json = Vec::new();
+            write_json(&mut json, &event);
+            return merge.push(json, of_day);
         }
         fields.entry("ts").or_insert(self.ts.into());
-        if let (Some(at_zero), Some(printed)) = (self.of_day_at_zero, self.of_day)
-            && (at_zero + self.ts % DAY) % DAY != printed
-        {
+        if let Some(printed) = self.other_time_of_day() {
             fields.entry(TIME_OF_DAY).or_insert(printed.into());
         }
         write_line(&mut self.bytes, &event);
-        self.summary.events += 1;
+    }
+
+    /// The time of day of the current line, if it does not follow from `ts`.
+    fn other_time_of_day(&self) -> Option<u64> {
+        let by_ts = (self.of_day_at_zero? + self.ts % DAY) % DAY;
+        self.of_day.filter(|printed| *printed != by_ts)
     }
 
     /// Keeps the following events back until [`Self::release`], because their test is not known yet.
@@ -322,7 +333,11 @@ impl Output {
     }
 }
 
+fn write_json(bytes: &mut Vec<u8>, value: &Value) {
+    serde_json::to_writer(bytes, value).expect("a JSON value can be written to memory");
+}
+
 fn write_line(bytes: &mut Vec<u8>, value: &Value) {
-    serde_json::to_writer(&mut *bytes, value).expect("a JSON value can be written to memory");
+    write_json(bytes, value);
     bytes.push(b'\n');
 }

@@ -7,6 +7,9 @@ use regex::Regex;
 
 use crate::time::Stamp;
 
+/// More collectors than this never handle one line. The limit bounds the time for a line that repeats a prefix.
+const MAX_PREFIXES: usize = 8;
+
 const SYSLOG_TIME: &str = r"[A-Z][a-z]{2} [ 0-9]?[0-9] [0-9:.]{8,15}";
 const TIME: &str = r"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]{8,18}(?:Z|[+-][0-9:]{4,5})";
 
@@ -18,30 +21,54 @@ enum Kind {
     Pod,
 }
 
-impl Kind {
-    const ALL: [Kind; 4] = [Kind::Journal, Kind::Ci, Kind::Compose, Kind::Pod];
-
-    fn pattern(self) -> String {
-        match self {
-            // rsyslog writes a tab as `#011`.
-            Kind::Journal => format!(r"(?:{SYSLOG_TIME}|{TIME}) [^ ]+ (?:[^ ]+\[[0-9]+\]|kernel):(?: #011| |$)"),
-            // `gh run view --log` adds the job and the step.
-            Kind::Ci => format!(r"(?:[^\t]+\t[^\t]+\t)?(?:\[{TIME}\]|{TIME})(?: std(?:out|err) F)?(?: |$)"),
-            Kind::Compose => r"[A-Za-z0-9_.@-]+ +\|(?: |$)".to_owned(),
-            Kind::Pod => r"\[pod/[a-z0-9.-]+/[a-z0-9-]+\](?: |$)".to_owned(),
-        }
-    }
+/// A regular expression for the start of a line, which is compiled on first use.
+macro_rules! start {
+    ($pattern:literal) => {{
+        static REGEX: LazyLock<Regex> =
+            LazyLock::new(|| Regex::new(&format!("^{}", format_args!($pattern))).expect("the pattern is valid"));
+        &*REGEX
+    }};
 }
 
-fn at_start(pattern: &str) -> Regex {
-    Regex::new(&format!("^{pattern}")).expect("the pattern is valid")
+/// Splits off the first prefix of a line. Each line is tried many times, so cheap tests guard the patterns.
+fn first(line: &str) -> Option<(Kind, &str, &str)> {
+    let split = |kind, regex: &Regex| regex.find(line).map(|prefix| (kind, prefix.as_str(), &line[prefix.end()..]));
+    let has_iso_time = matches!(line.as_bytes(), [_, _, _, _, b'-', _, _, b'-', _, _, b'T', ..]);
+    if (has_iso_time || has_month(line)) && (line.contains("]:") || line.contains("kernel:")) {
+        // rsyslog writes a tab as `#011`.
+        let journal = start!(r"(?:{SYSLOG_TIME}|{TIME}) [^ ]+ (?:[^ ]+\[[0-9]+\]|kernel):(?: #011| |$)");
+        if let Some(found) = split(Kind::Journal, journal) {
+            return Some(found);
+        }
+    }
+    if has_iso_time || line.starts_with("[2") || line.starts_with("[1") || line.contains('\t') {
+        // `gh run view --log` adds the job and the step.
+        let ci = start!(r"(?:[^\t]+\t[^\t]+\t)?(?:\[{TIME}\]|{TIME})(?: std(?:out|err) F)?(?: |$)");
+        if let Some(found) = split(Kind::Ci, ci) {
+            return Some(found);
+        }
+    }
+    if line.starts_with("[pod/") {
+        return split(Kind::Pod, start!(r"\[pod/[a-z0-9.-]+/[a-z0-9-]+\](?: |$)"));
+    }
+    let (_, after_name) = line.split_once(' ')?;
+    if after_name.trim_start_matches(' ').starts_with('|') {
+        return split(Kind::Compose, start!(r"[A-Za-z0-9_.@-]+ +\|(?: |$)"));
+    }
+    None
+}
+
+fn has_month(line: &str) -> bool {
+    matches!(line.as_bytes(), [b'A'..=b'Z', b'a'..=b'z', b'a'..=b'z', b' ', b' ' | b'0'..=b'9', ..])
 }
 
 /// The line without its prefixes.
-pub(crate) fn strip(line: &str) -> &str {
-    static ANY: LazyLock<Regex> =
-        LazyLock::new(|| at_start(&format!("(?:{})+", Kind::ALL.map(Kind::pattern).join("|"))));
-    ANY.find(line).map_or(line, |prefix| &line[prefix.end()..])
+pub(crate) fn strip(mut line: &str) -> &str {
+    for _ in 0..MAX_PREFIXES {
+        let Some((_, _, rest)) = first(line) else { break };
+        line = rest;
+    }
+    line
 }
 
 /// What printed a line: a container, a unit on a host, or a container in a pod.
@@ -62,16 +89,12 @@ struct Collected<'a> {
 
 /// Reads the prefixes of a line up to the last that names a source. A later time may be the program's own.
 fn collected(line: &str) -> Option<Collected<'_>> {
-    static EACH: LazyLock<[Regex; 4]> = LazyLock::new(|| Kind::ALL.map(|kind| at_start(&kind.pattern())));
-    let end = strip(line).len();
     let mut rest = line;
     let mut time = None;
     let mut found = None;
-    while rest.len() > end {
-        let mut kinds = std::iter::zip(Kind::ALL, &*EACH);
-        let Some((kind, prefix)) = kinds.find_map(|(kind, regex)| Some((kind, regex.find(rest)?))) else { break };
-        rest = &rest[prefix.end()..];
-        let prefix = prefix.as_str();
+    for _ in 0..MAX_PREFIXES {
+        let Some((kind, prefix, after)) = first(rest) else { break };
+        rest = after;
         let stamp = Stamp::parse(prefix.rsplit('\t').next().unwrap_or(prefix).trim_start_matches('['));
         time = stamp.map(|(stamp, _)| stamp).or(time);
         let source = match kind {
@@ -88,9 +111,10 @@ fn collected(line: &str) -> Option<Collected<'_>> {
 
 /// Parses `Jan 02 10:00:00 host raft: `, which some syslog daemons write.
 fn without_process_id(line: &str) -> Option<Collected<'_>> {
-    static PREFIX: LazyLock<Regex> =
-        LazyLock::new(|| at_start(&format!("{SYSLOG_TIME} [A-Za-z0-9_.-]+ [A-Za-z0-9_./-]+:(?: #011| |$)")));
-    let prefix = PREFIX.find(line)?;
+    if !has_month(line) {
+        return None;
+    }
+    let prefix = start!("{SYSLOG_TIME} [A-Za-z0-9_.-]+ [A-Za-z0-9_./-]+:(?: #011| |$)").find(line)?;
     let (time, after) = Stamp::parse(prefix.as_str())?;
     let source = Source { is_doubtful: true, ..unit_on_host(after)? };
     Some(Collected { source, time: Some(time), rest: &line[prefix.end()..] })

@@ -163,6 +163,8 @@ pub(crate) struct PrintLog {
     matches: Matches,
     writers: Writers,
     has_tests: bool,
+    /// Whether the start of the file has lines that may be in the `pretty` format.
+    may_be_pretty: bool,
     /// The lines of a record in the `pretty` format so far, with their numbers.
     pretty: Vec<(u64, String)>,
     records: Records,
@@ -283,11 +285,12 @@ impl PrintLog {
         self.writers = Writers::new(&head);
         let (markers, lines): (Vec<&str>, Vec<&str>) = head.lines().partition(|line| is_marker(line));
         self.has_tests = !markers.is_empty();
+        self.may_be_pretty = !self.embedded && lines.iter().any(|line| pretty::is_detail(line));
         let mut records = Vec::new();
         let mut firsts = Records::default();
         for (at, line) in lines.iter().enumerate() {
             let mut record = Record::parse(line, &self.writers);
-            if pretty::is_first(line) {
+            if self.may_be_pretty && pretty::is_first(line) {
                 let following = &lines[at + 1..];
                 let count = following.iter().take_while(|line| pretty::is_detail(line)).count();
                 pretty::complete(&mut record, following[..count].iter().copied());
@@ -420,7 +423,7 @@ impl Parser for PrintLog {
         if !is_detail {
             self.finish_pretty(out);
         }
-        if is_detail || !self.embedded && pretty::is_first(line) {
+        if is_detail || self.may_be_pretty && pretty::is_first(line) {
             self.pretty.push((out.line(), line.to_owned()));
         } else {
             self.convert(line, &[], out);

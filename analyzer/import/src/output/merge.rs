@@ -28,8 +28,11 @@ pub(super) struct Merge {
 
 impl Merge {
     pub(super) fn enter(&mut self, writer: &str, time: Option<u64>) {
-        let next = self.writers.len();
-        self.writer = *self.writers.entry(writer.to_owned()).or_insert(next);
+        let known = self.writers.get(writer).copied();
+        self.writer = known.unwrap_or(self.writers.len());
+        if known.is_none() {
+            self.writers.insert(writer.to_owned(), self.writer);
+        }
         self.time = time;
     }
 

@@ -1,6 +1,8 @@
 //! Finds the lines that continue a record, such as those of a stack trace. They have its peer, level and time.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
+
+use serde_json::Value;
 
 use super::{Fields, Record, location, set_default, word};
 
@@ -20,21 +22,21 @@ const TRACE_LINES: [&str; 6] = [
 /// The first line of a record.
 pub(crate) struct First {
     indent: usize,
-    inherited: Fields,
+    inherited: [Option<Value>; INHERITED.len()],
     pub(crate) has_time: bool,
 }
 
 impl First {
     pub(crate) fn pass_on(&self, event: &mut Fields) {
-        for (name, value) in &self.inherited {
-            set_default(event, name, Some(value.clone()));
+        for (name, value) in std::iter::zip(INHERITED, &self.inherited) {
+            set_default(event, name, value.clone());
         }
     }
 }
 
 /// The latest record of each writer.
 #[derive(Default)]
-pub(crate) struct Records(HashMap<Option<String>, First>);
+pub(crate) struct Records(BTreeMap<Option<String>, First>);
 
 impl Records {
     /// The record that `line` continues.
@@ -50,8 +52,8 @@ impl Records {
 
     /// Begins a record with `line`, which has become `event`.
     pub(crate) fn begin(&mut self, line: &Record<'_>, event: &Fields) {
-        let inherited = INHERITED.iter().filter_map(|&name| Some((name.to_owned(), event.get(name)?.clone())));
-        let first = First { indent: line.indent.len(), inherited: inherited.collect(), has_time: line.time.is_some() };
+        let inherited = INHERITED.map(|name| event.get(name).cloned());
+        let first = First { indent: line.indent.len(), inherited, has_time: line.time.is_some() };
         self.0.insert(line.writer.clone(), first);
     }
 

@@ -5,6 +5,9 @@ use serde_json::Value;
 
 use super::{Fields, fields};
 
+/// No group has a longer name. Each member repeats it.
+const MAX_PATH: usize = 128;
+
 /// The fields that mean the same in a group.
 const LIFTED: &[&str] = &[
     "me",
@@ -55,7 +58,7 @@ const OTHERS: &[&str] = &[
 /// Copies each such field out of its group, unless the line has it outside too, or in several groups.
 pub(super) fn lift(all: &mut Fields) {
     let mut found = Vec::new();
-    for (name, value) in all.iter() {
+    for (name, value) in all.iter().filter(|(name, value)| value.is_object() || name.contains('.')) {
         collect(name, value, &mut found);
     }
     let is_unique = |name: &str| found.iter().filter(|(other, _)| other == name).count() == 1;
@@ -71,6 +74,9 @@ pub(super) fn lift(all: &mut Fields) {
 }
 
 fn collect(path: &str, value: &Value, found: &mut Vec<(String, Value)>) {
+    if path.len() > MAX_PATH {
+        return;
+    }
     if let Value::Object(members) = value {
         for (name, value) in members {
             collect(&format!("{path}.{name}"), value, found);

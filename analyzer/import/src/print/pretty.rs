@@ -15,7 +15,7 @@ pub(super) const MAX_DETAILS: usize = 64;
 
 /// The line without the prefix of a collector. The record's own time is indented, and so is not taken for one.
 fn indented<'a>(line: &'a str, indent: &str) -> Option<&'a str> {
-    prefix::strip(line).strip_prefix(indent)
+    if line.contains(indent) { prefix::strip(line).strip_prefix(indent) } else { None }
 }
 
 /// Whether a line may be the first of a record.

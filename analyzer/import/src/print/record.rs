@@ -33,6 +33,8 @@ pub(crate) struct Record<'a> {
     pub(super) indent: &'a str,
     /// Whether a logger has begun it, with a time or a level. A collector adds its time to any line.
     pub(super) has_header: bool,
+    /// Whether the line has nothing but fields, which the message repeats.
+    pub(crate) is_all_fields: bool,
     /// Whether the message begins with the number of a thread.
     pub(super) is_after_thread: bool,
 }

@@ -231,6 +231,7 @@ fn record_with(mut fields: Fields, min_parts: usize) -> Option<Record<'static>> 
     }
     record.message = fields::after_message(message.unwrap_or_default().trim_end(), &fields).into();
     record.fields = fields;
+    record.is_all_fields = !is_tracing;
     Some(record)
 }
 

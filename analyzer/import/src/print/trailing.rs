@@ -55,10 +55,9 @@ pub(super) fn split(line: &str) -> (&str, Fields) {
     }
     let mut fields = Fields::new();
     for Pair { name, start, end } in pairs {
-        let word_start = line[..start].rfind(' ').unwrap_or(0);
         let hides_earlier_value = fields.insert(name, scalar(&line[start..end])).is_some();
         if hides_earlier_value {
-            text_end = text_end.max(word_start);
+            text_end = text_end.max(line[..start].rfind(' ').unwrap_or(0));
         }
     }
     (line[..text_end].trim_end(), fields)

@@ -27,8 +27,9 @@ impl Count {
 }
 
 fn has_unread_fields(record: &Record<'_>) -> bool {
+    let has_more_pairs = record.message.matches('=').count() > record.fields.len();
     // The text of spans precedes the message, and has been read.
-    if !record.message.contains('=') || !record.context.is_empty() {
+    if !has_more_pairs || !record.context.is_empty() {
         return false;
     }
     // Without a level, one pair such as `term=2` is just how a message is worded.

@@ -27,7 +27,9 @@ pub(super) struct Line<'a> {
 
 impl<'a> Line<'a> {
     pub(super) fn parse(line: &'a str, writers: &Writers) -> Self {
-        Self { record: Record::parse(line, writers), text: searchable(line) }
+        let record = Record::parse(line, writers);
+        let text = if record.is_all_fields { record.message.clone() } else { searchable(line) };
+        Self { record, text }
     }
 
     /// The value of `name=value` or `name: value`, up to the first delimiter.

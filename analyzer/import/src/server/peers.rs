@@ -76,7 +76,9 @@ impl Peers {
     /// The peer that has written `line`, which the caller turns into events.
     pub(super) fn author(&mut self, subject: Subject, line: &Line<'_>, out: &Output) -> &mut Peer {
         let record = &line.record;
-        self.subjects.entry(record.writer.clone()).or_default().insert(subject.clone());
+        if !self.subjects.get(&record.writer).is_some_and(|subjects| subjects.contains(&subject)) {
+            self.subjects.entry(record.writer.clone()).or_default().insert(subject.clone());
+        }
         self.unread.count(record, true, record.time.is_some(), out);
         let mut event = Fields::new();
         self.get(subject.clone(), None).add_scope(&mut event);

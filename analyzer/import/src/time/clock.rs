@@ -3,7 +3,7 @@
 //! Each container or unit in a log has a clock of its own. Its timestamps may lack the date or the year, and may count
 //! from the start of each test.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use super::{DAY, Stamp, is_date};
 
@@ -29,7 +29,7 @@ struct Writer {
 pub(crate) struct Clock {
     /// It decides whether times count from the Unix epoch.
     first: Option<Reading>,
-    writers: HashMap<String, Writer>,
+    writers: BTreeMap<String, Writer>,
 }
 
 /// The time of a line.
@@ -53,7 +53,8 @@ impl Clock {
     /// Reads the next timestamp of `writer`. Returns `None` if it cannot be compared with the others.
     pub(crate) fn advance(&mut self, writer: &str, stamp: Stamp) -> Option<Advance> {
         let first = *self.first.get_or_insert(Reading { stamp, time: stamp.nanos });
-        let own_last = self.writers.get(writer).map(|writer| writer.last);
+        let known = self.writers.get_mut(writer);
+        let own_last = known.as_ref().map(|writer| writer.last);
         let last = own_last.unwrap_or(first);
         let is_dated = is_date(first.time);
         let have_days = stamp.day.is_some() && last.stamp.day.is_some();
@@ -66,8 +67,8 @@ impl Clock {
             Advance::to(by_time_of_day(last, stamp)?, own_last)
         };
         let last = Reading { stamp, time: advance.time };
-        let latest = self.latest(writer).unwrap_or(0).max(advance.time);
-        match self.writers.get_mut(writer) {
+        let latest = known.as_ref().map_or(0, |writer| writer.latest).max(advance.time);
+        match known {
             Some(known) => *known = Writer { last, latest },
             None => _ = self.writers.insert(writer.to_owned(), Writer { last, latest }),
         }
