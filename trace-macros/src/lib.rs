@@ -82,7 +82,7 @@
 //!   on its thread is counted as lost.
 //! - **`fork`** gives the child its own file at its first event (see [`Builder::start`]) and leaves no lock of this
 //!   crate held. A child created by a raw `clone` records nothing.
-//! - **One background thread** starts with the first recorded wait or poll. It notes in the file that the process is
+//! - **One background thread** starts with the first recorded wait, poll or peer. It notes that the process is
 //!   alive and which threads are blocked, which separates hung from idle after `kill -9`. `PEERSCOPE_CENSUS=off`
 //!   disables it.
 //! - **At the size limit** there is one warning on stderr. Failures are still recorded; see [`Builder::size_limit`].

@@ -81,6 +81,8 @@ mod image;
 mod put_back;
 mod reader;
 mod record;
+mod restate;
+mod siblings;
 pub mod slot;
 mod stop;
 
@@ -99,3 +101,5 @@ pub use record::{
     CONTEXT, FIRST_SHAPE, RawRecord, Records, SIMULATED, TASK, TERM, put_context, put_head, put_simulated, put_task,
     put_term,
 };
+#[doc(hidden, alias = "internal")]
+pub use siblings::siblings;

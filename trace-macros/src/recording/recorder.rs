@@ -37,6 +37,7 @@ use peerscope_format::filter::{FILTER_KEY, Filter};
 use peerscope_format::header::{MONOTONIC_START, TraceHeader};
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
+use peerscope_format::wire::slot::STATE_PINS;
 use peerscope_format::wire::{FileHead, Overwritten, Tick};
 
 use self::definitions::{Definitions, Target};
@@ -55,12 +56,14 @@ pub(crate) use self::slots::{Pin, Slot, TaskSlot};
 use self::writer::Pool;
 #[cfg(feature = "tracing")]
 pub(crate) use self::writer::append_if;
-pub(crate) use self::writer::{Form, append, append_at, append_here, append_hold, busy, introduce, thread_ends};
+pub(crate) use self::writer::{
+    Form, append, append_at, append_here, append_hold, append_kept, busy, introduce, thread_ends,
+};
 pub(crate) use self::writer::{Packed, try_acquire, try_release};
 use crate::recording::apart::Apart;
 use crate::recording::arg::shorten::cut;
 use crate::recording::arg::{Layout, MAX_TEXT, TextId};
-use crate::recording::site::Site;
+use crate::recording::site::{Keeping, Site};
 
 /// The default of [`Builder::size_limit`], in bytes.
 pub const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
@@ -75,8 +78,10 @@ pub(crate) struct Recorder {
     pool: Apart<Mutex<Pool>>,
     filter: Filter,
     slots: Apart<Slots>,
-    /// The names of live objects. Only a ring-buffer trace needs them.
+    /// The names of live objects and the state of peers. Only a ring-buffer trace needs them.
     objects: Option<Objects>,
+    /// The first level whose events are kept with care. A field makes that one comparison for each event.
+    keeps_from: Keeping,
     place: Place,
     /// The working directory when recording began. A forked child resolves relative trace paths against it, even after
     /// changing directory.
@@ -236,8 +241,8 @@ impl Builder {
 
     /// Limits the file to `bytes`. Events that do not fit are counted as lost, and the program warns once.
     ///
-    /// A full trace still takes panics, the ends of failed tasks and tests, violated invariants and the end of the
-    /// process. They may add up to 512 KiB to the file.
+    /// A full trace still takes the starts, stops and roles of peers, panics, the ends of failed tasks and tests,
+    /// violated invariants and the end of the process. They may add up to 512 KiB to the file.
     ///
     /// The environment variable [`LIMIT_VARIABLE`] overrides this, with a value such as `64MiB`.
     pub fn size_limit(mut self, bytes: u64) -> Self {
@@ -248,8 +253,9 @@ impl Builder {
     /// Keeps only about the last `bytes` of events, so that recording can stay on for weeks. Older events are
     /// overwritten and counted.
     ///
-    /// Object names, and what each live task holds and waits for, are stored separately, so a hang is reported
-    /// correctly however long the program has run. Objects that you declare with [`event!`](crate::event) have no known
+    /// Object names, what each live task holds and waits for, and each peer's role, term, last index and commit index
+    /// are stored separately, so the present is reported correctly however long the program has run. So are the first
+    /// 256 KiB of panics and failed tests, and 64 KiB of violated invariants. Objects that you declare with [`event!`](crate::event) have no known
     /// lifetime: their names are kept until such declarations fill a quarter of `bytes`, and later ones are overwritten
     /// like other events.
     ///
@@ -358,6 +364,7 @@ impl Builder {
             pool: Apart::default(),
             slots: Apart::default(),
             objects: ring.map(Objects::of_ring),
+            keeps_from: if ring.is_some() { Keeping::InRing } else { Keeping::Always },
             filter,
             place: self.place,
             folder: std::env::current_dir().unwrap_or_default(),
@@ -421,6 +428,19 @@ impl Recorder {
             // A call from inside the recorder (an allocator that drops a lock) would deadlock. The name is then kept.
             busy(|| objects.forget(self, kind, id));
         }
+    }
+
+    /// Notes that the incarnation of a peer with this context id was dropped.
+    pub(crate) fn forget_peer(&self, context: u32) {
+        if self.is_ring() {
+            STATE_PINS.into_iter().for_each(|pin| self.forget(pin, context.into()));
+        }
+    }
+
+    /// Whether events of this level need more care than an append.
+    #[inline(always)]
+    pub(crate) fn keeps(&self, keeping: Keeping) -> bool {
+        keeping >= self.keeps_from
     }
 
     /// Returns the current time, in the trace's ticks.

@@ -14,7 +14,7 @@ use peerscope_format::vocabulary::Kind;
 
 use crate::recording::arg::Layout;
 use crate::recording::context::scope::Scope;
-use crate::recording::site::{Pinning, Site};
+use crate::recording::site::{Keeping, Pinning, Site};
 
 /// The default of [`Builder::size_limit`], in bytes.
 pub const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
@@ -133,6 +133,17 @@ pub(crate) fn introduce(
     match *recorder {}
 }
 
+pub(crate) fn append_kept(
+    recorder: &Recorder,
+    _: &Scope,
+    _: (Kind, Form),
+    _: Option<&'static Location<'static>>,
+    _: usize,
+    _: &dyn Fn(&mut Vec<u8>),
+) {
+    match *recorder {}
+}
+
 pub(crate) fn append_hold(
     recorder: &Recorder,
     _: &Scope,
@@ -161,6 +172,10 @@ pub(crate) fn started() -> Option<&'static Recorder> {
 }
 
 impl Recorder {
+    pub(crate) fn keeps(&self, _: Keeping) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn filter(&self) -> &Filter {
         match *self {}
     }

@@ -14,6 +14,7 @@ use peerscope_format::shape::{Encoding, Field, Shape};
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::{Kind, Waiting};
 use peerscope_format::wire::FIRST_SHAPE;
+use peerscope_format::wire::slot::state_pin;
 
 use self::names::{check_names, check_unique, has, suggests_outcome, topic_of};
 #[cfg(feature = "record")]
@@ -23,9 +24,10 @@ use crate::recording::context::scope::Scope;
 use crate::recording::globals;
 use crate::recording::printer::{may_print, printer};
 use crate::recording::recorder::{
-    Form, Pin, Recorder, append, append_at, append_here, append_hold, busy, introduce, is_recording,
+    Form, Pin, Recorder, append, append_at, append_here, append_hold, append_kept, busy, introduce, is_recording,
 };
 use crate::recording::span_fields::BareLine;
+use crate::recording::urgency::Urgency;
 
 /// The value of the shape id for a site that the filter excludes.
 const EXCLUDED: u32 = 1;
@@ -91,6 +93,28 @@ impl Pinning {
     }
 }
 
+/// When a site's events need more care than an append, so that a ring or a full trace does not lose them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Keeping {
+    Never,
+    /// Frequent events. A ring keeps a peer's latest change of state, and those that are failures.
+    InRing,
+    /// The declaration of an object, or a peer's start, stop or role. These are rare.
+    Always,
+}
+
+impl Keeping {
+    const fn of(kind: Kind) -> Keeping {
+        match kind {
+            Kind::PeerStart | Kind::PeerStop | Kind::Role => Keeping::Always,
+            Kind::TaskEnd | Kind::TestEnd | Kind::Invariant => Keeping::InRing,
+            _ if kind.introduces() => Keeping::Always,
+            _ if state_pin(kind).is_some() => Keeping::InRing,
+            _ => Keeping::Never,
+        }
+    }
+}
+
 /// A call site that emits events. Each macro call expands to one `static` of this type.
 #[derive(Debug)]
 pub struct Site {
@@ -98,6 +122,7 @@ pub struct Site {
     shape: AtomicU64,
     kind: Kind,
     pinning: Pinning,
+    keeping: Keeping,
     /// The source line. It is `None` for tracked primitives, which record their caller's line, and for automatic
     /// events.
     line: Option<&'static str>,
@@ -127,6 +152,7 @@ impl Site {
             shape: AtomicU64::new(0),
             kind,
             pinning: Pinning::of(kind, names),
+            keeping: Keeping::of(kind),
             line: Some(line),
             level,
             topic: None,
@@ -151,6 +177,7 @@ impl Site {
             shape: AtomicU64::new(0),
             kind: Kind::Log,
             pinning: Pinning::Talks,
+            keeping: Keeping::Never,
             line: Some(line),
             level,
             topic,
@@ -209,6 +236,7 @@ impl Site {
             shape: AtomicU64::new(0),
             kind,
             pinning: Pinning::of(kind, names),
+            keeping: Keeping::of(kind),
             line: None,
             level: "trace",
             topic: None,
@@ -267,10 +295,10 @@ impl Site {
     /// Records an event of this site.
     #[inline]
     pub(crate) fn record<A: Args>(&'static self, recorder: &Recorder, scope: &Scope, args: &A) {
-        let Some(shape) = self.shape_id::<A, false>(recorder, Some(scope)) else { return };
-        if self.pinning == Pinning::Introduces {
-            return self.introduce(recorder, scope, shape, args, None);
+        if recorder.keeps(self.keeping) {
+            return self.record_kept::<A, false>(recorder, scope, args, None);
         }
+        let Some(shape) = self.shape_id::<A, false>(recorder, Some(scope)) else { return };
         append(recorder, scope, Form { shape, pinning: self.pinning }, args.max_len(), |out| args.put(out));
     }
 
@@ -310,25 +338,33 @@ impl Site {
         args: &A,
         caller: &'static Location<'static>,
     ) {
-        let Some(shape) = self.shape_id::<A, true>(recorder, Some(scope)) else { return };
-        if self.pinning == Pinning::Introduces {
-            return self.introduce(recorder, scope, shape, args, Some(caller));
+        if recorder.keeps(self.keeping) {
+            return self.record_kept::<A, true>(recorder, scope, args, Some(caller));
         }
+        let Some(shape) = self.shape_id::<A, true>(recorder, Some(scope)) else { return };
         append_at(recorder, scope, Form { shape, pinning: self.pinning }, caller, args.max_len(), |out| args.put(out));
     }
 
+    /// Records an event that a ring or a full trace must not lose; see [`Keeping`].
     #[cold]
-    fn introduce<A: Args>(
+    fn record_kept<A: Args, const CALLED: bool>(
         &'static self,
         recorder: &Recorder,
         scope: &Scope,
-        shape: u32,
         args: &A,
         caller: Option<&'static Location<'static>>,
     ) {
-        // Only tracked primitives report when they are dropped.
-        let tracked = self.line.is_none().then_some(self.kind);
-        introduce(recorder, scope, (tracked, shape), caller, args.max_len(), |out| args.put(out));
+        let is_role = matches!(self.kind, Kind::PeerStart | Kind::PeerStop | Kind::Role);
+        let _urgent = is_role.then(|| Urgency::Role.raise());
+        let Some(shape) = self.shape_id::<A, CALLED>(recorder, Some(scope)) else { return };
+        if self.pinning == Pinning::Introduces {
+            // Only tracked primitives report when they are dropped.
+            let tracked = self.line.is_none().then_some(self.kind);
+            introduce(recorder, scope, (tracked, shape), caller, args.max_len(), |out| args.put(out));
+        } else {
+            let form = Form { shape, pinning: self.pinning };
+            append_kept(recorder, scope, (self.kind, form), caller, args.max_len(), &|out| args.put(out));
+        }
     }
 
     /// Records an event of this site at `line`, a `file:line` string that is known only at run time.
@@ -337,7 +373,7 @@ impl Site {
         let Some(shape) = self.shape_id::<A, true>(recorder, Some(scope)) else { return };
         let Some(line) = recorder.text(line) else { return recorder.lose() };
         let max_len = args.max_len() + line.max_len();
-        append(recorder, scope, Form { shape, pinning: self.pinning }, max_len, |out| {
+        append_kept(recorder, scope, (self.kind, Form { shape, pinning: self.pinning }), None, max_len, &|out| {
             args.put(out);
             line.put(out);
         });

@@ -1,4 +1,4 @@
-//! Marks the events that a full trace still takes: failures, and the end of the process.
+//! Marks the events that a full trace still takes: each peer's role, failures, and the end of the process.
 //!
 //! The code that records such an event raises its thread's [`Urgency`] meanwhile. The recorder reads it only when it
 //! needs more space, so that other events pay nothing.
@@ -10,6 +10,8 @@ use std::cell::Cell;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
     Ordinary,
+    /// A peer's start, stop or role. Without these, the last recorded leader would seem to lead forever.
+    Role,
     /// A violated invariant. The program continues, and may violate it without end.
     Violation,
     /// A panic, or the end of a task or test that has failed.

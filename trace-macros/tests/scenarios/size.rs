@@ -108,7 +108,8 @@ fn beyond_the_size_limit_events_are_counted() {
     let emitted = TALKERS * (LINES + 5) + (1 + 5) + 4;
     assert_eq!(trace.events().len() as u64 + trace.image.lost_events, emitted);
     assert!(trace.image.lost_events > 0 && trace.image.lost_bytes > 0);
-    assert!(trace.bytes.len() as u64 <= LIMIT, "{} bytes", trace.bytes.len());
+    // The start of the late peer takes one chunk beyond the limit.
+    assert!(trace.bytes.len() as u64 <= LIMIT + (32 << 10), "{} bytes", trace.bytes.len());
     assert!(trace.bytes.len() as u64 > LIMIT - (64 << 10), "the file is filled first");
     let mut last: BTreeMap<u64, u64> = BTreeMap::new();
     for event in trace.of_topic("log") {

@@ -3,8 +3,8 @@
 //!
 //! A ring overwrites whole chunks, so some older events survive next to gaps. The reader keeps only the events *after*
 //! the latest overwritten one, because the trace is complete from there on. From the earlier period, it restores what
-//! the recorder saved separately: the declarations of objects, and what live tasks hold and wait for. It inserts one
-//! `lost` event after the declarations and before those holds and waits.
+//! the recorder saved separately: the declarations of objects, what live tasks hold and wait for, the state of
+//! peers, and failures. It inserts one `lost` event after the declarations and before the rest.
 
 use super::definition::Kept;
 use super::{

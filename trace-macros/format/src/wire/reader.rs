@@ -8,6 +8,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use super::definition::Kept;
 use super::file::{CHUNKS_OFFSET, NEWEST_OFFSET};
 use super::put_back::{cut, put_back};
+use super::restate::restate_peers;
 use super::slot::{Found, checked};
 use super::{
     CHUNK_HEAD, ChunkHead, ChunkRole, Definition, EventChunk, FILE_HEAD, FileHead, Image, Problem, ProblemKind,
@@ -38,14 +39,16 @@ impl Image {
         // Read definitions last, because the records above may refer to definitions that were committed after the read
         // began.
         others.definitions.iter().try_for_each(|number| reader.definitions(*number))?;
-        let (mut kept, mut pins) = (reader.kept(), reader.pins(found));
+        let kept = reader.kept();
+        let mut pins = reader.pins(found);
         events.sort_by_key(|(generation, chunk)| (*generation, chunk.offset));
         let mut chunks: Vec<_> = events.into_iter().map(|(_, chunk)| chunk).collect();
         if is_ring {
             let lost = cut(&mut chunks, overwritten, &reader.tables, &mut reader.problems);
+            restate_peers(&mut pins, &mut reader.tables, overwritten.until);
             pins.retain(|pin| pin.ticks <= overwritten.until);
-            let (objects, pins) = pins.into_iter().partition(|pin| pin.introduces(&reader.tables));
-            kept.extend::<Vec<_>>(objects);
+            // Only declarations go before the `lost` event. A failure keeps its time.
+            let (kept, pins) = kept.into_iter().chain(pins).partition(|record| record.introduces(&reader.tables));
             chunks.splice(0..0, put_back(&mut reader.tables, kept, pins, Some(lost)));
         } else {
             chunks.splice(0..0, put_back(&mut reader.tables, kept, pins, None));

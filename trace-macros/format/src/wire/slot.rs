@@ -15,6 +15,7 @@ use super::definition::Kept;
 use super::{Corrupt, Records, Tables, put_context, put_head, put_task};
 use crate::value::Term;
 use crate::varint::Cursor;
+use crate::vocabulary::Kind;
 
 /// The size of a slot in bytes. A chunk's payload holds as many as fit.
 pub const SLOT: usize = 1216;
@@ -49,6 +50,22 @@ const _: () = assert!(SLOT == slot_offset::HOLDS + HOLDS * SHORT_PIN);
 
 /// A flag in a pin's shape id: the task id precedes the values, because the slot belongs to no task.
 pub const OWN_TASK: u32 = 1 << 31;
+
+/// The parts of a peer's state that a ring keeps, each in one pin.
+#[doc(hidden, alias = "internal")]
+pub const STATE_PINS: [Kind; 7] =
+    [Kind::PeerStart, Kind::PeerStop, Kind::Role, Kind::TermChange, Kind::LogAppend, Kind::Snapshot, Kind::Commit];
+
+/// Returns which of [`STATE_PINS`] an event of this kind replaces.
+#[doc(hidden, alias = "internal")]
+pub const fn state_pin(kind: Kind) -> Option<Kind> {
+    match kind {
+        // Either says where the log ends.
+        Kind::LogAppend | Kind::LogTruncate => Some(Kind::LogAppend),
+        Kind::PeerStart | Kind::PeerStop | Kind::Role | Kind::TermChange | Kind::Snapshot | Kind::Commit => Some(kind),
+        _ => None,
+    }
+}
 
 /// A marker in the state of a full pin, which a damaged empty pin is unlikely to have.
 const FULL: u64 = 0xa5 << 8;

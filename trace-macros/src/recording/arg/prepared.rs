@@ -13,6 +13,8 @@ use super::shorten::{Digest, KEPT};
 use super::{Arg, Layout, LogEntry, MAX_TEXT};
 use crate::recording::context::belongings::{self, Belongings};
 use crate::recording::context::peer::TermArg;
+use crate::recording::recorder::recorder;
+use crate::recording::site::Keeping;
 
 /// The initial capacity of the thread's buffer, in bytes.
 const FIRST: usize = 256;
@@ -250,6 +252,8 @@ impl Sink for Short {
 
 /// The size in bytes at which an event's list of entries is full. The remaining entries go into another event.
 const PIECE: usize = 8 << 10;
+/// The size in bytes up to which a list of entries fits in a ring's pin, together with its index and line.
+const PINNED: usize = 64;
 
 /// Splits `entries` into pieces that each fit in one event, and passes on each piece with the index of its first entry.
 /// It iterates only once. If there are no entries, it produces one empty piece.
@@ -262,11 +266,17 @@ pub fn in_pieces<D: Arg>(
     loop {
         let piece = EntryList::new(&mut entries);
         let count = piece.count();
+        let is_long = piece.max_len() > PINNED;
         take(index, piece);
         index += count;
-        if entries.peek().is_none() {
-            return;
+        if entries.peek().is_some() {
+            continue;
         }
+        // A ring keeps a peer's last append only if it is short. An empty one also says where the log ends.
+        if is_long && recorder().is_some_and(|recorder| recorder.keeps(Keeping::InRing)) {
+            take(index, EntryList::new(entries));
+        }
+        return;
     }
 }
 

@@ -257,6 +257,9 @@ impl PeerBuilder {
             let members: Vec<Id<'_>> = self.members.iter().map(as_id).collect();
             let members = (!members.is_empty()).then_some(members);
             SITE.record_at(recorder, &peer.scope, &(how, members, self.name.as_deref()), caller);
+            // After a kill, only the census shows how long an idle peer was alive.
+            #[cfg(feature = "record")]
+            crate::recording::recorder::census::ensure_for_peer();
         }
         if let Some(printer) = printer() {
             printer.peer_starts(&peer.scope, &self.members);

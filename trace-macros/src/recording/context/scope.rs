@@ -116,6 +116,19 @@ impl Scope {
     }
 }
 
+#[cfg(feature = "record")]
+impl Drop for Scope {
+    fn drop(&mut self) {
+        let context = *self.context.get_mut();
+        if self.peer.is_some()
+            && context != UNKNOWN
+            && let Some(recorder) = crate::recording::recorder::started()
+        {
+            recorder.forget_peer(context);
+        }
+    }
+}
+
 thread_local! {
     // It has no destructor, so it can be read at any time. The thread's stack of scopes keeps its target alive.
     static CURRENT: Cell<*const Scope> = const { Cell::new(std::ptr::null()) };

@@ -4,7 +4,7 @@
 //! Events alone cannot distinguish a hang from a wait for an untracked thread. After `kill -9`, the last census shows
 //! how long the final waits lasted, and whether anything outside the trace could have ended them.
 //!
-//! The thread starts with the first wait or poll. It records no events.
+//! The thread starts with the first wait, poll or peer. It records no events.
 
 #[cfg(feature = "tokio")]
 pub(crate) mod runtimes;
@@ -33,6 +33,8 @@ const ADDRESS_SPACE: usize = 128 << 20;
 
 static TRIED: AtomicBool = AtomicBool::new(false);
 static RUNS: AtomicBool = AtomicBool::new(false);
+/// Whether the thread has begun to run. Until then it has the name of the thread that spawned it.
+static HAS_NAME: AtomicBool = AtomicBool::new(false);
 
 /// Starts the thread unless that was tried before, and returns whether it runs.
 #[inline]
@@ -41,6 +43,13 @@ pub(crate) fn ensure() -> bool {
         start();
     }
     RUNS.load(Ordering::Relaxed)
+}
+
+/// As [`ensure`], and waits until the thread has its own name. The next peer would take it for the thread of a test.
+pub(crate) fn ensure_for_peer() {
+    while ensure() && !HAS_NAME.load(Ordering::Relaxed) {
+        std::thread::yield_now();
+    }
 }
 
 #[cold]
@@ -67,10 +76,12 @@ fn start() {
 pub(super) fn reset_in_child() {
     TRIED.store(false, Ordering::Relaxed);
     RUNS.store(false, Ordering::Relaxed);
+    HAS_NAME.store(false, Ordering::Relaxed);
 }
 
 fn run(recorder: &Recorder) {
     enroll(Role::Helper);
+    HAS_NAME.store(true, Ordering::Relaxed);
     let (mut threads, mut interval) = (Threads::default(), FIRST_INTERVAL);
     loop {
         std::thread::sleep(interval);

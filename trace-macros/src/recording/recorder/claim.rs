@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use peerscope_format::header::{RUN, TraceHeader};
 use peerscope_format::value::Value;
-use peerscope_format::wire::{FILE_HEAD, FileHead, Image};
+use peerscope_format::wire::{FILE_HEAD, FileHead, Image, siblings};
 
 use super::os;
 use super::settings::RUN_VARIABLE;
@@ -47,6 +47,8 @@ pub(super) struct Claimed {
 /// - `of_parent`, the absolute path of the trace of the process that forked this one;
 /// - one that this process wrote before it called `exec`;
 /// - one from an earlier process of this run, such as a server that crashed or another test under nextest.
+///
+/// Processes that a user starts by hand have no mark of their run. The files beside the trace then decide.
 pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::Result<Claimed> {
     let (mut path, mut names) = (path.to_owned(), 0);
     let names_from = path.clone();
@@ -71,9 +73,10 @@ pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::
                     Ok(other) if other.try_lock().is_err() => path = other_name(&names_from, &mut names),
                     // Remove it while holding its lock, so that only one process does, and no newer file is removed by
                     // mistake.
-                    Ok(other) if os::is_at(&other, &path) => match Found::in_file(&other)? {
+                    Ok(other) if os::is_at(&other, &path) => match Found::in_file(&other, &path)? {
                         Found::OfThisRun => path = other_name(&names_from, &mut names),
                         Found::Old => std::fs::remove_file(&path)?,
+                        Found::OfCluster(id) => move_aside(&path, id)?,
                         Found::NoTrace => {
                             return Err(io::Error::other("refusing to overwrite a file that is not a trace"));
                         }
@@ -97,12 +100,15 @@ enum Found {
     NoTrace,
     /// A trace whose process has ended, or an empty file.
     Old,
+    /// The trace of the process with this id, which ran a peer beside other processes. All of them have ended. The
+    /// cluster may be restarting, or this may be a new run.
+    OfCluster(u64),
     /// A trace of this process before `exec`, or of another process of this run.
     OfThisRun,
 }
 
 impl Found {
-    fn in_file(mut file: &File) -> io::Result<Found> {
+    fn in_file(mut file: &File, path: &Path) -> io::Result<Found> {
         let mut begin = Vec::new();
         file.take(FILE_HEAD as u64).read_to_end(&mut begin)?;
         if !begin.is_empty() && !FileHead::is_begin(&begin) {
@@ -110,8 +116,38 @@ impl Found {
         }
         file.seek(SeekFrom::Start(0))?;
         let Ok((image, _)) = Image::read_slots(&mut file) else { return Ok(Found::Old) };
-        let is_of_this_run = run_marks().any(|mark| image.header.meta.contains(&mark));
-        Ok(if is_of_this_run || is_of_this_process(&image.header) { Found::OfThisRun } else { Found::Old })
+        let has_same_mark = run_marks().any(|mark| image.header.meta.contains(&mark));
+        if has_same_mark || is_of_this_process(&image.header) {
+            return Ok(Found::OfThisRun);
+        }
+        let has_peer = image.tables.contexts.iter().any(|(_, context)| context.peer.is_some());
+        if run_marks().next().is_some() || !has_peer {
+            return Ok(Found::Old);
+        }
+        let siblings = siblings(path);
+        let is_running = |other: &PathBuf| File::open(other).is_ok_and(|other| other.try_lock_shared().is_err());
+        if siblings.iter().any(is_running) {
+            return Ok(Found::OfThisRun);
+        }
+        // A file that is left from an earlier run must not make every later run keep its trace.
+        let metadata = file.metadata()?;
+        let began = metadata.created().or_else(|_| metadata.modified())?;
+        let ran_beside = |other: &PathBuf| other.metadata().and_then(|it| it.modified()).is_ok_and(|at| at >= began);
+        Ok(match image.header.pid {
+            Some(id) if siblings.iter().any(ran_beside) => Found::OfCluster(id),
+            _ => Found::Old,
+        })
+    }
+}
+
+/// Gives the trace at `path` the name that its process `id` would have chosen, had the path been taken.
+fn move_aside(path: &Path, id: u64) -> io::Result<()> {
+    let mut names = 0;
+    loop {
+        let name = name_with_id(path, id, &mut names);
+        if !name.exists() {
+            return std::fs::rename(path, name);
+        }
     }
 }
 
@@ -128,8 +164,12 @@ fn is_of_this_process(header: &TraceHeader) -> bool {
 /// `trace.pscope` becomes `trace.4711.pscope`, then `trace.4711.2.pscope`; `run.4711.pscope` becomes
 /// `run.4711.2.pscope`.
 fn other_name(path: &Path, names: &mut u32) -> PathBuf {
+    name_with_id(path, os::process_id().into(), names)
+}
+
+fn name_with_id(path: &Path, id: u64, names: &mut u32) -> PathBuf {
     let mut name = path.file_stem().unwrap_or_default().to_owned();
-    let id = os::process_id().to_string();
+    let id = id.to_string();
     if name.to_string_lossy().split('.').any(|part| part == id) {
         // The name already contains the id, so a number is needed to make it unique.
         *names = (*names).max(1);

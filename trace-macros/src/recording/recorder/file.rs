@@ -224,7 +224,7 @@ impl TraceFile {
         if is_at_limit && !std::mem::replace(&mut growing.has_warned_of_limit, true) {
             let path = self.path.lock().unwrap_or_else(PoisonError::into_inner);
             os::warn(format_args!(
-                "{} has reached its size limit; events other than failures are dropped and counted. \
+                "{} has reached its size limit; events other than roles and failures are dropped and counted. \
                  Raise {LIMIT_VARIABLE}, or set {RING_VARIABLE} to keep the latest events",
                 path.display()
             ));

@@ -23,7 +23,8 @@ const LAST_STRETCH: u32 = 2048;
 pub(super) const fn extra_chunks(urgency: Urgency) -> u32 {
     match urgency {
         Urgency::Ordinary => 0,
-        Urgency::Violation => 4,
+        Urgency::Role => 3,
+        Urgency::Violation => 6,
         Urgency::Failure => 14,
         // One more for the event, and one for its definitions.
         Urgency::Exit => 16,

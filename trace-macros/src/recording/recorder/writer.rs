@@ -27,7 +27,7 @@ use peerscope_format::wire::{ChunkRole, put_context, put_task, put_term};
 #[cfg(feature = "tracing")]
 pub(crate) use self::append::append_if;
 pub(crate) use self::append::{append, append_at, append_here, append_hold, try_acquire, try_release};
-pub(crate) use self::introduce::introduce;
+pub(crate) use self::introduce::{append_kept, introduce};
 pub(crate) use self::packed::Packed;
 use super::file::{Chunk, TraceFile};
 use super::growing::Contents;

@@ -145,22 +145,25 @@ fn try_append<R>(
     Some(result)
 }
 
-/// As [`append_at`], and then calls `pin` to store a copy of the record.
-#[inline]
+/// Appends a record with the values that `put` writes, followed by `line` if there is one. It then calls `pin` to store a copy.
 pub(super) fn append_pinned(
     recorder: &Recorder,
     scope: &Scope,
     shape: u32,
-    line: Line,
+    line: Option<Line>,
     max_len: usize,
     put: impl FnOnce(&mut Reserved),
     pin: impl FnOnce(&Task, &Written),
 ) {
-    let Some(begun) = begin(recorder, scope, shape, max_len, Some(line)) else { return };
-    let (values, out) = write(begun, put);
+    let Some((start, line_id)) = begin(recorder, scope, shape, max_len, line) else { return };
+    let mut out = Reserved::at(start.as_ptr());
+    put(&mut out);
+    if line.is_some() {
+        put_u64(&mut out, u64::from(line_id));
+    }
     // SAFETY: as in `end`.
-    unsafe { &mut *busy_writer() }.commit(out);
-    end_pinned(recorder, shape, values, pin);
+    unsafe { &mut *busy_writer() }.commit(out.next());
+    end_pinned(recorder, shape, start, pin);
 }
 
 /// Writes the values and the source line of a record that was begun. Returns the start and the end of the written

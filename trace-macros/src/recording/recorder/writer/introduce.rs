@@ -1,7 +1,7 @@
-//! Writes the records that declare objects, such as a lock or a channel with its name.
+//! Writes the records that must not be lost when a ring-buffer trace overwrites its oldest events.
 //!
-//! Later events refer to an object only by its id. A declaration must therefore be stored where it is not lost when a
-//! ring-buffer trace overwrites its oldest events.
+//! Some declare an object, such as a lock or a channel with its name; later events refer to it only by its id. Others
+//! change a peer's state, and a leader may keep its role for weeks. The rest are failures.
 
 use std::panic::Location;
 
@@ -51,7 +51,7 @@ fn introduce_with(
 ) {
     let put = |out: &mut Reserved| out.put_slice(values);
     match (&recorder.objects, tracked, line) {
-        (Some(objects), Some(kind), Some(line)) if values.len() + LINE <= Objects::ROOM => {
+        (Some(objects), Some(kind), Some(_)) if values.len() + LINE <= Objects::ROOM => {
             append_pinned(recorder, scope, shape, line, values.len(), put, |task, record| {
                 objects.keep(recorder, kind, task.id(), record);
             });
@@ -65,6 +65,32 @@ fn introduce_with(
         }
         _ => define(recorder, scope, shape, line, values),
     }
+}
+
+/// Appends a record that may be a failure or change the state of a peer. A ring stores a failure among the definitions,
+/// and pins a state in place of the previous one.
+#[cold]
+pub(crate) fn append_kept(
+    recorder: &Recorder,
+    scope: &Scope,
+    (kind, form): (Kind, Form),
+    line: Option<&'static Location<'static>>,
+    max_len: usize,
+    put: &dyn Fn(&mut Reserved),
+) {
+    if recorder.objects.as_ref().is_some_and(|objects| objects.may_keep_failure(max_len + HEAD_ROOM)) {
+        let mut values = Vec::new();
+        Reserved::append_to(&mut values, max_len, put);
+        return define(recorder, scope, form.shape, line, &values);
+    }
+    append_pinned(recorder, scope, form.shape, line, max_len, put, |task, record| {
+        task.slot().note(recorder, task.id(), form.pinning, record);
+        if let Some(objects) = &recorder.objects
+            && scope.peer.is_some()
+        {
+            objects.keep_state(recorder, kind, record);
+        }
+    });
 }
 
 /// Keeps a record among the definitions.
