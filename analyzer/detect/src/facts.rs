@@ -42,7 +42,7 @@ pub use self::raft::roles::{Claim, Role, Roles};
 #[doc(hidden)]
 pub use self::raft::rounds::is_plain_heartbeat;
 pub(crate) use self::raft::states::PeerState;
-pub use self::raft::states::{Link, PeerStates, STATE_KINDS};
+pub use self::raft::states::{Link, PeerStates, STATE_KINDS, StateStep, steps_with_downtime};
 #[doc(hidden)]
 pub use self::rpc::guesses::{Guesses, Pair};
 #[doc(hidden)]

@@ -4,6 +4,7 @@
 //! An operation that does not end in the trace has no duration, and is counted separately. Only [`Contended`] includes
 //! unfinished waits, measured up to the end of the trace.
 
+mod leaderless;
 mod summary;
 
 use std::cmp::Reverse;
@@ -329,8 +330,10 @@ impl Counter<'_, '_> {
 
     /// How long an unfinished wait is known to have lasted.
     fn known_length(&self, wait: &Wait) -> u64 {
-        let last = self.facts.trace().len().saturating_sub(1);
-        self.length(wait.begin, Some(wait.lost.unwrap_or(EventId(last as u32)))).unwrap_or(0)
+        let trace = self.facts.trace();
+        let ending = trace.endings().cutting(trace, wait.begin, wait.lost).map(|ending| ending.nearest);
+        let last = EventId(trace.len().saturating_sub(1) as u32);
+        self.length(wait.begin, ending.or(wait.lost).or(Some(last))).unwrap_or(0)
     }
 
     /// The holders during the wait that begins at `event`.

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use peerscope_format::wire::siblings;
 use peerscope_trace::read;
 
 use super::private;
@@ -122,17 +123,9 @@ impl Place {
                 files
             }
             Place::File { path, begin } => {
-                let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-                let stem = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-                let is_ours = |file: &PathBuf| {
-                    let other = file.file_stem().unwrap_or_default().to_string_lossy();
-                    let rest = other.strip_prefix(&stem);
-                    let id = rest.map(|rest| rest.strip_prefix('.').unwrap_or(rest));
-                    id.is_some_and(|id| id.bytes().all(|byte| byte.is_ascii_digit()))
-                        && file.metadata().and_then(|file| file.modified()).is_ok_and(|time| time >= *begin)
-                };
-                let mut files = traces_in(folder);
-                files.retain(is_ours);
+                let mut files = siblings(path);
+                files.push(path.clone());
+                files.retain(|file| file.metadata().and_then(|file| file.modified()).is_ok_and(|time| time >= *begin));
                 files
             }
         }

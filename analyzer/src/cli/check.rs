@@ -14,7 +14,7 @@ use peerscope_report::report::values::{PLACES, Question};
 use peerscope_report::report::{FORMATS, Invocation, Report, Style, check_facts, custom, markdown};
 use peerscope_report::settings::Settings;
 use peerscope_search::results::Exit;
-use peerscope_trace::read::{self, Reading};
+use peerscope_trace::read::{self, Meant, Reading};
 
 use super::args::selection::{self, Selection};
 use super::ask::why;
@@ -91,7 +91,17 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let (report, unreadable) = if args.each {
         check_each(&traces, &settings, &mut invocation, &mut page)?
     } else {
-        (check(&traces, &findings, flaky.as_ref(), &settings, &mut invocation, &mut page, true)?, Vec::new())
+        let Meant { reading, runs, .. } = input::open_meant(&traces, &settings)?;
+        if runs.is_empty() || !findings.is_empty() {
+            input::say(&reading.notes);
+            let run = Run { reading, paths: &traces, findings: &findings, flaky: flaky.as_ref(), is_only: true };
+            (check(run, &settings, &mut invocation, &mut page)?, Vec::new())
+        } else {
+            // Other commands show the latest run. A check must not pass over a failure in an earlier one.
+            drop(reading);
+            input::say(&[format!("{}: holds {} runs; each is checked by itself", traces[0].display(), runs.len())]);
+            check_runs(&runs, &settings, &mut invocation, &mut page)
+        }
     };
     let mut empty: Vec<_> = report.traces.iter().filter(|trace| trace.events == 0).collect();
     if !args.each && empty.len() < report.traces.len() {
@@ -133,17 +143,24 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     })
 }
 
-/// Checks `paths` as one run. With `is_only_run`, the memory is not freed, because the process is about to exit.
+/// A run to check.
+struct Run<'a> {
+    reading: Reading,
+    paths: &'a [PathBuf],
+    /// The files with the findings of custom invariants.
+    findings: &'a [PathBuf],
+    flaky: Option<&'a Flaky>,
+    /// Whether no other run follows. Its memory is then not freed, because the process is about to exit.
+    is_only: bool,
+}
+
 fn check(
-    paths: &[PathBuf],
-    findings: &[PathBuf],
-    flaky: Option<&Flaky>,
+    run: Run<'_>,
     settings: &Settings,
     invocation: &mut Invocation,
     page: &mut Option<Page>,
-    is_only_run: bool,
 ) -> Result<Report, Failure> {
-    let Reading { mut trace, problems, .. } = input::open_even_if_empty(paths, settings)?;
+    let Run { reading: Reading { mut trace, problems, .. }, paths, findings, flaky, is_only } = run;
     let invalid = |error: custom::Error| Failure::Input(error.to_string());
     let mut invariants = Vec::new();
     for file in findings {
@@ -181,7 +198,7 @@ fn check(
             page.add_story(provenance);
         }
     }
-    if is_only_run {
+    if is_only {
         mem::forget(facts);
         mem::forget(trace);
     }
@@ -196,28 +213,45 @@ fn check_each(
     page: &mut Option<Page>,
 ) -> Result<(Report, Vec<String>), Failure> {
     let mut unreadable = Vec::new();
-    let mut note_failure = |failure: &Failure| {
-        super::complain(failure);
-        if let Failure::Input(message) | Failure::Usage(message) = failure {
-            unreadable.push(message.clone());
-        }
-    };
     let unusable = |error: read::Error| Failure::Input(error.to_string());
     let mut listed = Vec::new();
     for path in paths {
         match read::files(std::slice::from_ref(path)) {
             Ok(_) => listed.push(path.clone()),
-            Err(error) => note_failure(&unusable(error)),
+            Err(error) => note_failure(unusable(error), &mut unreadable),
         }
     }
     let (files, notes) = read::files(&listed).map_err(unusable)?;
     input::say(&notes);
+    let runs: Vec<_> = files.into_iter().map(|file| vec![file]).collect();
+    let (report, more) = check_runs(&runs, settings, invocation, page);
+    Ok((report, [unreadable, more].concat()))
+}
+
+/// Checks each list of files as a separate run. Errors are printed at once and also returned.
+fn check_runs(
+    runs: &[Vec<PathBuf>],
+    settings: &Settings,
+    invocation: &mut Invocation,
+    page: &mut Option<Page>,
+) -> (Report, Vec<String>) {
     let mut all = Report { simulated: settings.options.simulated, ..Report::default() };
-    for file in files {
-        match check(std::slice::from_ref(&file), &[], None, settings, invocation, page, false) {
+    let mut unreadable = Vec::new();
+    for paths in runs {
+        let checked = input::open_even_if_empty(paths, settings).and_then(|reading| {
+            check(Run { reading, paths, findings: &[], flaky: None, is_only: false }, settings, invocation, page)
+        });
+        match checked {
             Ok(report) => all.append(report),
-            Err(failure) => note_failure(&failure),
+            Err(failure) => note_failure(failure, &mut unreadable),
         }
     }
-    Ok((all, unreadable))
+    (all, unreadable)
+}
+
+fn note_failure(failure: Failure, unreadable: &mut Vec<String>) {
+    super::complain(&failure);
+    if let Failure::Input(message) | Failure::Usage(message) = failure {
+        unreadable.push(message);
+    }
 }

@@ -82,9 +82,11 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let settings = input::read_settings(args.settings.clone())?;
     let (mut out, mut exit) = (output::stdout(), Exit::Clean);
     let mut writer = Writer::new(&mut out, args.format, &projection);
+    // Without `--merge`, the listing has already decided which files belong to a run.
+    let open = if args.merge { input::open_with } else { input::open_files };
     for run in runs(&args) {
         let (name, Reading { mut trace, problems, .. }) =
-            match run.and_then(|(name, files)| Ok((name, input::open_with(&files, &settings)?))) {
+            match run.and_then(|(name, files)| Ok((name, open(&files, &settings)?))) {
                 Ok(run) => run,
                 Err(failure) => {
                     super::complain(&failure);

@@ -7,7 +7,7 @@ use peerscope_report::labels;
 use peerscope_report::report::{ProblemNote, unexpected_problems};
 use peerscope_report::settings::Settings;
 use peerscope_trace::model::Trace;
-use peerscope_trace::read::{self, Problem, ProblemKind, Progress, Reading};
+use peerscope_trace::read::{self, Meant, Problem, ProblemKind, Progress, Reading};
 
 use super::{Failure, progress};
 
@@ -34,9 +34,19 @@ pub(crate) fn open(paths: &[PathBuf]) -> Result<Reading, Failure> {
     open_with(paths, &project_settings())
 }
 
-/// Reads all `paths` as one run, which must have an event.
+/// Reads the run that the user means by `paths`, which must have an event.
 pub(crate) fn open_with(paths: &[PathBuf], settings: &Settings) -> Result<Reading, Failure> {
-    let reading = open_even_if_empty(paths, settings)?;
+    let Meant { reading, .. } = open_meant(paths, settings)?;
+    say(&reading.notes);
+    with_events(reading, paths)
+}
+
+/// Reads exactly these `files` as one run, which must have an event.
+pub(crate) fn open_files(files: &[PathBuf], settings: &Settings) -> Result<Reading, Failure> {
+    with_events(open_even_if_empty(files, settings)?, files)
+}
+
+fn with_events(reading: Reading, paths: &[PathBuf]) -> Result<Reading, Failure> {
     if let Some(path) = paths.first().filter(|_| reading.trace.is_empty()) {
         mention(&reading.trace, &reading.problems);
         return Err(Failure::Input(format!("{}: contains no usable event", path.display())));
@@ -52,14 +62,25 @@ pub(crate) fn followed(paths: &[PathBuf]) -> Result<&Path, Failure> {
     }
 }
 
-pub(crate) fn open_even_if_empty(paths: &[PathBuf], settings: &Settings) -> Result<Reading, Failure> {
-    let watched = Progress::new();
-    let how_far = || format!("{}: {:.0} %", watched.stage().name(), watched.share() * 100.0);
-    let reading = progress::shown(how_far, || read::open_with(paths, settings.rules(), &watched, None));
-    let mut reading = reading.map_err(|error| Failure::Input(error.to_string()))?;
+/// Reads the run that the user means by `paths`. The caller prints its notes.
+pub(crate) fn open_meant(paths: &[PathBuf], settings: &Settings) -> Result<Meant, Failure> {
+    let mut meant = with_progress(|watched| read::open_meant(paths, settings.rules(), watched, None))?;
+    labels::attach(&mut meant.reading.trace, Path::new("."));
+    Ok(meant)
+}
+
+/// Reads exactly these `files` as one run.
+pub(crate) fn open_even_if_empty(files: &[PathBuf], settings: &Settings) -> Result<Reading, Failure> {
+    let mut reading = with_progress(|watched| read::open_with(files, settings.rules(), watched, None))?;
     labels::attach(&mut reading.trace, Path::new("."));
     say(&reading.notes);
     Ok(reading)
+}
+
+fn with_progress<T: Send>(open: impl FnOnce(&Progress) -> Result<T, read::Error> + Send) -> Result<T, Failure> {
+    let watched = Progress::new();
+    let how_far = || format!("{}: {:.0} %", watched.stage().name(), watched.share() * 100.0);
+    progress::shown(how_far, || open(&watched)).map_err(|error| Failure::Input(error.to_string()))
 }
 
 /// Prints the trace's read problems to stderr, for commands whose output has no section for them.
@@ -70,8 +91,8 @@ pub(crate) fn mention(trace: &Trace, problems: &[Problem]) {
         let note = ProblemNote { what: problem.kind.name(), detail: problem.detail.clone() };
         format!("{file}{}", note.sentence())
     };
-    // A tester that runs one process per peer kills hundreds of them.
-    const MAX_TRUNCATED: usize = 3;
+    // A cluster is usually killed as a whole, and a tester may kill hundreds of processes.
+    const MAX_TRUNCATED: usize = 2;
     let truncated = problems.iter().filter(|problem| problem.kind == ProblemKind::CutOff).count();
     let total = (truncated > MAX_TRUNCATED)
         .then(|| format!("{truncated} files are truncated: their processes were killed or are still running"));

@@ -14,9 +14,10 @@ const MISSED: &str = "some events are missing: the ring buffer overwrote them be
 
 /// Returns the files at `path` that are being written now, and the state of the run's writers.
 pub(super) fn running(path: &Path) -> (Vec<PathBuf>, Writers) {
-    // A folder without a trace is not an error, because recording may not have started yet.
-    let files = if path.exists() { read::files(&[path.to_owned()]).map(|(files, _)| files).ok() } else { None };
-    let Some(mut files) = files else { return (Vec::new(), Writers::NotYet) };
+    let mut files = read::files_at(path);
+    if !path.exists() || files.is_empty() {
+        return (Vec::new(), Writers::NotYet);
+    }
     files.retain(|file| read::is_being_written(file));
     let writers = if files.is_empty() { Writers::Ended } else { Writers::Running };
     (files, writers)

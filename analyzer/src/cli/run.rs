@@ -154,7 +154,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     say(&format!("recording to {} ({trigger} prints the wait-for graph)", place.path().display()));
     if place.traces_before() > 0 {
         let number = place.traces_before();
-        say(&format!("the directory has older traces ({number}); `check` will treat them as part of this run"));
+        say(&format!("the directory has older traces ({number}); `check` will report on them too"));
     }
     let id = family.job.id();
     let ended = followed(follower, &place, || watch(family, &signals, &place, &args));

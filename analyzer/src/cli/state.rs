@@ -56,7 +56,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let at = |moment: Moment| {
         let event = moment.event(&trace).map_err(Failure::Usage)?;
         let event = args.test.as_ref().map_or(Ok(event), |name| last_of_test(&trace, name, event))?;
-        Ok::<_, Failure>(ClusterState::all_at(&facts, event, args.width.into()))
+        Ok::<_, Failure>(ClusterState::all_at_time(&facts, event, moment.time().unwrap_or(0), args.width.into()))
     };
     let states = match args.at {
         Some(Position::Finding(_)) if args.test.is_some() => {
@@ -70,7 +70,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
             Vec::from_iter(finding.cluster_state(&facts, args.width.into()))
         }
         Some(Position::Moment(moment)) => at(moment)?,
-        None => ClusterState::last_change(&facts).map_or(Ok(Vec::new()), |event| at(Moment::Event(event.0)))?,
+        None => end(&facts).map_or(Ok(Vec::new()), at)?,
     };
     if states.is_empty() {
         return Err(Failure::Input(NO_STATE.into()));
@@ -79,6 +79,18 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         Format::Text => state::write_text(&trace, &states, out, output::style()),
         Format::Json => state::write_json(&trace, &states, out),
     })
+}
+
+/// The last change of the state, or a later moment at which a peer is down for good.
+fn end(facts: &Facts<'_>) -> Option<Moment> {
+    let trace = facts.trace();
+    let last_change = ClusterState::last_change(facts)?;
+    // The processes of a cluster exit one by one at its end. To show that would hide the state that they reached.
+    let killed = trace.endings().downtimes().iter().filter(|down| !down.ending.is_exact && down.restart.is_none());
+    match killed.map(|down| down.ending.ns).max() {
+        Some(ns) if ns >= trace.event(last_change).ts() => Some(Moment::Time(ns.saturating_add(1))),
+        _ => Some(Moment::Event(last_change.0)),
+    }
 }
 
 /// The last event of the test called `name`, up to `end`.

@@ -19,7 +19,7 @@ Examples:
   peerscope stats run.pscope
   peerscope stats run.pscope --where 'peer:0 term:3' --format json";
 
-/// Print latency percentiles per method, lock contention and event counts
+/// Print the time without a leader, latency percentiles per method, lock contention and event counts
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {

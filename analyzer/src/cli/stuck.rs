@@ -46,7 +46,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     }
     let Reading { trace, problems, .. } = input::open(&args.traces)?;
     let at = args.at.map(|at| at.event(&trace)).transpose().map_err(Failure::Usage)?;
-    let report = StuckReport::new(&trace, &problems, at);
+    let report = StuckReport::at_time(&trace, &problems, at, args.at.and_then(Moment::time));
     let exit = if report.any_waits() { Exit::Found } else { Exit::Clean };
     output::print(exit, |out| match args.format {
         Format::Text => report.write_text(out, output::style(), stuck::WIDTH),

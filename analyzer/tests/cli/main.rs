@@ -6,6 +6,7 @@ mod common;
 mod convert;
 mod diff;
 mod docs;
+mod downtime;
 mod fifteen_lines;
 mod files;
 mod follow;

@@ -45,6 +45,7 @@ fn new_files_in_a_followed_folder_are_picked_up() {
         program.end_input();
         assert_eq!(program.ends().0, 0);
     }
+    log.send(libc::SIGINT);
     assert_eq!(log.ends().0, 0);
 }
 

@@ -5,6 +5,7 @@
 
 mod agreement;
 mod children;
+mod cluster;
 mod common;
 mod failures;
 mod follow;

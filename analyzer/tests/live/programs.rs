@@ -52,6 +52,7 @@ fn plays() {
             crate::common::send(std::process::id() as i32, libc::SIGKILL);
         }
         Ok("counts in two tests") => counts_in_two_tests(),
+        Ok("node") => crate::cluster::node(),
         Ok("silent") => exit(0),
         Ok("ticks forever") => loop {
             thread::sleep(Duration::from_millis(50));

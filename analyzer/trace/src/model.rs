@@ -15,6 +15,7 @@ mod build;
 mod clock;
 mod columns;
 mod edges;
+mod endings;
 mod event;
 mod events;
 mod grants;
@@ -48,6 +49,7 @@ pub use self::clock::{Accuracy, Correction};
 use self::columns::Columns;
 pub(crate) use self::columns::Part;
 pub use self::edges::{Edge, Edges};
+pub use self::endings::{Downtime, Ending, Endings};
 pub use self::event::Event;
 pub use self::events::{Events, EventsOf};
 pub use self::grants::granted;
@@ -91,6 +93,7 @@ pub struct Trace {
     line_count: usize,
     lines: OnceLock<EventLists>,
     has_terms: OnceLock<bool>,
+    endings: OnceLock<Endings>,
     tables: Tables,
     labeling: Labeling,
     /// The lifetimes of tasks. Built on first use, because most queries do not need them.
@@ -439,6 +442,20 @@ impl Trace {
     fn is_news(&self, edge: Edge) -> bool {
         let takes_lock = self.event(edge.taker).kind() == Some(Kind::LockAcquire);
         !takes_lock || self.previous_in_line(edge.taker).is_some_and(|before| before < edge.giver)
+    }
+
+    /// The processes that ended while the run went on.
+    #[doc(hidden, alias = "internal")]
+    #[inline]
+    pub fn endings(&self) -> &Endings {
+        self.endings.get_or_init(|| Endings::new(self))
+    }
+
+    /// The latest time at which the process of `source`, whose last event is `last`, is known to have been alive.
+    pub(crate) fn last_seen_ns(&self, source: SourceId, last: EventId) -> u64 {
+        let source = self.source(source);
+        let census = source.header.census().map(|census| source.run_ns(census.at_ns));
+        census.max(source.stopped_ns()).unwrap_or(0).max(self.event(last).ts())
     }
 
     /// Returns whether any event carries a term.

@@ -46,6 +46,7 @@ pub use self::outline::Outline;
 pub use self::outline::outline_of_images;
 pub use self::problem::{Error, Problem, ProblemKind};
 pub use self::progress::{Progress, Stage};
+pub use self::runs::meant::{Meant, files_at, may_restart, open_meant, others_of_its_run};
 use self::scan::Scan;
 pub use self::slots::slots;
 use crate::model::Trace;
@@ -70,12 +71,14 @@ struct Unread {
     problems: Vec<wire::Problem>,
     /// When its clock began, in ns after that of the first file.
     begin_ns: u64,
+    /// Whether its process is still recording.
+    is_running: bool,
 }
 
 impl Unread {
     fn new(name: String, mut image: Image, problems: Vec<wire::Problem>, begin_ns: u64) -> Unread {
         clocks::shift(&mut image, begin_ns);
-        Unread { name, image, problems, begin_ns }
+        Unread { name, image, problems, begin_ns, is_running: false }
     }
 }
 
@@ -177,7 +180,9 @@ pub fn open_with(
         std::iter::zip(clocks::begins_of(&starts), offsets).map(|(begin, offset)| begin.saturating_add(offset));
     let unread: Vec<_> = std::iter::zip(files, begins)
         .map(|((input, file), begin_ns)| {
-            Unread::new(input.path.display().to_string(), file.image, file.problems, begin_ns)
+            // Opening a pipe again would block.
+            let is_running = input.path.is_file() && is_being_written(&input.path);
+            Unread { is_running, ..Unread::new(input.path.display().to_string(), file.image, file.problems, begin_ns) }
         })
         .collect();
     if unread.is_empty() && !unusable.is_empty() {

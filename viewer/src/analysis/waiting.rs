@@ -73,13 +73,15 @@ impl Waiting {
     pub fn at(facts: &Facts<'_>, event: EventId) -> Waiting {
         let is_end = event.index() + 1 >= facts.trace().len();
         let earlier = (!is_end).then(|| WaitGraph::at(facts, event));
-        Drawing::new(facts, earlier.as_ref().unwrap_or_else(|| facts.wait_graph())).whole()
+        Drawing::new(facts, earlier.as_ref().unwrap_or_else(|| facts.wait_graph()), event).whole()
     }
 }
 
 struct Drawing<'f, 't> {
     facts: &'f Facts<'t>,
     graph: &'f WaitGraph,
+    /// The waits of the graph, without those that have ended with their process. A deadlock stays.
+    waits: Vec<&'f Stuck>,
     /// For each task, the waits that it blocks.
     waiters: HashMap<TaskId, Vec<&'f Stuck>>,
     drawn: HashSet<TaskId>,
@@ -87,16 +89,22 @@ struct Drawing<'f, 't> {
 }
 
 impl<'f, 't> Drawing<'f, 't> {
-    fn new(facts: &'f Facts<'t>, graph: &'f WaitGraph) -> Self {
+    fn new(facts: &'f Facts<'t>, graph: &'f WaitGraph, event: EventId) -> Self {
+        let trace = facts.trace();
+        let is_over = |stuck: &Stuck| {
+            let ending = trace.endings().of(trace.tasks().scope(stuck.wait.task));
+            let has_ended = ending.is_some_and(|ending| ending.is_past(event, trace.event(event).ts()));
+            has_ended && !matches!(stuck.root, Root::Cycle(_))
+        };
+        let waits: Vec<&Stuck> = graph.stuck().iter().filter(|stuck| !is_over(stuck)).collect();
         let mut waiters: HashMap<TaskId, Vec<&Stuck>> = HashMap::default();
-        for stuck in graph.stuck() {
+        for &stuck in &waits {
             if let Some(task) = next(stuck).and_then(|blocker| blocker.task()) {
                 waiters.entry(task).or_default().push(stuck);
             }
         }
-        let waiting =
-            Waiting { tasks: graph.stuck().iter().filter(|stuck| !sleeps(stuck)).count(), ..Waiting::default() };
-        Drawing { facts, graph, waiters, drawn: HashSet::default(), waiting }
+        let waiting = Waiting { tasks: waits.iter().filter(|stuck| !sleeps(stuck)).count(), ..Waiting::default() };
+        Drawing { facts, graph, waits, waiters, drawn: HashSet::default(), waiting }
     }
 
     /// Lays out the cycles first, and then the other chains, starting with the one whose first task has waited longest.
@@ -105,7 +113,7 @@ impl<'f, 't> Drawing<'f, 't> {
             let steps: Vec<_> = cycle.steps.iter().rev().filter_map(|step| self.graph.of(step.wait.task)).collect();
             self.put_cycle(&steps);
         }
-        let mut roots: Vec<&Stuck> = self.graph.stuck().iter().filter(|stuck| self.is_root(stuck)).collect();
+        let mut roots: Vec<&Stuck> = self.waits.iter().copied().filter(|stuck| self.is_root(stuck)).collect();
         roots.sort_by_key(|stuck| stuck.wait.begin);
         for stuck in roots {
             match next(stuck) {

@@ -242,8 +242,17 @@ impl Track {
     #[inline]
     pub fn times(&self, times: Times<'_>, index: usize) -> (i64, i64) {
         let begin = times.at(self.begins[index]);
-        let end = if self.ends.are_same() { begin } else { times.end(self.end(index)) };
+        let end = if self.ends.are_same() { begin } else { self.end_time(times, index) };
         (begin, end.max(begin))
+    }
+
+    #[inline]
+    fn end_time(&self, times: Times<'_>, index: usize) -> i64 {
+        match self.look(index) {
+            // Only this state outlasts the process that has recorded it.
+            Look::Down => times.end(self.end(index)),
+            _ => times.end_of(self.begins[index], self.end(index)),
+        }
     }
 
     /// The event that ended the block at `index`.

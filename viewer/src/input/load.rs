@@ -200,10 +200,10 @@ impl Job {
         let progress = &self.shared.reading;
         let files = folder::with_logs(&paths, &mut notes);
         let reading = match outline {
-            true => read::open_with(&files, settings.rules(), progress, Some(&mut |outline| self.outline(outline))),
-            false => read::open_with(&files, settings.rules(), progress, None),
+            true => read::open_meant(&files, settings.rules(), progress, Some(&mut |outline| self.outline(outline))),
+            false => read::open_meant(&files, settings.rules(), progress, None),
         };
-        let reading = reading.map_err(|error| {
+        let read::Meant { reading, .. } = reading.map_err(|error| {
             let mut unreadable = files.iter().filter_map(|path| remedy::check_readable(path).err());
             unreadable.next().unwrap_or_else(|| error.to_string())
         })?;

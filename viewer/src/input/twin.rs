@@ -44,7 +44,8 @@ pub(super) fn requested(
     progress: &Progress,
 ) -> Result<Compared, String> {
     paths.iter().try_for_each(|path| remedy::check_readable(path))?;
-    let mut reading = read::open_with(paths, settings.rules(), progress, None).map_err(|error| error.to_string())?;
+    let meant = read::open_meant(paths, settings.rules(), progress, None).map_err(|error| error.to_string())?;
+    let mut reading = meant.reading;
     settings.complete(&mut reading.trace);
     let passing = prepared(reading.trace, reading.problems);
     let partings = failing.facts(|ours| passing.facts(|theirs| Parting::of_runs(ours, theirs)));

@@ -5,7 +5,7 @@
 
 pub mod idle;
 
-use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::model::{Ending, EventId, Trace};
 use peerscope_trace::order::Steps;
 
 pub use self::idle::Idle;
@@ -174,6 +174,24 @@ impl<'t> Times<'t> {
     #[inline]
     pub fn end(&self, end: Option<EventId>) -> i64 {
         end.map_or(self.end, |event| self.at(event))
+    }
+
+    /// As [`Times::end`], for something that began at `begin`. It cannot outlast its process.
+    #[inline]
+    pub(crate) fn end_of(&self, begin: EventId, end: Option<EventId>) -> i64 {
+        match self.trace.endings().cutting(self.trace, begin, end) {
+            Some(ending) => self.of_ending(ending),
+            None => self.end(end),
+        }
+    }
+
+    /// The position at which a process was last seen.
+    pub(crate) fn of_ending(&self, ending: Ending) -> i64 {
+        match self.places {
+            None => ns(ending.ns),
+            Some(Places::Compressed(idle)) => idle.place(ns(ending.ns)),
+            Some(Places::Simulated(_) | Places::Causal(_)) => self.at(ending.nearest),
+        }
     }
 }
 

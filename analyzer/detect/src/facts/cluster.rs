@@ -23,15 +23,23 @@ impl ClusterState {
     /// The logs are folded to `width` characters. The indexes in `focus` stay unfolded. If `focus` is empty, the index
     /// that the event is about stays unfolded.
     pub fn at(facts: &Facts<'_>, event: EventId, focus: &[u64], width: usize) -> Option<ClusterState> {
-        Some(Self::of(facts, facts.timeline().group_at(event)?, event, focus, width))
+        let group = facts.timeline().group_at(event)?;
+        Some(Self::of(facts, group, (event, facts.trace().event(event).ts()), focus, width))
     }
 
     /// Like [`ClusterState::at`], for every Raft group of the test.
     pub fn all_at(facts: &Facts<'_>, event: EventId, width: usize) -> Vec<ClusterState> {
+        Self::all_at_time(facts, event, 0, width)
+    }
+
+    /// Like [`ClusterState::all_at`], at the time `ns`, if that is later than `event`. A process may have ended between.
+    #[doc(hidden, alias = "internal")]
+    pub fn all_at_time(facts: &Facts<'_>, event: EventId, ns: u64, width: usize) -> Vec<ClusterState> {
         let timeline = facts.timeline();
         let test = timeline.group_at(event).map(|group| timeline.scope(group).test);
         let groups = timeline.groups().filter(|group| Some(timeline.scope(group).test) == test);
-        groups.map(|group| Self::of(facts, group, event, &[], width)).collect()
+        let moment = || (event, facts.trace().event(event).ts().max(ns));
+        groups.map(|group| Self::of(facts, group, moment(), &[], width)).collect()
     }
 
     /// The events that change the group which [`ClusterState::at`] shows for `event`, in order.
@@ -44,9 +52,9 @@ impl ClusterState {
         facts.timeline().groups().filter_map(|group| group.changes.last().copied()).max()
     }
 
-    fn of(facts: &Facts<'_>, group: &Group, event: EventId, focus: &[u64], width: usize) -> ClusterState {
+    fn of(facts: &Facts<'_>, group: &Group, (event, ns): (EventId, u64), focus: &[u64], width: usize) -> ClusterState {
         let (timeline, cause) = (facts.timeline(), facts.trace().event(event));
-        let (mut rows, logs): (Vec<_>, Vec<_>) = group.peers.iter().map(|peer| row(facts, *peer, event)).unzip();
+        let (mut rows, logs): (Vec<_>, Vec<_>) = group.peers.iter().map(|peer| row(facts, *peer, event, ns)).unzip();
         // A deposed leader's indexes are shown where it changes or uses them, and in findings about it.
         let is_relevant = !focus.is_empty() || matches!(cause.kind(), Some(Kind::Progress | Kind::Commit));
         let leaders = rows.iter().enumerate().filter(|(_, row)| row.role.as_deref() == Some("leader"));
@@ -75,7 +83,7 @@ impl ClusterState {
 }
 
 /// A peer's row, without its cells and the leader's indexes.
-fn row<'f>(facts: &'f Facts<'_>, peer: PeerId, event: EventId) -> (Row, PeerLog<'f>) {
+fn row<'f>(facts: &'f Facts<'_>, peer: PeerId, event: EventId, ns: u64) -> (Row, PeerLog<'f>) {
     let (peers, state) = (facts.trace().peers(), facts.timeline().state(peer, event));
     let log = facts.logs().last_recorded(peer, event);
     let last_index = log.and_then(|log| log.known().end.checked_sub(1));
@@ -90,16 +98,19 @@ fn row<'f>(facts: &'f Facts<'_>, peer: PeerId, event: EventId) -> (Row, PeerLog<
             || disk.vote != Voted::Unrecorded && state.voted_for().is_some_and(|vote| disk.vote != Voted::For(vote)),
     });
     let PeerState { term, commit, applied, snapshot, .. } = state;
+    let ending = facts.trace().endings().downtime_at(peer, event, ns).map(|down| down.ending);
+    let role = if ending.is_some() { None } else { state.role };
     let row = Row {
         peer,
         name: peers.name(peer).into_owned(),
         fault: match state.link {
-            _ if state.is_stopped => Some("stopped"),
+            _ if state.is_stopped || ending.is_some() => Some("stopped"),
             Some(Link::Disconnected) => Some("disconnected"),
             Some(Link::Partitioned) => Some("partitioned"),
             Some(Link::Connected) | None => None,
         },
-        role: state.role.filter(|role| !role.is_empty()).map(|role| canonical_role(role).to_owned()),
+        ending,
+        role: role.filter(|role| !role.is_empty()).map(|role| canonical_role(role).to_owned()),
         term,
         vote: state.voted_for().map(id),
         last_index,

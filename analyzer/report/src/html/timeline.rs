@@ -183,6 +183,7 @@ impl Timeline<'_, '_> {
         let (life, mut states, mut holds) = (facts.trace().lifetime(task), [None; WIDTH], [false; WIDTH]);
         let Some((first, last)) = life.first.zip(life.last) else { return };
         states[self.x(first)..=self.x(last).max(self.x(first))].fill(Some(("rect.candidate", "active")));
+        let ending = facts.trace().endings().of(facts.trace().tasks().scope(task)).map(|ending| ending.nearest);
         let waits = facts.trace().task_events(task).iter().filter_map(|event| facts.waits().began_at(event));
         for wait in waits.filter(|wait| facts.waits().is_certain(wait)) {
             let state = if let WaitOn::Sleep { .. } = wait.on {
@@ -190,10 +191,10 @@ impl Timeline<'_, '_> {
             } else {
                 ("rect.waiting", "waits")
             };
-            states[self.range(wait.begin, wait.lost.or(wait.end))].fill(Some(state));
+            states[self.range(wait.begin, wait.lost.or(wait.end).or(ending))].fill(Some(state));
         }
         for hold in facts.holds().of_task(task) {
-            holds[self.range(hold.acquire, hold.lost.or(hold.release))].fill(true);
+            holds[self.range(hold.acquire, hold.lost.or(hold.release).or(ending))].fill(true);
         }
         for (state, x, width) in stretches(&states) {
             let Some((shape, text)) = state else { continue };

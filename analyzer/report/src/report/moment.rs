@@ -38,6 +38,12 @@ impl FromStr for Moment {
 }
 
 impl Moment {
+    /// The time that it names, in ns. It can be later than [`Moment::event`].
+    #[doc(hidden, alias = "internal")]
+    pub fn time(self) -> Option<u64> {
+        if let Moment::Time(ns) = self { Some(ns) } else { None }
+    }
+
     /// Returns the last event of `trace` at or before this moment.
     ///
     /// # Errors

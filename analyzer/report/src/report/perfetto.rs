@@ -193,8 +193,11 @@ impl Export<'_, '_> {
         end: Option<EventId>,
         slice: Slice,
     ) -> io::Result<()> {
+        let ending = self.trace.endings().cutting(self.trace, begin.id(), end);
+        let end = if ending.is_some() { None } else { end };
         let slice = slice.number("unfinished", end.is_none().then_some(1));
         let limit = self.test_ends.get(&begin.test()).copied().unwrap_or(self.run_end);
+        let limit = ending.map_or(limit, |ending| ending.ns.min(limit));
         let end = end.map_or(limit, |end| self.trace.event(end).ts()).max(begin.ts());
         let lanes = self.lanes.entry((parent, name.to_owned())).or_default();
         let track = match lanes.peek() {

@@ -108,6 +108,11 @@ fn write_peers(pen: &mut Pen<'_>, state: &ClusterState) -> io::Result<()> {
         let cells: Vec<_> = line.iter().zip(&widths).map(|(text, &width)| format!("{text:width$}")).collect();
         pen.line(if number == 0 { Ink::Faint } else { Ink::Plain }, cells.join("  ").trim_end())?;
     }
+    for row in &state.rows {
+        if let Some(ending) = row.ending {
+            pen.line(Ink::Plain, format_args!("peer {} is down: its process {}", shown(&row.name), ending.in_words()))?;
+        }
+    }
     match state.leader.map(|leader| &state.rows[leader]) {
         Some(leader) if state.rows.iter().any(|row| row.role == leader.role && row.peer != leader.peer) => {
             pen.line(Ink::Faint, format_args!("next and match are those of peer {}", shown(&leader.name)))

@@ -6,6 +6,7 @@
 //! of each chain, while the JSON has whole chains.
 
 mod blocks;
+mod ended;
 mod goroutines;
 mod helpers;
 mod stalls;
@@ -18,6 +19,7 @@ use peerscope_format::vocabulary::Kind;
 use serde::{Serialize, Serializer};
 
 use self::blocks::{Block, blocks, fold};
+use self::ended::Ended;
 use self::goroutines::Dump;
 use self::helpers::LastWakers;
 pub use self::stalls::Stalls;
@@ -59,6 +61,8 @@ pub struct StuckReport {
     /// The sections of the text, in order.
     blocks: Vec<Block>,
     dumps: Vec<Dump>,
+    /// The processes that had ended by then.
+    ended: Vec<Ended>,
     panics: Vec<PanicNote>,
     problems: Vec<(&'static str, String)>,
     /// Set if the programs are still running. Times are then shown as durations up to now.
@@ -159,28 +163,36 @@ impl Until<'_> {
     /// How long ago `event` was, in ns.
     fn since(&self, event: Event<'_>) -> u64 {
         let now = self.now.get(event.source().index()).copied().flatten();
-        now.unwrap_or_else(|| event.trace().event(self.last).ts()).saturating_sub(event.ts())
+        let now = now.unwrap_or_else(|| event.trace().event(self.last).ts());
+        let ending = event.trace().endings().of(event.source());
+        ending.map_or(now, |ending| ending.ns.min(now)).saturating_sub(event.ts())
     }
 }
 
 impl StuckReport {
     /// The tasks that were not finished right after the event `at`, by default at the end of `trace`.
     pub fn new(trace: &Trace, problems: &[Problem], at: Option<EventId>) -> StuckReport {
+        Self::at_time(trace, problems, at, None)
+    }
+
+    /// As [`StuckReport::new`], at the time `ns`, which is after `at` and before the next event.
+    #[doc(hidden, alias = "internal")]
+    pub fn at_time(trace: &Trace, problems: &[Problem], at: Option<EventId>, ns: Option<u64>) -> StuckReport {
         let stopped: Vec<_> = trace.sources().iter().map(Source::stopped_ns).collect();
-        Self::until(trace, problems, at, if at.is_none() { &stopped } else { &[] }, None)
+        Self::until(trace, problems, (at, ns), if at.is_none() { &stopped } else { &[] }, None)
     }
 
     /// The tasks of programs that still run. `now` has the time for each file, in ns of the trace's time, where it is
     /// known. Threads are read one after the other, so a hang is reliable once a later report
     /// [confirms](Self::confirms) it.
     pub fn live(trace: &Trace, problems: &[Problem], now: &[Option<u64>], evidence: Evidence) -> StuckReport {
-        Self::until(trace, problems, None, now, Some(evidence))
+        Self::until(trace, problems, (None, None), now, Some(evidence))
     }
 
     fn until(
         trace: &Trace,
         problems: &[Problem],
-        at: Option<EventId>,
+        (at, ns): (Option<EventId>, Option<u64>),
         now: &[Option<u64>],
         live: Option<Evidence>,
     ) -> StuckReport {
@@ -198,6 +210,7 @@ impl StuckReport {
         let earlier = at.filter(|_| !at_end).map(|at| WaitGraph::at(&facts, at));
         let graph = earlier.as_ref().unwrap_or_else(|| facts.wait_graph());
         let words = Words(trace);
+        let mut ended = at.map_or_else(Vec::new, |at| Ended::all(&facts, graph, at, ns));
         let until = Until { last: at.unwrap_or(last), now };
         let wakers = (!from_slots).then(|| LastWakers::of(&facts, graph, until.last));
         let fatal = live.map(|_| graph.fatal_hangs(&facts)).unwrap_or_default();
@@ -213,6 +226,10 @@ impl StuckReport {
                 || goroutines::is_goroutine(trace.event(here))
                 || (from_slots && !is_kept(trace, task))
             {
+                continue;
+            }
+            let process = ended.iter_mut().find(|process| process.source == trace.tasks().scope(task));
+            if process.is_some_and(Ended::hides_task) {
                 continue;
             }
             let mut note = note(&facts, graph, task, here, &until, stuck);
@@ -238,12 +255,13 @@ impl StuckReport {
             .into_iter()
             .filter(|problem| (live.is_none() && dumps.is_empty()) || !is_cut_off(problem));
         let problems = problems.map(|problem| (problem.kind.name(), problem.detail.clone()));
-        let problems = problems.chain(filtered).collect();
+        let mut problems: Vec<_> = problems.chain(filtered).collect();
+        problems.dedup();
         let clock = now.iter().flatten().copied().max().filter(|_| live.is_some());
         let ts = clock.unwrap_or_else(|| at.map_or(0, |at| trace.event(at).ts()));
         let waiting = waiting.into_iter().map(|(_, note)| note).collect();
         let panics = at.map_or_else(Vec::new, |at| panics::panics(&facts, at));
-        StuckReport { at, ts, waiting, running, circles, blocks, dumps, panics, problems, live }
+        StuckReport { at, ts, waiting, running, circles, blocks, dumps, ended, panics, problems, live }
     }
 
     /// Whether a task is hung, or waits and is not a daemon.
@@ -329,6 +347,7 @@ impl StuckReport {
             pen.hanging(Ink::Faint, 2, width, &last)?;
         }
         more(&mut pen, self.running.len(), MAX_RUNNING)?;
+        ended::write(&mut pen, &self.ended, width)?;
         if !self.panics.is_empty() {
             pen.end()?;
             pen.line(Ink::Strong, "earlier panics")?;
@@ -403,6 +422,8 @@ impl StuckReport {
             waiting: Vec<&'r TaskNote>,
             running: Vec<&'r TaskNote>,
             circles: &'r [Vec<String>],
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            ended: &'r [Ended],
             panics: &'r [PanicNote],
             problems: Vec<ProblemDto<'r>>,
         }
@@ -411,7 +432,8 @@ impl StuckReport {
         let running = self.running.iter().chain(self.goroutines(false)).collect();
         let circles = &self.circles[..];
         let (at, ts, panics) = (self.at.map(|at| at.0), self.ts, &self.panics[..]);
-        super::json::write(out, &StuckDto { version: 1, at, ts, waiting, running, circles, panics, problems })
+        let ended = &self.ended[..];
+        super::json::write(out, &StuckDto { version: 1, at, ts, waiting, running, circles, ended, panics, problems })
     }
 }
 

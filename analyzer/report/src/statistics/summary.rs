@@ -14,6 +14,7 @@ use peerscope_trace::model::EventId;
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
+use super::leaderless::{self, Leaderless};
 use super::{Clock, Counter, MOST_HOLDERS, Wish};
 use crate::report::duration;
 use crate::tables::network::messages;
@@ -36,6 +37,9 @@ pub struct Summary {
     guessed_messages: Option<NonZeroUsize>,
     lock_waits: Vec<Distribution>,
     lock_holds: Vec<Distribution>,
+    /// Empty under a filter, which may hide a leader.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    without_leader: Vec<Leaderless>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -152,6 +156,7 @@ impl Summary {
             ),
             messages: distributions(messages),
             guessed_messages: NonZeroUsize::new(guessed.len()),
+            without_leader: if query.is_empty() { Leaderless::all(&counter) } else { Vec::new() },
             lock_waits,
             lock_holds: distributions(counter.holds().map(|(lock, event, ns)| (name(lock), None, event.0, ns))),
         }
@@ -163,6 +168,7 @@ impl Summary {
     /// If writing to `out` fails.
     pub fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "{}", peerscope_trace::text::count(self.events, "event"))?;
+        leaderless::write(out, &self.without_leader)?;
         for (title, rows, failed) in [
             ("RPC latency", &self.rpcs, Some("failed")),
             ("Message latency", &self.messages, Some("dropped")),

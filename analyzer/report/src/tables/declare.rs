@@ -135,6 +135,20 @@ pub(super) fn elapsed(trace: &Trace, begin: impl Into<Option<EventId>>, end: Opt
     Some(trace.event(end?).ts().saturating_sub(trace.event(begin.into()?).ts()))
 }
 
+/// As [`elapsed`], for a state that cannot outlast its process. It is measured to when that was last seen.
+pub(super) fn lasted(trace: &Trace, begin: EventId, end: Option<EventId>) -> Option<u64> {
+    match trace.endings().cutting(trace, begin, end) {
+        Some(ending) => Some(ending.ns.saturating_sub(trace.event(begin).ts())),
+        None => elapsed(trace, begin, end),
+    }
+}
+
+/// Says how the process ended, if that is what ended the state.
+pub(super) fn cut_by(trace: &Trace, begin: EventId, end: Option<EventId>) -> Option<&'static str> {
+    let ending = trace.endings().cutting(trace, begin, end)?;
+    Some(if ending.is_exact { "exit" } else { "last-seen" })
+}
+
 /// Feeds a sink, and formats numeric ids and JSON in one reused buffer.
 pub(super) struct Output<'a> {
     trace: &'a Trace,

@@ -1,11 +1,11 @@
 //! The tables of Raft roles, peer states and log entries.
 
-use peerscope_detect::facts::{Link, PeerStates, STATE_KINDS, canonical_role};
+use peerscope_detect::facts::{Link, PeerStates, STATE_KINDS, StateStep, canonical_role, steps_with_downtime};
 use peerscope_format::value::{Entry, Term};
 use peerscope_format::vocabulary::{Kind, LogAppend};
 use peerscope_trace::model::{Dense, Event, PeerId, Trace};
 
-use super::declare::{elapsed, table};
+use super::declare::{cut_by, lasted, table};
 
 table! {
     /// One row per period in which a peer has one role. `event` is the `role` event.
@@ -14,21 +14,27 @@ table! {
     /// `follower`, `candidate`, `leader`, `precandidate`, `learner`, or the program's own word
     role: Text = &*role.role,
     /// How long the role lasted; null if it lasts until the end of the trace
-    duration_ns: Nanos = elapsed(trace, role.begin, role.end),
-    /// The next role, the peer's stop, a loss of events or, for a leader, a higher term
-    end_event: Event = role.end,
+    duration_ns: Nanos = lasted(trace, role.begin, role.end),
+    /// The next role, the peer's stop, a loss of events or, for a leader, a higher term; null if `cut_by` is set
+    end_event: Event = if cut_by(trace, role.begin, role.end).is_some() { None } else { role.end },
+    /// Set if it ended with its process while the run went on: `exit` at a known time, or `last-seen` if it may have lasted longer
+    cut_by: Text = cut_by(trace, role.begin, role.end),
 }
 
 table! {
     /// A peer's Raft state after each change. `event` caused the change; a fault has one row per affected peer. A value is null until
     /// the trace records it, and a restart resets `role`, `voted_for`, `commit_index` and `applied_index` to null.
-    STATES = "states", |input, trace| for (event, peer, state) in states(trace),
-        head Head::with(event, |scope| {
+    STATES = "states", |input, trace| for (step, peer, state) in states(trace),
+        head Head::with(step.event, |scope| {
+            if let Some(down) = step.downtime {
+                scope.source = trace.event(down.ending.last).source();
+                scope.task = None;
+            }
             (scope.peer, scope.cluster) = (Some(peer), trace.peers().scope(peer).cluster);
             (scope.incarnation, scope.term) = (state.incarnation, state.term);
         });
-    /// The kind of the event
-    kind: Text = event.kind_name(),
+    /// The kind of the event, or `down` for the end of the peer's process; `event` is then the one nearest in time
+    kind: Text = if step.downtime.is_some() { "down" } else { step.event.kind_name() },
     /// The role, as in `roles`
     role: Text = state.role,
     /// The peer that it voted for in `term`
@@ -39,7 +45,7 @@ table! {
     commit_index: Int = state.commit,
     /// The index of the last applied entry
     applied_index: Int = state.applied,
-    /// False from a stop or crash until the restart
+    /// False from a stop, a crash or the end of the process until the restart
     running: Bool = state.is_running,
     /// `connected`, `disconnected` or `partitioned`, as set by the test
     network: Text = state.link.map(|link| match link {
@@ -62,21 +68,16 @@ struct State<'t> {
     link: Option<Link>,
 }
 
-fn states(trace: &Trace) -> impl Iterator<Item = (Event<'_>, PeerId, State<'_>)> {
-    let (mut events, mut states) = (trace.events_of(STATE_KINDS), PeerStates::new(trace));
+fn states(trace: &Trace) -> impl Iterator<Item = (StateStep<'_>, PeerId, State<'_>)> {
+    let mut steps = steps_with_downtime(trace, STATE_KINDS);
+    let mut states = PeerStates::new(trace);
     let mut previous = vec![None; trace.peers().len()];
-    let mut affected: Vec<(Event<'_>, PeerId)> = Vec::new();
+    let mut affected: Vec<(StateStep<'_>, PeerId)> = Vec::new();
     std::iter::from_fn(move || {
         loop {
-            let Some((event, peer)) = affected.pop() else {
-                let event = events.next()?;
-                states.update(event);
-                match event.typed() {
-                    Some(fault) => {
-                        affected.extend(PeerStates::affected(event, fault).iter().rev().map(|peer| (event, *peer)))
-                    }
-                    None => affected.extend(event.peer().map(|peer| (event, peer))),
-                }
+            let Some((step, peer)) = affected.pop() else {
+                let step = steps.next()?;
+                affected.extend(states.take(step).into_iter().rev().map(|peer| (step, peer)));
                 continue;
             };
             let now = states.get(peer);
@@ -92,7 +93,7 @@ fn states(trace: &Trace) -> impl Iterator<Item = (Event<'_>, PeerId, State<'_>)>
                 link: now.link,
             };
             if previous[peer.index()].replace(state) != Some(state) {
-                return Some((event, peer, state));
+                return Some((step, peer, state));
             }
         }
     })

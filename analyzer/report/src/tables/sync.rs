@@ -5,7 +5,7 @@ use peerscope_format::value::Id;
 use peerscope_format::vocabulary::TaskEnd;
 use peerscope_trace::model::{EventId, TaskId, Trace};
 
-use super::declare::{elapsed, table};
+use super::declare::{cut_by, elapsed, lasted, table};
 
 table! {
     /// One row per successful lock acquisition. `event` is the `lock.acquire`.
@@ -22,12 +22,14 @@ table! {
     },
     /// How long the task waited for the lock; 0 if it was free
     wait_ns: Nanos = elapsed(trace, hold.wait, Some(hold.acquire)).unwrap_or(0),
-    /// How long the lock was held; null if it was never released or events were lost meanwhile
-    duration_ns: Nanos = elapsed(trace, hold.acquire, hold.release.filter(|_| hold.lost.is_none())),
+    /// How long the lock was held; null if it is held until the end of the trace, or events were lost meanwhile
+    duration_ns: Nanos = if hold.lost.is_some() { None } else { lasted(trace, hold.acquire, hold.release) },
     /// The release
     end_event: Event = hold.release,
     /// What reports call the lock: its name in the source or its place, or else `lock`
     label: Text = trace.label_of(hold.lock).map_or(trace.locks().label(hold.lock), Id::Text),
+    /// Set if it ended with its process while the run went on: `exit` at a known time, or `last-seen` if it may have lasted longer
+    cut_by: Text = cut_by(trace, hold.acquire, hold.lost.or(hold.release)),
 }
 
 table! {
@@ -38,12 +40,14 @@ table! {
     kind: Text = target(input.facts, wait.on).0,
     /// The recorded name of the lock, task, channel or other object; for an RPC, the method
     object: Text = target(input.facts, wait.on).1,
-    /// How long the task waited; null if the wait never ended or events were lost meanwhile
-    duration_ns: Nanos = elapsed(trace, wait.begin, wait.end.filter(|_| wait.lost.is_none())),
+    /// How long the task waited; null if it waits until the end of the trace, or events were lost meanwhile
+    duration_ns: Nanos = if wait.lost.is_some() { None } else { lasted(trace, wait.begin, wait.end) },
     /// The event that ended the wait
     end_event: Event = wait.end,
     /// What reports call the object: its name in the source or its place, or else `object`
     label: Text = label(trace, wait.on).map(Id::Text).or(target(input.facts, wait.on).1),
+    /// Set if it ended with its process while the run went on: `exit` at a known time, or `last-seen` if it may have lasted longer
+    cut_by: Text = cut_by(trace, wait.begin, wait.lost.or(wait.end)),
 }
 
 fn label(trace: &Trace, on: WaitOn) -> Option<&str> {

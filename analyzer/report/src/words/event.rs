@@ -29,7 +29,11 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
         .or_else(|| test_text(event));
     // Other kinds are described as in `peerscope log`.
     let text = text.unwrap_or_else(|| describe(event));
-    let restored = if event.restored() { " (restored from disk)" } else { "" };
+    let restored = match event.restored() {
+        true if event.field("kept_by") == Some("ring") => " (kept by the ring)",
+        true => " (restored from disk)",
+        false => "",
+    };
     safe(&text, MAX_TEXT) + restored
 }
 

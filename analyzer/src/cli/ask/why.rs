@@ -75,7 +75,7 @@ pub(in crate::cli) fn provenance(
 ) -> Result<Provenance, Failure> {
     let directory = find(directory)?;
     let (replay, settings) = (Replay::open(&directory).map_err(Failure::Input)?, input::project_settings());
-    let Reading { trace, problems, .. } = input::open_with(&place::traces(&directory), &settings)?;
+    let Reading { trace, problems, .. } = input::open_files(&place::traces(&directory), &settings)?;
     let facts = Facts::new(&trace, &problems);
     let report = report::check_facts(&facts, &settings.options);
     replay.story((&facts, &report), question, places, root).map_err(Failure::Input)

@@ -8,7 +8,7 @@ use peerscope_report::report::stuck::{self, StuckReport};
 use peerscope_run::os::{self, Signals};
 use peerscope_search::results::Exit;
 use peerscope_trace::model::Trace;
-use peerscope_trace::read::{Follow, Writers};
+use peerscope_trace::read::{self, Follow, Writers};
 
 use crate::cli::args::Format;
 use crate::cli::{Failure, input, live, output};
@@ -19,6 +19,8 @@ const WAIT_POLL_INTERVAL: Duration = Duration::from_millis(500);
 const MIN_REPORTED_WAIT_NS: u64 = 1_000_000_000;
 /// How long to keep following a folder after its last process has exited, because another process may start.
 const LINGER: Duration = Duration::from_secs(1);
+/// How long a script waits for a restart. On a terminal there is no limit, because the user can press Ctrl-C.
+const RESTART: Duration = Duration::from_secs(10);
 
 /// Gives `print` the events of the run at `path` as they arrive, until all its processes have exited or the user presses
 /// Ctrl-C.
@@ -57,6 +59,9 @@ pub(crate) fn stuck(path: &Path, format: Format) -> Result<Exit, Failure> {
         }
         // Reading a long trace is slow. Pause ten times as long as it took, to leave the CPU to the program.
         if signals.wait(WAIT_POLL_INTERVAL.max(10 * begin.elapsed())).is_some() {
+            if writers == Writers::Ended {
+                break;
+            }
             return Ok(Exit::Clean);
         }
     }
@@ -71,13 +76,15 @@ struct End {
     path: PathBuf,
     /// Whether the user has been told that there is nothing to follow yet.
     waited: bool,
-    /// Since when no process has been writing.
-    since: Option<Instant>,
+    /// Whether a process has been running while we followed. If not, the run was over before.
+    has_run: bool,
+    /// While no process is writing: since when, and how long to wait for another.
+    pause: Option<(Instant, Duration)>,
 }
 
 impl End {
     fn of(path: &Path) -> End {
-        End { path: path.to_owned(), waited: false, since: None }
+        End { path: path.to_owned(), waited: false, has_run: false, pause: None }
     }
 
     fn has_come(&mut self, writers: Writers) -> bool {
@@ -86,16 +93,33 @@ impl End {
                 if !std::mem::replace(&mut self.waited, true) {
                     input::say(&[format!("waiting for {}", self.path.display())]);
                 }
-                self.since = None;
+                self.pause = None;
                 false
             }
             Writers::Running => {
-                self.since = None;
+                self.has_run = true;
+                self.pause = None;
                 false
             }
-            Writers::Ended if self.path.is_dir() => self.since.get_or_insert_with(Instant::now).elapsed() >= LINGER,
-            Writers::Ended => true,
+            Writers::Ended => {
+                let (since, patience) = self.pause.unwrap_or_else(|| (Instant::now(), self.patience()));
+                self.pause = Some((since, patience));
+                since.elapsed() >= patience
+            }
         }
+    }
+
+    /// Returns how long to wait for another process, now that all have ended. Tells the user if that is long.
+    fn patience(&self) -> Duration {
+        if !(self.has_run && read::may_restart(&self.path)) {
+            return if self.path.is_dir() { LINGER } else { Duration::ZERO };
+        }
+        if io::stdout().is_terminal() {
+            input::say(&["no process is running; waiting for a restart, or for Ctrl-C"]);
+            return Duration::MAX;
+        }
+        input::say(&[format!("no process is running; waiting {} s for a restart", RESTART.as_secs())]);
+        RESTART
     }
 }
 

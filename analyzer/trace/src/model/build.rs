@@ -63,6 +63,7 @@ impl Draft {
             line_count: 0,
             lines: OnceLock::new(),
             has_terms: OnceLock::new(),
+            endings: OnceLock::new(),
             tables: Tables::default(),
             labeling: Default::default(),
             tasks: OnceLock::new(),

@@ -23,6 +23,8 @@ pub struct Source {
     /// The number of events that its recorder dropped.
     pub lost_events: u64,
     pub(crate) strings: Strings,
+    /// Whether its process was still recording when the file was read.
+    pub(crate) was_running: bool,
 }
 
 impl Source {

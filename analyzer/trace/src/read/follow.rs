@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use peerscope_format::wire::ReadError;
 
 use super::content::MARK;
+use super::runs::meant::{files_at, run_of_file};
 use super::scan::Scan;
 use super::tail::Tail;
 use super::{Error, Unread, files};
@@ -19,15 +20,18 @@ use crate::model::{Dense, Trace};
 #[doc(hidden)]
 pub struct Follow {
     path: PathBuf,
-    files: BTreeMap<PathBuf, Followed>,
     /// The files in order of discovery, which is the order of the sources in the returned traces.
+    files: Vec<Followed>,
+    /// The path of each of `files`, when it was found.
     order: Vec<PathBuf>,
-    /// The files that turned out not to be traces, and are ignored.
+    /// The files that turned out not to be traces, or belong to an earlier run. They are ignored.
     refused: BTreeSet<PathBuf>,
     names: Names,
 }
 
 struct Followed {
+    /// A restarted process may move the file aside, and take its path.
+    identity: Option<files::Identity>,
     tail: Tail,
     /// Its writer has ended, and all that it wrote has been read.
     has_ended: bool,
@@ -51,13 +55,13 @@ const HELD_BACK_NS: u64 = 50_000_000;
 impl Follow {
     /// Creates a follower for the run at `path`.
     pub fn new(path: impl Into<PathBuf>) -> Follow {
-        Follow {
-            path: path.into(),
-            files: BTreeMap::new(),
-            order: Vec::new(),
-            refused: BTreeSet::new(),
-            names: Names::default(),
+        let path = path.into();
+        let mut refused = BTreeSet::new();
+        if path.is_file() {
+            let own = run_of_file(&path);
+            refused.extend(files_at(&path).into_iter().filter(|file| !own.contains(file)));
         }
+        Follow { path, files: Vec::new(), order: Vec::new(), refused, names: Names::default() }
     }
 
     /// Returns the events committed since the previous call, merged into one trace. `now` is the machine's monotonic
@@ -82,9 +86,8 @@ impl Follow {
         }
         let mut images = Vec::new();
         // Times count from the start of the file that came first.
-        let origin = self.order.first().and_then(|first| self.files[first].tail.header().monotonic_start());
-        for path in &self.order {
-            let Some(followed) = self.files.get_mut(path) else { continue };
+        let origin = self.files.first().and_then(|first| first.tail.header().monotonic_start());
+        for (path, followed) in self.order.iter().zip(&mut self.files) {
             // Check this before reading, so that the last events of a writer that exits are not missed.
             let runs = followed.tail.is_being_written();
             let failed = |error: ReadError| Error { path: path.clone(), detail: format!("cannot be read: {error}") };
@@ -109,7 +112,7 @@ impl Follow {
 
     /// Returns whether any process is still recording.
     pub fn writers(&self) -> Writers {
-        match self.files.values().any(|file| !file.has_ended) {
+        match self.files.iter().any(|file| !file.has_ended) {
             true => Writers::Running,
             false if self.files.is_empty() => Writers::NotYet,
             false => Writers::Ended,
@@ -118,7 +121,7 @@ impl Follow {
 
     /// Returns whether a trace that keeps only its latest events (a ring buffer) overwrote some before they were read.
     pub fn has_missed(&self) -> bool {
-        self.files.values().any(|file| file.tail.has_missed())
+        self.files.iter().any(|file| file.tail.has_missed())
     }
 
     /// Returns the files found so far, in order of discovery.
@@ -130,20 +133,22 @@ impl Follow {
         match self.path.is_dir() {
             // A folder without traces is not an error, because they may appear later.
             true => files::in_folder(&self.path, &["pscope"]).unwrap_or_default(),
-            false => vec![self.path.clone()],
+            false => files_at(&self.path),
         }
     }
 
     fn begin(&mut self, path: PathBuf) -> Result<(), Error> {
         // A new file gets its header at any moment, so that is checked first. Afterward, an error is final.
-        if self.files.contains_key(&path) || self.refused.contains(&path) || begins_later(&path) {
+        let identity = files::identity(&path);
+        let is_known = self.files.iter().any(|file| file.identity == identity);
+        if is_known || self.refused.contains(&path) || begins_later(&path) {
             return Ok(());
         }
         let Ok(file) = File::open(&path) else { return Ok(()) };
         match Tail::open(file) {
             Ok(tail) => {
-                self.order.push(path.clone());
-                self.files.insert(path, Followed { tail, has_ended: false });
+                self.order.push(path);
+                self.files.push(Followed { identity, tail, has_ended: false });
             }
             Err(error) if self.path == path => {
                 let hint = "only native traces (.pscope) can be followed";

@@ -12,7 +12,7 @@ use peerscope_format::header::TraceHeader;
 use peerscope_format::wire::{CHUNK_HEAD, ChunkHead, ChunkRole, FILE_HEAD, FileHead};
 
 use super::content::MARK;
-use super::{files, is_being_written};
+use super::{files_at, is_being_written, may_restart};
 
 /// The scan stops after this many consecutive unused chunks. One is not enough, because a thread may be preempted
 /// between claiming a chunk and marking it as used.
@@ -24,6 +24,8 @@ pub struct Growth {
     paths: Vec<PathBuf>,
     /// For each native file: its header, which identifies the run, and its final chunks.
     full: BTreeMap<PathBuf, (TraceHeader, Full)>,
+    /// Whether a poll has found a process that was recording.
+    has_run: bool,
 }
 
 /// The result of one poll.
@@ -32,7 +34,7 @@ pub struct Growth {
 pub struct Grown {
     /// The committed bytes of events in all files. If this differs from the previous poll, there are new events.
     pub bytes: u64,
-    /// Whether more events may come: a process is recording, or a file does not exist yet. JSON Lines files may always
+    /// Whether more events may come: a process is recording or may restart, or a file does not exist yet. JSON Lines files may always
     /// grow, because their writers cannot be detected.
     pub goes_on: bool,
 }
@@ -48,17 +50,14 @@ struct Full {
 impl Growth {
     /// Creates a poller for the files and folders at `paths`. They do not have to exist yet.
     pub fn new(paths: &[PathBuf]) -> Growth {
-        Growth { paths: paths.to_vec(), full: BTreeMap::new() }
+        Growth { paths: paths.to_vec(), full: BTreeMap::new(), has_run: false }
     }
 
     /// Polls the files. An unreadable file counts as empty; the error is reported when the file is opened for reading.
     pub fn look(&mut self) -> Grown {
         let mut grown = Grown::default();
         for path in self.paths.clone() {
-            let found = match path.is_dir() {
-                true => files::in_folder(&path, files::EXTENSIONS).unwrap_or_default(),
-                false => vec![path],
-            };
+            let found = files_at(&path);
             grown.goes_on |= found.is_empty();
             for file in found {
                 // Check this before reading, so that the last events of a writer that exits are counted.
@@ -66,7 +65,9 @@ impl Growth {
                 let (bytes, may_grow) = self.file(&file).unwrap_or((0, true));
                 grown.bytes = grown.bytes.wrapping_add(bytes);
                 grown.goes_on |= is_written || may_grow;
+                self.has_run |= is_written;
             }
+            grown.goes_on = grown.goes_on || self.has_run && may_restart(&path);
         }
         grown
     }

@@ -9,6 +9,7 @@ use std::{fs, io};
 
 use peerscope_format::header::{RUN, TraceHeader};
 
+use super::runs::meant::{run_of_file, runs_among};
 use super::{clocks, content, files};
 
 /// How many levels of subfolders are searched.
@@ -27,7 +28,7 @@ pub struct RunFiles {
 
 /// Lists the runs at `path`, sorted by name with numbers in numeric order.
 ///
-/// A file is one run. In a folder and in each of its subfolders (as `soak` writes them), the files that one `peerscope run`, `test`
+/// A file is one run, together with the files of other processes that were given the same path. In a folder and in each of its subfolders (as `soak` writes them), the files that one `peerscope run`, `test`
 /// or `soak` execution recorded are one run. Any other file is a run of its own, unless the files hold different peers of one cluster.
 /// A soak's `interrupted` folder is skipped.
 ///
@@ -36,7 +37,7 @@ pub struct RunFiles {
 pub fn list_runs(path: &Path) -> io::Result<Vec<RunFiles>> {
     let found = match !content::is_stdin(path) && fs::metadata(path).map_err(|error| at(path, &error))?.is_dir() {
         true => search(path, MAX_DEPTH, &mut BTreeSet::new())?,
-        false => vec![(path.to_owned(), vec![path.to_owned()])],
+        false => vec![(path.to_owned(), run_of_file(path))],
     };
     if found.is_empty() {
         let message = format!("{}: contains no trace file (.{})", path.display(), files::EXTENSIONS.join(", ."));
@@ -85,8 +86,17 @@ fn search(folder: &Path, depth: usize, visited: &mut BTreeSet<PathBuf>) -> io::R
             None => unreadable.push(vec![file]),
         }
     }
-    let groups = by_mark(readable);
-    if runs.is_empty() && (groups.len() == 1 || hold_different_peers(&groups)) {
+    let mut groups = by_mark(readable);
+    if !groups.is_empty() {
+        // A server may keep its own JSON Lines files in a folder beside the traces.
+        let is_data = |file: &PathBuf| file.extension().is_some_and(|it| it == "jsonl") && super::image(file).is_err();
+        runs.retain(|(_, files)| !files.iter().all(|file| clocks::header(file).is_none() && is_data(file)));
+    }
+    if groups.len() > 1 && hold_different_peers(&groups) {
+        let files = groups.concat();
+        groups = runs_among(&files).unwrap_or_else(|| vec![files]);
+    }
+    if runs.is_empty() && groups.len() == 1 {
         runs.push((folder.to_owned(), if unreadable.is_empty() { groups.concat() } else { vec![folder.to_owned()] }));
     } else {
         runs.extend(groups.into_iter().chain(unreadable).map(|files| (files[0].clone(), files)));

@@ -3,13 +3,17 @@
 //! Such files can be merged, but the analysis would then report interactions that never happened, so the user is
 //! warned. The signs are a peer that starts from scratch in several files, a long gap between files, or a reboot.
 
+pub(super) mod meant;
+mod split;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_format::vocabulary::{Body, Kind};
 
+use self::split::Lifetimes;
 use super::lives::Together;
 use super::{Problem, ProblemKind};
-use crate::model::{Dense, Event, PeerId, SourceId, Trace};
+use crate::model::{Dense, EventId, PeerId, SourceId, Trace};
 
 /// The longest plausible gap between consecutive files of one run, in seconds.
 const FAR_APART_S: i64 = 600;
@@ -19,7 +23,9 @@ const MAX_NAMED: usize = 4;
 /// Reports the evidence that the files of `trace` come from different runs. Files that are known to be `together` are
 /// exempt.
 pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
-    let starts = Starts::new(trace);
+    let mut starts = Starts::new(trace);
+    starts.trust_incarnations(trace);
+    let lifetimes = Lifetimes::new(trace, &starts);
     let mut reported: BTreeSet<Vec<SourceId>> = BTreeSet::new();
     let mut problems = Vec::new();
     let mut afresh: BTreeMap<&BTreeSet<SourceId>, Vec<PeerId>> = BTreeMap::new();
@@ -30,7 +36,8 @@ pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
         let mut ids: Vec<_> = peers.iter().map(|peer| trace.peers().id(*peer)).collect();
         ids.sort();
         ids.dedup();
-        if ids.len() == 1 && together.by_mark.have(files.iter().copied()) {
+        let take_turns = || lifetimes.as_ref().is_some_and(|lifetimes| lifetimes.take_turns(files));
+        if ids.len() == 1 && (together.by_mark.have(files.iter().copied()) || take_turns()) {
             // This is a restart of a process that runs a single peer.
             continue;
         }
@@ -69,34 +76,55 @@ struct Starts {
     fresh: BTreeMap<PeerId, BTreeSet<SourceId>>,
     /// The files that continue an existing peer. They may start long after the others.
     continued: BTreeSet<SourceId>,
-    /// For each file, the time of its last event, in ns since its start.
-    last_ns: BTreeMap<SourceId, u64>,
+    /// For each peer, the files that start it in any way.
+    any: BTreeMap<PeerId, BTreeSet<SourceId>>,
+    /// For each file, its last event.
+    last: BTreeMap<SourceId, EventId>,
 }
 
 impl Starts {
+    /// Only the first start of a peer in each file counts. Its incarnation is not used, because the reader renumbers it.
     fn new(trace: &Trace) -> Self {
         let mut starts = Starts::default();
-        let again = trace.base_scopes().iter().filter(|scope| scope.incarnation > 0);
-        starts.continued.extend(again.map(|scope| scope.source));
-        trace.events().for_each(|event| starts.take_in(event));
+        for (scope, seen) in trace.seen() {
+            let last = starts.last.entry(scope.source).or_insert(seen.last);
+            *last = seen.last.max(*last);
+        }
+        let mut first_incarnations = BTreeMap::new();
+        for event in trace.events_of(&[Kind::PeerStart]) {
+            let (Some(peer), Body::PeerStart(body)) = (event.peer(), event.body()) else { continue };
+            let file = event.source();
+            if !starts.any.entry(peer).or_default().insert(file) {
+                continue;
+            }
+            first_incarnations.insert((peer, file), event.incarnation());
+            match body.how {
+                Some("fresh") => _ = starts.fresh.entry(peer).or_default().insert(file),
+                Some("restarted" | "attached") => _ = starts.continued.insert(file),
+                _ => {}
+            }
+        }
+        // A recorder calls the first start in each process fresh. The state that the peer restores shows otherwise.
+        for event in trace.events_with_field(&[Kind::TermChange, Kind::Vote, Kind::LogAppend], "restored") {
+            let Some(peer) = event.peer() else { continue };
+            let is_from_disk = event.restored() && event.field::<&str>("kept_by").is_none();
+            let has_state = is_from_disk && event.term().is_some_and(|term| term.0 > 0);
+            if has_state && first_incarnations.get(&(peer, event.source())) == Some(&event.incarnation()) {
+                starts.fresh.entry(peer).or_default().remove(&event.source());
+                starts.continued.insert(event.source());
+            }
+        }
         starts
     }
 
-    fn take_in(&mut self, event: Event<'_>) {
-        let last = self.last_ns.entry(event.source()).or_default();
-        *last = event.own_ts().max(*last);
-        if event.kind() != Some(Kind::PeerStart) {
-            return;
-        }
-        let (Some(peer), Body::PeerStart(body)) = (event.peer(), event.body()) else { return };
-        match body.how {
-            Some("fresh") if event.incarnation() == 0 => {
-                self.fresh.entry(peer).or_default().insert(event.source());
-            }
-            Some("restarted" | "attached") => {
-                self.continued.insert(event.source());
-            }
-            _ => {}
+    /// Takes a file for a continuation if its program has counted earlier incarnations itself.
+    fn trust_incarnations(&mut self, trace: &Trace) {
+        let again = trace.base_scopes().iter().filter(|scope| scope.incarnation > 0);
+        self.continued.extend(again.map(|scope| scope.source));
+        let firsts = trace.base_scopes().iter().filter(|scope| scope.incarnation == 0);
+        let firsts: BTreeSet<_> = firsts.map(|scope| (scope.peer, scope.source)).collect();
+        for (peer, files) in &mut self.fresh {
+            files.retain(|file| firsts.contains(&(Some(*peer), *file)));
         }
     }
 }
@@ -120,7 +148,7 @@ fn far_apart(trace: &Trace, starts: &Starts) -> Vec<(SourceId, SourceId, String)
             if starts.continued.contains(&later) {
                 continue;
             }
-            let last_ns = starts.last_ns.get(&earlier).copied().unwrap_or(0);
+            let last_ns = starts.last.get(&earlier).map_or(0, |last| trace.event(*last).own_ts());
             let gap = next.saturating_sub(start).saturating_sub((last_ns / 1_000_000_000) as i64);
             let (one, other) = (&trace.source(earlier).header, &trace.source(later).header);
             if gap > FAR_APART_S {

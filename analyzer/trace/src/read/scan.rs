@@ -87,6 +87,7 @@ impl Scan {
             events: 0,
             lost_events: image.lost_events,
             strings: tables.strings.clone(),
+            was_running: file.is_running,
         });
         let cuts = problems.iter().filter(|problem| problem.kind == wire::ProblemKind::Truncated);
         let cuts = cuts.map(|problem| problem.offset).collect();

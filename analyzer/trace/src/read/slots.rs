@@ -34,7 +34,8 @@ pub fn slots(files: &[PathBuf]) -> Result<Option<Reading>, Error> {
         let lost = std::mem::take(&mut image.lost_events);
         // The slots stay valid when events are dropped for lack of space.
         problems.retain(|problem| lost == 0 || problem.offset != peerscope_format::wire::LOST_EVENTS_OFFSET as u64);
-        scan.image(Unread::new(path.display().to_string(), image, problems, begin_ns), &progress);
+        let unread = Unread::new(path.display().to_string(), image, problems, begin_ns);
+        scan.image(Unread { is_running: super::files::is_locked(&file), ..unread }, &progress);
     }
     let mut reading = scan.finish(&progress).expect("this read cannot be canceled");
     reading.problems.retain(|problem| problem.kind != ProblemKind::CutOff);

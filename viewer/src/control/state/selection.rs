@@ -314,7 +314,7 @@ impl State {
         let block = block.filter(|(begin, end)| Some(*begin) != *end);
         match block {
             Some((begin, end)) => {
-                let span = Span::new(times.at(begin), times.end(end));
+                let span = Span::new(times.at(begin), times.end_of(begin, end));
                 self.set_view(loaded, widened(span, FRAME_MARGIN, FRAME_MARGIN, 0));
             }
             // A single event has no duration to zoom to.
@@ -359,7 +359,7 @@ fn with_effects(loaded: &Loaded, finding: usize, own: Span) -> Span {
             let first = first_block(track, |begin| begin < *witness);
             (first..track.len()).map(|index| track.block(index)).take_while(|block| block.begin == *witness)
         });
-        blocks.filter(|block| block.look.should_end()).map(|block| times.end(block.end)).max()
+        blocks.filter(|block| block.look.should_end()).map(|block| times.end_of(block.begin, block.end)).max()
     };
     // The view also includes a margin after the chain.
     let frame = widened(chain, FRAME_MARGIN, FRAME_MARGIN, 0);

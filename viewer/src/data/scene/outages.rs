@@ -30,8 +30,9 @@ impl Outages {
 
     /// The start and end of the outage at `index`, in ns.
     pub fn times(&self, times: Times<'_>, index: usize) -> (i64, i64) {
-        let begin = times.at(self.all[index].begin);
-        (begin, times.end(self.all[index].end).max(begin))
+        let outage = &self.all[index];
+        let begin = outage.ending.map_or_else(|| times.at(outage.begin), |ending| times.of_ending(ending));
+        (begin, times.end(outage.end).max(begin))
     }
 
     /// Whether `event` happened during an outage.

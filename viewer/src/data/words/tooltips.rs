@@ -3,7 +3,7 @@
 
 use peerscope_detect::describe::in_term;
 use peerscope_detect::facts::{Blocker, Certainty, Facts, Hold, Mode, Outlook, Root, Stuck, Wait, WaitOn};
-use peerscope_trace::model::{EventId, LockId, TaskId, Trace};
+use peerscope_trace::model::{Ending, EventId, LockId, TaskId, Trace};
 use peerscope_trace::value::Term;
 use peerscope_trace::vocabulary::Kind;
 
@@ -107,12 +107,17 @@ pub(super) fn hold_ended_by(facts: &Facts<'_>, event: EventId) -> Option<Hold> {
 pub(super) fn role_begun_by(facts: &Facts<'_>, event: EventId) -> Option<(String, Option<EventId>)> {
     let roles = facts.roles().all();
     let role = &roles[roles.binary_search_by_key(&event, |role| role.begin).ok()?];
-    Some((names::name(&role.role), role.end))
+    let end = if ending(facts, role.begin, role.end).is_some() { None } else { role.end };
+    Some((names::name(&role.role), end))
 }
 
 /// Describes a duration, such as "lasted 1.2 ms", or states that the interval is still open when the trace ends.
 pub(super) fn lasted(facts: &Facts<'_>, times: Times<'_>, begin: EventId, end: Option<EventId>) -> String {
-    let length = duration(times.end(end).saturating_sub(times.at(begin)).max(0));
+    let length = duration(times.end_of(begin, end).saturating_sub(times.at(begin)).max(0));
+    if let Some(ending) = ending(facts, begin, end) {
+        let at_least = if ending.is_exact { "" } else { "at least " };
+        return format!("lasted {at_least}{length}: its process {}", ending.in_words());
+    }
     match end {
         Some(end) if end == begin => "instantaneous".into(),
         Some(_) => format!("lasted {length}"),
@@ -122,6 +127,13 @@ pub(super) fn lasted(facts: &Facts<'_>, times: Times<'_>, begin: EventId, end: O
         None if may_last(facts.trace().event(begin).kind()) => format!("until the trace ends, {length} later"),
         None => format!("never ended: still in progress when the trace ends, {length} later"),
     }
+}
+
+/// The end of the process that cuts short what began at `begin`.
+fn ending(facts: &Facts<'_>, begin: EventId, end: Option<EventId>) -> Option<Ending> {
+    let trace = facts.trace();
+    // A peer that has stopped stays down after its process has ended.
+    if trace.event(begin).kind() == Some(Kind::PeerStop) { None } else { trace.endings().cutting(trace, begin, end) }
 }
 
 /// Whether an event of this kind begins something that can normally outlast the trace, such as a role or a task.
@@ -175,7 +187,9 @@ fn role_tooltip(
     } else {
         lines.push(lasted(facts, times, begin, end));
         lines.push(format!("began: {}", event_text(facts, begin)));
-        lines.extend(end.map(|end| format!("ended: {}", event_text(facts, end))));
+        if ending(facts, begin, end).is_none() {
+            lines.extend(end.map(|end| format!("ended: {}", event_text(facts, end))));
+        }
     }
     lines.extend(at_source(trace, "recorded", begin));
     lines
@@ -323,7 +337,8 @@ fn queue_tooltip(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block)
     let ever: Vec<_> = stuck.take(64).map(|stuck| names::task_with_peer(facts, stuck.wait.task)).collect();
     lines.extend(held_by(facts, times, lock, block.begin, None));
     if block.end.is_none() && !ever.is_empty() {
-        lines.push(format!("until the trace ends: {}", enumerate(&ever, MAX_NAMED)));
+        let what = if ending(facts, block.begin, None).is_some() { "process" } else { "trace" };
+        lines.push(format!("until the {what} ends: {}", enumerate(&ever, MAX_NAMED)));
     }
     lines
 }

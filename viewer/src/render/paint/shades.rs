@@ -32,19 +32,45 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     canvas.paint(painter);
 }
 
-/// Names each outage above or below the role band, if there is room.
+/// Names each outage, if there is room: in the gap that it leaves in the role band, or else above or below the band.
 pub(super) fn names(painter: &Painter, picture: &Picture, palette: Palette) {
     for shade in picture.shades.iter().filter(|shade| shade.count == 1 && area(shade).width() >= NAMED) {
         let room = area(shade).shrink2(vec2(3.0, BAR));
-        let text = painter.layout_no_wrap(shade.kind.name().to_owned(), FontId::proportional(10.0), palette.text());
+        let size = if shade.ending.is_some() { 12.0 } else { 10.0 };
+        let layout = |name: String| painter.layout_no_wrap(name, FontId::proportional(size), palette.text());
+        let Some(text) = wordings(shade).into_iter().map(layout).find(|text| text.size().x <= room.width()) else {
+            continue;
+        };
         let column = room.with_max_x(room.left() + text.size().x);
         let blocks = picture.blocks.iter().filter(|block| !block.look.is_level()).map(rect_of);
         let taken: Vec<Rect> = blocks.filter(|block| block.intersects(column)).collect();
+        let mut tops = vec![room.top()];
+        if let Some(band) = taken.first() {
+            tops.push(band.bottom() + 1.0);
+        } else if shade.ending.is_some() {
+            tops.insert(0, room.center().y - text.size().y / 2.0);
+        }
         let is_free = |rect: &Rect| room.contains_rect(*rect) && !taken.iter().any(|block| block.intersects(*rect));
-        let tops = [room.top()].into_iter().chain(taken.first().map(|band| band.bottom() + 1.0));
-        if let Some(rect) = tops.map(|top| Rect::from_min_size(pos2(room.left(), top), text.size())).find(is_free) {
+        let mut places = tops.into_iter().map(|top| Rect::from_min_size(pos2(room.left(), top), text.size()));
+        if let Some(rect) = places.find(is_free) {
             labels::put(painter, picture, palette, rect, text, (palette.text(), palette.background()));
         }
+    }
+}
+
+/// The names of an outage, the longest first.
+fn wordings(shade: &Shade) -> Vec<String> {
+    let name = shade.kind.name();
+    match shade.ending {
+        Some(ending) if ending.is_exact => vec![format!("{name}: its process {}", ending.in_words()), name.to_owned()],
+        Some(ending) => {
+            vec![
+                format!("{name}: its process {}", ending.in_words()),
+                format!("{name}, from about here"),
+                name.to_owned(),
+            ]
+        }
+        None => vec![name.to_owned()],
     }
 }
 

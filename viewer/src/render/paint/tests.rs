@@ -407,7 +407,14 @@ fn text_on_bands_has_enough_contrast_when_dimmed_shaded_and_crossed() {
     let others = [Down, Alive, WaitsForLock, WaitsForReply, Held, HeldContended, HeldByTwo, Queue, Phase, Fault];
     let shade = |right, coverage| {
         let rect = [0.0, 18.0, right, 64.0];
-        vec![Shade { kind: OutageKind::Disconnected, events: (EventId(0), None), count: 1, coverage, rect }]
+        vec![Shade {
+            kind: OutageKind::Disconnected,
+            events: (EventId(0), None),
+            ending: None,
+            count: 1,
+            coverage,
+            rect,
+        }]
     };
     for (look, term) in roles.chain(others.map(|look| (look, 0))) {
         // The narrow shade ends under the label. The wide ones have a label of their own.

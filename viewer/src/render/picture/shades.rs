@@ -2,7 +2,7 @@
 //! in the timeline. Outages that are too short to draw are merged.
 
 use peerscope_detect::facts::OutageKind;
-use peerscope_trace::model::EventId;
+use peerscope_trace::model::{Ending, EventId};
 
 use super::kept::Folded;
 use super::share::Source;
@@ -23,6 +23,8 @@ pub struct Shade {
     pub kind: OutageKind,
     /// The events that began and ended the longest outage.
     pub events: (EventId, Option<EventId>),
+    /// The end of the process that began the longest outage, if one did.
+    pub(crate) ending: Option<Ending>,
     /// The number of outages.
     pub count: u32,
     /// The share of the width that they cover, from 0 to 1.
@@ -74,6 +76,7 @@ pub(super) fn place(view: &View<'_>, rows: &[Row], kept: &mut Folded<Piece>) -> 
             Shade {
                 kind: longest.kind,
                 events: (longest.begin, longest.end),
+                ending: longest.ending,
                 count: piece.count,
                 coverage: (piece.busy as f32 / length as f32).clamp(0.0, 1.0),
                 rect: [left, top, right.max(left + 1.0), bottom],

@@ -175,7 +175,8 @@ fn picture(sample: Sample, rect: Rect) -> Picture {
         }
         Shaded(kind) => {
             let rect = [middle, rect.top(), rect.right() - 3.0, rect.bottom()];
-            let shade = pictures::Shade { kind, events: (EventId(0), None), count: 1, coverage: 1.0, rect };
+            let shade =
+                pictures::Shade { kind, events: (EventId(0), None), ending: None, count: 1, coverage: 1.0, rect };
             Picture { blocks: block(Look::Follower), shades: vec![shade], ..Picture::default() }
         }
         Folded(look) => {

@@ -3,7 +3,7 @@
 //! Each row is a peer, with its role, term, vote and indexes. Each column is a log index or a folded range of indexes.
 //! The `state` command, the HTML report and the viewer all display this table.
 
-use peerscope_trace::model::{EventId, PeerId, PeerScope};
+use peerscope_trace::model::{Ending, EventId, PeerId, PeerScope};
 
 use crate::facts::Entry;
 
@@ -37,6 +37,9 @@ pub struct Row {
     pub name: String,
     /// `stopped`, `disconnected` or `partitioned`; `None` if it is none of these.
     pub fault: Option<&'static str>,
+    /// The end of its process, if that is why it is stopped.
+    #[doc(hidden, alias = "internal")]
+    pub ending: Option<Ending>,
     /// Its role.
     pub role: Option<String>,
     /// `currentTerm`.

@@ -1,10 +1,10 @@
 //! Lists the periods in which a peer of a cluster was down, disconnected or partitioned. They are derived from the
-//! faults that the test injected and from the peer's starts and stops.
+//! faults that the test injected, from the peer's starts and stops, and from the end of its process.
 
-use peerscope_format::vocabulary::{Body, Kind};
-use peerscope_trace::model::{Dense, EventId, PeerId, Trace};
+use peerscope_format::vocabulary::Kind;
+use peerscope_trace::model::{Dense, Ending, EventId, PeerId, Trace};
 
-use super::states::{Link, PeerStates};
+use super::states::{Link, PeerStates, steps_with_downtime};
 
 /// Why a peer was unavailable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +41,9 @@ pub struct Outage {
     pub begin: EventId,
     /// The event that ended it or its test; `None` if it lasts until the trace ends.
     pub end: Option<EventId>,
+    /// The end of the peer's process, if that began it. `begin` is then only the event nearest to it.
+    #[doc(hidden, alias = "internal")]
+    pub ending: Option<Ending>,
 }
 
 /// Returns the outages of all peers, ordered by their first event.
@@ -48,13 +51,10 @@ pub fn outages(trace: &Trace) -> Vec<Outage> {
     let mut states = PeerStates::new(trace);
     let mut all: Vec<Outage> = Vec::new();
     let mut open: Vec<Option<usize>> = vec![None; trace.peers().len()];
-    for event in trace.events_of(&[Kind::Fault, Kind::PeerStart, Kind::PeerStop]) {
-        states.update(event);
-        let peers = match event.body() {
-            Body::Fault(fault) => PeerStates::affected(event, fault),
-            _ => Vec::from_iter(event.peer()),
-        };
-        for peer in peers {
+    for step in steps_with_downtime(trace, &[Kind::Fault, Kind::PeerStart, Kind::PeerStop]) {
+        let event = step.event;
+        let ending = step.downtime.map(|down| down.ending);
+        for peer in states.take(step) {
             let (state, open) = (states.get(peer), &mut open[peer.index()]);
             let kind = match state.link {
                 _ if state.is_stopped => Some(OutageKind::Down),
@@ -66,7 +66,7 @@ pub fn outages(trace: &Trace) -> Vec<Outage> {
                 if let Some(index) = std::mem::replace(open, kind.map(|_| all.len())) {
                     all[index].end = Some(event.id());
                 }
-                all.extend(kind.map(|kind| Outage { peer, kind, begin: event.id(), end: None }));
+                all.extend(kind.map(|kind| Outage { peer, kind, begin: event.id(), end: None, ending }));
             }
         }
     }

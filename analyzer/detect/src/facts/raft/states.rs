@@ -3,7 +3,7 @@
 //! The caller feeds in events in trace order, and can read the state after any of them.
 
 use peerscope_format::vocabulary::{Body, Fault, Kind};
-use peerscope_trace::model::{Dense, Event, EventId, PeerId, Trace};
+use peerscope_trace::model::{Dense, Downtime, Event, EventId, PeerId, Trace};
 
 use super::ballots::{Voted, vote_term};
 
@@ -159,6 +159,29 @@ impl<'t> PeerState<'t> {
     }
 }
 
+/// An event that may change the state of peers, or the start of a peer's downtime.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct StateStep<'t> {
+    /// For a downtime, the event that is nearest to its start. It may be of another process.
+    pub event: Event<'t>,
+    /// The downtime, if this step starts one.
+    pub downtime: Option<Downtime>,
+}
+
+/// Returns the events of these kinds in order, with the starts of downtimes among them.
+pub fn steps_with_downtime<'t>(trace: &'t Trace, kinds: &[Kind]) -> impl Iterator<Item = StateStep<'t>> + use<'t> {
+    let mut events = trace.events_of(kinds).peekable();
+    let mut downtimes = trace.endings().downtimes().iter().peekable();
+    std::iter::from_fn(move || {
+        let next = events.peek().map(|event| event.id());
+        match downtimes.next_if(|down| next.is_none_or(|next| down.ending.nearest < next)) {
+            Some(down) => Some(StateStep { event: trace.event(down.ending.nearest), downtime: Some(*down) }),
+            None => Some(StateStep { event: events.next()?, downtime: None }),
+        }
+    })
+}
+
 /// The states of all peers after the events seen so far.
 #[doc(hidden)]
 pub struct PeerStates<'t>(Vec<PeerState<'t>>);
@@ -179,6 +202,22 @@ impl<'t> PeerStates<'t> {
             (Some(fault), _) => Self::affected(event, fault).iter().for_each(|peer| self.0[peer.index()].update(event)),
             (None, Some(peer)) => self.0[peer.index()].update(event),
             (None, None) => {}
+        }
+    }
+
+    /// Applies the next step of [`steps_with_downtime`], and returns the peers that it concerns.
+    #[doc(hidden, alias = "internal")]
+    pub fn take(&mut self, step: StateStep<'t>) -> Vec<PeerId> {
+        if let Some(down) = step.downtime {
+            let state = &mut self.0[down.peer.index()];
+            state.is_stopped = true;
+            state.role = None;
+            return vec![down.peer];
+        }
+        self.update(step.event);
+        match step.event.typed() {
+            Some(fault) => Self::affected(step.event, fault),
+            None => Vec::from_iter(step.event.peer()),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Computes the role, term and network state of each Raft peer over time. Diagrams draw each period as a *band*.
 
-use peerscope_detect::facts::{Facts, Link, PeerStates};
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_detect::facts::{Facts, Link, PeerStates, steps_with_downtime};
+use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Dense, Event, EventId, PeerId};
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -49,17 +49,20 @@ impl<'a> Bands<'a> {
         let mut crashes = vec![Crash::default(); trace.peers().len()];
         let kinds =
             [Kind::PeerStart, Kind::PeerStop, Kind::Fault, Kind::Role, Kind::TermChange, Kind::Vote, Kind::Lost];
-        for event in trace.events_of(&kinds) {
-            states.update(event);
-            let peers = match event.body() {
-                Body::Fault(fault) => PeerStates::affected(event, fault),
-                Body::Lost(_) => trace.peers().ids().collect(),
-                _ => Vec::from_iter(event.peer()),
-            };
+        for step in steps_with_downtime(trace, &kinds) {
+            let event = step.event;
+            let mut peers = states.take(step);
+            if event.kind() == Some(Kind::Lost) && step.downtime.is_none() {
+                peers = trace.peers().ids().collect();
+            }
             for peer in peers {
                 let state = states.get(peer);
                 let crash = &mut crashes[peer.index()];
-                crash.update(event, state.is_stopped, state.incarnation);
+                if step.downtime.is_some() {
+                    crash.is_term_stale = true;
+                } else {
+                    crash.update(event, state.is_stopped, state.incarnation);
+                }
                 let term = if crash.is_term_stale { None } else { state.term };
                 let role = facts.roles().stated_at(peer, state.incarnation, event.id());
                 let role = role

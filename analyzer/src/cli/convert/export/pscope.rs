@@ -14,6 +14,7 @@ fn write(from: &[PathBuf], mut out: &mut dyn Write) -> Result<(), Failure> {
     let from = super::single(from)?;
     let (mut image, problems, notes) =
         read::image_with(from, input::project_settings().rules()).map_err(|error| Failure::Input(error.to_string()))?;
+    input::say(read::others_of_its_run(from).as_slice());
     let damage = damage::of_image(&image, &problems);
     damage::append(&mut image, &damage).map_err(|error| Failure::Input(error.to_string()))?;
     image.write_to(&mut out)?;
