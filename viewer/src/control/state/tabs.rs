@@ -143,8 +143,9 @@ impl State {
         self.open_tab(other, loaded)
     }
 
-    pub(crate) fn restore_closed_tabs(&mut self, closed: BTreeSet<Tab>) {
+    pub(crate) fn restore_tabs(&mut self, closed: BTreeSet<Tab>, is_log_merged: bool) {
         self.tabs.closed = closed;
+        self.tabs.is_log_merged = is_log_merged;
     }
 
     /// Opens the tabs that a new user has, and closes the others.

@@ -197,6 +197,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(crate::test_support::seeded())]
+
         #[test]
         fn a_color_never_changes_inside_a_character(text in "[/*\"'`\\\\#rb1.!( \né\u{1F600}]{0,40}") {
             for language in [Language::Rust, Language::Go] {

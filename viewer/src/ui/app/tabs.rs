@@ -28,8 +28,7 @@ impl App {
 
     pub(crate) fn restore(&mut self, layout: Layout) {
         self.dock = Dock::new(layout.plan);
-        self.state.restore_closed_tabs(layout.closed);
-        self.state.tabs.is_log_merged = layout.is_log_merged;
+        self.state.restore_tabs(layout.closed, layout.is_log_merged);
     }
 
     /// Call it before a key toggles `tab`. If the tab is only out of sight, this shows it and returns `true`, and the key
