@@ -66,6 +66,8 @@ pub(crate) enum End {
     At(EventId),
     /// It is known to last up to this event, and not known to end.
     After(EventId),
+    /// It lasted until its process ended. This event, of any process, is the nearest to that time.
+    WithProcess(EventId),
     /// It is not known to end, nor to continue. The reply to a call may just not be recorded.
     Missing,
     /// It has ended, but the trace does not show when it began or ended.
@@ -73,16 +75,16 @@ pub(crate) enum End {
 }
 
 impl End {
-    /// The last event up to which the operation is known to last.
+    /// The event that marks how long the operation is known to last.
     pub(crate) fn event(self) -> Option<EventId> {
         match self {
-            End::At(event) | End::After(event) => Some(event),
+            End::At(event) | End::After(event) | End::WithProcess(event) => Some(event),
             End::Missing | End::Untimed => None,
         }
     }
 
     pub(crate) fn is_unfinished(self) -> bool {
-        matches!(self, End::After(_) | End::Missing)
+        matches!(self, End::After(_) | End::WithProcess(_) | End::Missing)
     }
 }
 
@@ -92,7 +94,7 @@ pub(crate) struct Operation {
     pub(crate) subject: Subject,
     pub(crate) begin: EventId,
     pub(crate) end: End,
-    /// The time from `begin` to the event of `end`.
+    /// How long it is known to last.
     ns: Option<u64>,
 }
 
@@ -182,7 +184,7 @@ impl List<'_, '_> {
 
     fn add_holds(&mut self) {
         for hold in self.facts.holds().all() {
-            let end = match self.end_of(hold.release, hold.lost) {
+            let end = match self.end_of(hold.acquire, hold.release, hold.lost) {
                 // A later acquire proves only that the lock was released at some time before it.
                 End::At(end) if self.facts.trace().event(end).kind() != Some(Kind::LockRelease) => End::Untimed,
                 end => end,
@@ -194,17 +196,21 @@ impl List<'_, '_> {
     fn add_waits(&mut self) {
         for wait in self.facts.waits().all() {
             if let WaitOn::Lock(lock) = wait.on {
-                self.add(Subject::Wait(lock), wait.begin, self.end_of(wait.end, wait.lost));
+                self.add(Subject::Wait(lock), wait.begin, self.end_of(wait.begin, wait.end, wait.lost));
             }
         }
     }
 
     /// The end of a hold or a wait, which is not known to continue once it is `lost`.
-    fn end_of(&self, end: Option<EventId>, lost: Option<EventId>) -> End {
+    fn end_of(&self, begin: EventId, end: Option<EventId>, lost: Option<EventId>) -> End {
+        let trace = self.facts.trace();
+        if let Some(ending) = trace.endings().cutting(trace, begin, lost.or(end)) {
+            return End::WithProcess(ending.nearest);
+        }
         match (end, lost) {
             (_, Some(lost)) => End::After(lost),
             (Some(end), None) => End::At(end),
-            (None, None) => End::After(EventId::from_index(self.facts.trace().len() - 1)),
+            (None, None) => End::After(EventId::from_index(trace.len() - 1)),
         }
     }
 
@@ -220,11 +226,23 @@ impl List<'_, '_> {
     }
 
     fn length(&self, begin: EventId, end: End) -> Option<u64> {
-        let at = |event| match self.wish.clock {
-            Clock::Real => Some(self.facts.trace().event(event).ts()),
-            Clock::Simulated => self.facts.trace().event(event).sim(),
+        let trace = self.facts.trace();
+        let first = trace.event(begin);
+        let last = match end {
+            End::WithProcess(_) => {
+                let ending = trace.endings().of(first.source())?;
+                if self.wish.clock == Clock::Real {
+                    // An idle process may have been seen alive long after its last event.
+                    return Some(ending.ns.saturating_sub(first.ts()));
+                }
+                trace.event(ending.last)
+            }
+            _ => trace.event(end.event()?),
         };
-        Some(at(end.event()?)?.saturating_sub(at(begin)?))
+        match self.wish.clock {
+            Clock::Real => Some(last.ts().saturating_sub(first.ts())),
+            Clock::Simulated => Some(last.sim()?.saturating_sub(first.sim()?)),
+        }
     }
 }
 

@@ -82,6 +82,7 @@ fn outcome(facts: &Facts<'_>, row: &Operation) -> String {
     let is_acquire = |event| facts.trace().event(event).kind() == Some(Kind::LockAcquire);
     let text = match (row.subject, row.end) {
         (_, End::After(_) | End::Missing) => "unfinished",
+        (_, End::WithProcess(_)) => "process ended",
         (Subject::Rpc(rpc), _) => facts.rpcs().get(rpc).outcome.unwrap_or("returned"),
         (Subject::Span, _) => "exited",
         (Subject::Hold(_), End::At(_)) => "released",

@@ -1,14 +1,17 @@
 //! Tests which rows the tables have, and their order.
 
-use peerscope_trace::model::PeerId;
-use peerscope_trace::testing::trace_from_jsonl;
+use peerscope_trace::model::{PeerId, Trace};
+use peerscope_trace::testing::{trace_and_problems, trace_from_jsonl};
 
 use super::*;
 
 /// Each row as `duration, name, peer, outcome`.
 fn table(jsonl: &str, listing: Listing, wish: &Wish, order: Order) -> Vec<String> {
-    let trace = trace_from_jsonl(jsonl);
-    let facts = Facts::new(&trace, &[]);
+    table_of(&trace_from_jsonl(jsonl), listing, wish, order)
+}
+
+fn table_of(trace: &Trace, listing: Listing, wish: &Wish, order: Order) -> Vec<String> {
+    let facts = Facts::new(trace, &[]);
     let columns = [Column::Duration, Column::Name, Column::Peer, Column::Outcome];
     let line = |row| columns.map(|column| column.text(&facts, row, wish.clock)).join(", ");
     let durations = Durations::new(&facts, listing, wish, order);
@@ -97,4 +100,19 @@ fn a_hold_whose_release_is_not_recorded_has_no_duration() {
         {"ts":90,"peer":0,"task":2,"kind":"lock.release","lock":"a","seq":2}
     "#;
     assert_eq!(longest_first(locks, Listing::Holds), ["10 ns, a, peer 0, released", "unknown, a, peer 0, no release"]);
+}
+
+#[test]
+fn the_holds_and_waits_of_a_killed_process_last_until_it_was_last_seen() {
+    let killed = r#"{"peerscope":1,"unit":"ms","meta":{"census_at":3000000000}}
+        {"ts":1000,"peer":0,"task":1,"kind":"lock.acquire","lock":"a","seq":1}
+        {"ts":1500,"peer":0,"task":2,"kind":"lock.wait","lock":"a"}"#;
+    let survivor = r#"{"peerscope":1,"unit":"ms"}
+        {"ts":0,"peer":1,"task":1,"kind":"lock.acquire","lock":"b","seq":1}
+        {"ts":2900,"peer":1,"task":1,"kind":"lock.release","lock":"b","seq":1}
+        {"ts":9000,"peer":1,"task":1,"kind":"log","msg":"still here"}"#;
+    let (trace, _) = trace_and_problems(&[killed, survivor]);
+    let rows = |listing| table_of(&trace, listing, &Wish::default(), Order::default());
+    assert_eq!(rows(Listing::Holds), ["2.9 s, b, peer 1, released", "≥ 2 s, a, peer 0, process ended"]);
+    assert_eq!(rows(Listing::Waits), ["≥ 1.5 s, a, peer 0, process ended"]);
 }
