@@ -51,14 +51,23 @@ fn a_relative_path_reaches_neither_the_package_nor_another_node() {
     let project = Project::new(folder("nodes_with_c"));
     for (test, who) in [
         ("ClimbsInC", "C code of a node"),
-        ("StraysInPool", "C code of a task outside the nodes"),
-        ("CallsBackInPool", "C code of a task outside the nodes"),
+        ("StraysInPool", "C code outside the nodes, or on a thread of its own,"),
+        ("CallsBackInPool", "C code outside the nodes, or on a thread of its own,"),
         ("VisitsOtherNode", "a node"),
     ] {
         let line = format!("mkdir -p .tmp && TMPDIR=$PWD/.tmp {}", run("kill", test));
         project.expect(&line, 2, &format!("cannot simulate: {who} changes a file .*through a relative path"));
         assert!(!project.path("stray").exists());
     }
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_thread_of_c_never_works_in_the_package() {
+    let project = Project::new(folder("nodes_with_thread"));
+    project.write("app.db", "the user's data");
+    project.expect(&run("kill", "OutlivesInC"), 0, "^1 passed");
+    assert_eq!(std::fs::read_to_string(project.path("app.db")).unwrap(), "the user's data");
 }
 
 #[test]

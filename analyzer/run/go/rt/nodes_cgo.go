@@ -22,39 +22,37 @@ type codeInC struct {
 	isCalled     bool
 	hasMovedDisk bool
 	syncs        uint32 // The count of all its syncs at the latest poll.
-	// nowhere is the working directory of C code outside the nodes and clients, as a descriptor. Its relative paths may
-	// be meant for a node, and must not change the files of the test's package.
-	nowhere int
-	// openCalls counts the calls of such code that have not returned. Meanwhile, nowhere replaces testDirectory.
-	openCalls     int
-	testDirectory int
-	wasNowhere    bool
+	// empty is the working directory of the process outside the nodes from the first call of C on, as a descriptor. A
+	// relative path of C may be meant for a node, and must not change the files of the test's package.
+	empty int
+	// isCalledOutside is set by a call that has worked in that directory.
+	isCalledOutside bool
 	// usesFiles is also set if that cannot be observed.
 	usesFiles bool
 	// Finalizers must not close the databases of a crashed node: SQLite would remove the journal of the restarted one.
 	crashed []interface{}
 }
 
-func (c *codeInC) shellOfNowhere() shell { return shell(privateCopy(c.root) + "/none") }
+func (c *codeInC) emptyShell() shell { return shell(privateCopy(c.root) + "/none") }
 
 func (w *world) watchC(root string) {
 	c := &w.c
 	c.root = root
-	path := c.shellOfNowhere().core()
+	path := c.emptyShell().core()
 	refuseIf(os.MkdirAll(path, 0o700))
-	nowhere, err := syscall.Open(path, pathOnly|syscall.O_CLOEXEC, 0)
+	empty, err := syscall.Open(path, pathOnly|syscall.O_CLOEXEC, 0)
 	refuseIf(err)
-	c.nowhere = nowhere
+	c.empty = empty
 	runtime.PeerscopeAroundC = w.aroundC
 }
 
 func (w *world) stopWatchingC() {
 	runtime.PeerscopeAroundC = nil
-	for w.c.openCalls > 0 {
-		w.c.leaveNowhere()
-	}
 	w.c.closeWatch()
-	syscall.Close(w.c.nowhere)
+	// Otherwise the process stays in that directory.
+	if !w.c.isCalled {
+		syscall.Close(w.c.empty)
+	}
 }
 
 func (c *codeInC) closeWatch() {
@@ -70,45 +68,16 @@ func (w *world) aroundC(isBefore bool) {
 	// A callback into Go can call C again.
 	hasRun := c.isRunning || !isBefore
 	c.isRunning = isBefore
-	c.isCalled = true
+	if !c.isCalled {
+		c.isCalled = true
+		syscall.PeerscopeLeaveTestDirectory(c.empty)
+	}
 	if !c.usesFiles {
 		w.noteFilesOfC(hasRun)
 	}
-	if runtime.PeerscopeOwnNode() == nil {
-		if isBefore {
-			c.enterNowhere()
-		} else {
-			c.leaveNowhere()
-		}
+	if node := runtime.PeerscopeOwnNode(); node == nil || node.Directory == 0 {
+		c.isCalledOutside = true
 	}
-}
-
-// enterNowhere lasts until the outermost call returns, although a callback may call C again, or block.
-func (c *codeInC) enterNowhere() {
-	c.wasNowhere = true
-	c.openCalls++
-	if c.openCalls == 1 {
-		c.testDirectory = runtime.PeerscopeDisks.TestDirectory
-		enterTestDirectory(c.nowhere)
-	}
-}
-
-func (c *codeInC) leaveNowhere() {
-	// The call may have begun before the scenario.
-	if c.openCalls == 0 {
-		return
-	}
-	c.openCalls--
-	if c.openCalls == 0 {
-		enterTestDirectory(c.testDirectory)
-	}
-}
-
-func enterTestDirectory(directory int) {
-	disks := &runtime.PeerscopeDisks
-	disks.TestDirectory = directory
-	disks.Entered = directory
-	disks.Enter(directory)
 }
 
 func (w *world) noteFilesOfC(hasRun bool) {
@@ -143,9 +112,9 @@ func (w *world) refuseStrayFilesOfC() {
 			Refuse("C code of " + leavesNode)
 		}
 	}
-	nowhere := w.c.shellOfNowhere()
-	if entries, _ := os.ReadDir(nowhere.core()); len(entries) > 0 || nowhere.isBreached() {
-		Refuse("C code of " + pathWithoutNode)
+	empty := w.c.emptyShell()
+	if entries, _ := os.ReadDir(empty.core()); len(entries) > 0 || empty.isBreached() {
+		Refuse("C code outside the nodes, or on a thread of its own, changes a file through a relative path; give it an absolute path")
 	}
 }
 
@@ -243,8 +212,8 @@ func (w *world) noteMemoryOfC() {
 		Gap(lineOf(w.Start), "a restart with the same n.Dir, because C code (cgo) may keep a lock by its path; "+
 			"if the node compares paths from before a crash, make those relative to n.Dir")
 	}
-	if w.c.wasNowhere {
-		Gap(lineOf(w.Start), "the relative paths of C code (cgo) outside the nodes and clients, because it works in an empty "+
+	if w.c.isCalledOutside {
+		Gap(lineOf(w.Start), "the relative paths of C code (cgo) outside the nodes, because it works in an empty "+
 			"directory; if it misses a file, use an absolute path")
 	}
 }

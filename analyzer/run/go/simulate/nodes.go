@@ -30,7 +30,9 @@ func pidEdits(goos, goarch string) []edit {
 		atStart(generated, "Kill", "simCheckKill(pid, sig)"),
 		// All other ways to make a system call end here.
 		atStart("syscall/syscall_linux.go", "RawSyscall6",
-			"if simProcesses != nil { simNoteLock(trap, a2); if err = simTranslatePids(trap, &a1, &a2, &a3); err != 0 { return ^uintptr(0), 0, err } }"),
+			"if simProcesses != nil { simNoteLock(trap, a2); if err = simTranslatePids(trap, &a1, &a2, &a3); err != 0 { return ^uintptr(0), 0, err } }; "+
+				"if simIsAway() { simResolveFromTest(trap, &a1, &a2, &a3) }"),
+		atStart("syscall/syscall_linux.go", "Getwd", "if simIsAway() { return simPathOfTestDirectory() }"),
 		// Go would try a pidfd with the node's id, and remember the failure for the whole process.
 		atStart("os/pidfd_linux.go", "pidfdWorks", "if simIsInNode() { return false }").from(23),
 	}

@@ -8,9 +8,11 @@ import "unsafe"
 var PeerscopeDisks struct {
 	// Enter makes a descriptor the working directory of the process. The scheduler calls it, so it must not block.
 	Enter         func(descriptor int)
-	TestDirectory int  // A descriptor of the working directory outside the nodes.
-	Entered       int  // The latest argument of Enter.
-	TestHasSynced bool // As PeerscopeNode.HasSynced, for the goroutines outside the nodes.
+	TestDirectory int // A descriptor of the working directory outside the nodes.
+	// EmptyDirectory replaces that as the working directory of the process, once a scenario has called C. It is never reset.
+	EmptyDirectory int
+	Entered        int  // The latest argument of Enter.
+	TestHasSynced  bool // As PeerscopeNode.HasSynced, for the goroutines outside the nodes.
 }
 
 // simEnterDirectory is called whenever another node may get to run. C code therefore has the right directory too.
@@ -20,6 +22,9 @@ func simEnterDirectory(n *PeerscopeNode) {
 		return
 	}
 	directory := disks.TestDirectory
+	if disks.EmptyDirectory != 0 {
+		directory = disks.EmptyDirectory
+	}
 	if n != nil && n.Directory != 0 {
 		directory = n.Directory
 	}

@@ -43,13 +43,16 @@ const (
 //
 //go:norace
 func PeerscopeWatchFiles() error {
-	directory, err := Open(".", simPathOnly|O_CLOEXEC, 0)
-	if err != nil {
-		return err
-	}
 	disks := &runtime.PeerscopeDisks
-	disks.TestDirectory = directory
-	disks.Entered = directory
+	// An earlier scenario that has called C leaves the descriptor open.
+	if disks.EmptyDirectory == 0 {
+		directory, err := Open(".", simPathOnly|O_CLOEXEC, 0)
+		if err != nil {
+			return err
+		}
+		disks.TestDirectory = directory
+		disks.Entered = directory
+	}
 	disks.Enter = simEnter
 	return nil
 }
@@ -59,10 +62,10 @@ func PeerscopeWatchFiles() error {
 //go:norace
 func PeerscopeUnwatchFiles() {
 	disks := &runtime.PeerscopeDisks
-	if disks.Enter != nil {
-		disks.Enter = nil
+	if disks.Enter != nil && disks.EmptyDirectory == 0 {
 		Close(disks.TestDirectory)
 	}
+	disks.Enter = nil
 }
 
 // simNowhere is a directory in which no file can be created.
@@ -104,6 +107,9 @@ func simIsFileCall(trap, a1, a2 uintptr) bool {
 	const passesData = 1 << 30 // _IOC_WRITE. Requests that only ask, and those of terminals, lack it.
 	if isOnSocket || trap == SYS_IOCTL && a2&passesData == 0 {
 		return false
+	}
+	if (trap == SYS_CHDIR || trap == SYS_FCHDIR) && simIsAway() {
+		return true
 	}
 	// The finalizers of a node's objects can run after its scenario too.
 	if simProcesses != nil && runtime.PeerscopeIsFinalizer() {
@@ -193,6 +199,12 @@ func (a *simFileArguments) execute(trap uintptr) (result uintptr, err Errno) {
 	}
 	switch trap {
 	case SYS_CHDIR, SYS_FCHDIR:
+		if simIsAway() {
+			if err = a.changeTestDirectory(trap); err != 0 {
+				return ^uintptr(0), err
+			}
+			return 0, 0
+		}
 		result, err = a.call(trap)
 		if err == 0 {
 			simKeepDirectory()
