@@ -14,6 +14,7 @@ use peerscope_report::report::values::{PLACES, Question};
 use peerscope_report::report::{FORMATS, Invocation, Report, Style, check_facts, custom, markdown};
 use peerscope_report::settings::Settings;
 use peerscope_search::results::Exit;
+use peerscope_trace::model::Source;
 use peerscope_trace::read::{self, Meant, Reading};
 
 use super::args::selection::{self, Selection};
@@ -177,6 +178,11 @@ fn check(
     report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
     if let Some(error) = settings.options.custom_error() {
         return Err(Failure::Input(error));
+    }
+    // Such a text opens for reading. A script must not take it for a run that has passed its check.
+    if report.checked_nothing() && trace.sources().iter().all(Source::has_unknown_format) {
+        let path = paths[0].display();
+        return Err(Failure::Input(format!("{path}: is in no known format, so nothing was checked")));
     }
     if let Err(error) = kept::add(paths, &trace, &mut report, &settings.options) {
         input::say(&[format!("ignored: {error}")]);

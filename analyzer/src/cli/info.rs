@@ -26,7 +26,8 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let Reading { trace, problems, notes } = input::open_even_if_empty(&args.traces, &input::project_settings())?;
+    let Reading { trace, problems, notes } = input::open_meant(&args.traces, &input::project_settings())?.reading;
+    input::say(&notes);
     let info = Info::new(&trace, &problems, notes);
     output::print(Exit::Clean, |out| match args.format {
         Format::Text => info.write_text(out, output::style()),

@@ -283,3 +283,12 @@ fn all_lines_of_a_raft_server_have_its_address() {
     assert!(first.is_some_and(|line| line.contains("….0.0.1:9001")), "{}", run.out);
     assert!(run.err.contains("do not log their votes") && !run.err.contains("unexpected"), "{}", run.err);
 }
+
+#[test]
+fn a_text_in_no_known_format_opens_but_does_not_pass_a_check() {
+    let folder = Folder::new();
+    let text = folder.file("notes.log", "hello\nworld\n");
+    assert!(peerscope(&["log", &text]).out.contains("world"));
+    let check = peerscope(&["check", &text]);
+    assert!(check.status == 2 && check.err.contains("is in no known format, so nothing was checked"), "{}", check.err);
+}

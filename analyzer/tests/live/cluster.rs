@@ -237,6 +237,8 @@ fn a_second_run_is_not_merged_with_the_first() {
     assert_eq!(status, 0, "{report}");
     assert!(notes.contains("run.pscope: also read the other processes of its run: "), "{notes}");
 
+    assert!(peerscope(&stage, &["info", "run.pscope"]).1.contains("3 peers"));
+
     let (status, report, notes) = peerscope(&stage, &["check", "."]);
     assert!(status == 1 && report.starts_with("1 error;") && report.contains("planted panic 1."), "{report}");
     assert!(notes.contains("holds 2 runs; each is checked by itself"), "{notes}");
@@ -245,6 +247,21 @@ fn a_second_run_is_not_merged_with_the_first() {
     assert!(!log.contains("planted panic") && notes.contains("holds 2 runs; read only the latest"), "{notes}");
     let (_, rows, _) = peerscope(&stage, &["export", ".", "--table", "roles", "--columns", "run"]);
     assert_eq!(rows.lines().skip(1).collect::<std::collections::BTreeSet<_>>().len(), 2, "{rows}");
+}
+
+#[test]
+fn processes_that_start_at_once_replace_the_trace_of_the_previous_run() {
+    let stage = Stage::new();
+    for run in 1..=5 {
+        let nodes: Vec<Node> = std::thread::scope(|scope| {
+            let stage = &stage;
+            let starts = [0, 1, 2].map(|peer| scope.spawn(move || Node::start(stage, peer, PLAIN)));
+            starts.into_iter().map(|start| start.join().unwrap()).collect()
+        });
+        nodes.into_iter().for_each(|mut node| node.tell("say", run));
+        let (_, log, _) = peerscope(&stage, &["log", "run.pscope"]);
+        assert!(log.contains(&format!("says {run}")), "{log}");
+    }
 }
 
 #[test]

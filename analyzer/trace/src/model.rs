@@ -69,6 +69,7 @@ use self::present::Present;
 use self::scopes::Scopes;
 pub use self::seen::Seen;
 pub use self::source::Source;
+pub(crate) use self::source::UNKNOWN_FORMAT;
 pub use self::stacks::Stacks;
 pub use self::table::Table;
 pub use self::tables::{PeerScope, Tables, Task};

@@ -80,6 +80,7 @@ pub(crate) fn picture_with(
     bundles::ends(painter, picture, palette);
     let mut taken = arrows::paint(painter, picture, palette);
     taken.extend(messages.bands.iter().map(bands::area));
+    taken.extend(picture.shades.iter().filter(|shade| shade.ending.is_some()).map(shades::area));
     captions::paint(painter, picture, palette, messages.names, taken);
     shades::names(painter, picture, palette);
     past::way(painter, picture, palette);

@@ -254,9 +254,9 @@ fn is_whole_word(number: &Number<'_>) -> bool {
 fn is_other_term(number: &Number<'_>) -> bool {
     const MAX_SHORT: u64 = 99_999;
     let owner = number.before.trim_end_matches([' ', '.']).rsplit(|c: char| !c.is_alphabetic()).next();
-    // Go prints a message or an entry as `{Index:3 Term:1}`.
-    let is_in_struct =
-        number.label == "Term" && number.separator == ":" && number.before.rfind('{') > number.before.rfind('}');
+    // A message or an entry is printed as `{Index:3 Term:1}`.
+    let is_in_braces = number.before.rfind('{') > number.before.rfind('}');
+    let is_in_struct = number.label.eq_ignore_ascii_case("term") && number.separator.trim() == ":" && is_in_braces;
     let is_time = number.label.len() == 1 && number.value > MAX_SHORT;
     is_in_struct || is_time || owner.is_some_and(|owner| is_one_of(owner, OTHER_TERMS))
 }

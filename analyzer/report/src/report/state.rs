@@ -84,6 +84,9 @@ pub fn write_text(trace: &Trace, states: &[ClusterState], out: &mut dyn Write, s
         }
         pen.end()?;
     }
+    if trace.sources().iter().any(|source| source.lost_events > 0) {
+        pen.line(Ink::Plain, "the recorder has dropped events, so these values may be out of date")?;
+    }
     pen.line(Ink::Faint, "log: each entry's term; | commit index, S snapshot, ? not recorded")?;
     pen.line(Ink::Faint, "persisted: term/vote/last index; * differs from the current values")
 }

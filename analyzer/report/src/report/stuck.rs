@@ -229,10 +229,14 @@ impl StuckReport {
                 continue;
             }
             let process = ended.iter_mut().find(|process| process.source == trace.tasks().scope(task));
+            let has_ended = process.is_some();
             if process.is_some_and(Ended::hides_task) {
                 continue;
             }
             let mut note = note(&facts, graph, task, here, &until, stuck);
+            if has_ended {
+                note.title.push_str(" (process ended)");
+            }
             if from_slots && note.outlook == Outlook::Hung && stuck.is_some_and(|stuck| stuck.root == Root::Standstill)
             {
                 note.outlook = Outlook::Uncertain("only the open waits were read; `peerscope stuck` reads all events");

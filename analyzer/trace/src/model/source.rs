@@ -6,6 +6,9 @@ use peerscope_format::wire::Strings;
 
 use super::Correction;
 
+/// The `meta` key of a text that was read line by line, because it is in no known format.
+pub(crate) const UNKNOWN_FORMAT: &str = "unknown_format";
+
 /// A file that contributed events to a trace.
 #[derive(Debug)]
 pub struct Source {
@@ -44,6 +47,12 @@ impl Source {
     #[doc(hidden, alias = "internal")]
     pub fn is_imported(&self) -> bool {
         self.header.meta("imported").is_some()
+    }
+
+    /// Whether it is a text in no known format.
+    #[doc(hidden, alias = "internal")]
+    pub fn has_unknown_format(&self) -> bool {
+        self.header.meta(UNKNOWN_FORMAT).is_some()
     }
 
     /// Whether it is marked as a lab of the course.

@@ -18,6 +18,7 @@ use peerscope_import::{ClockLogs, FORMATS, Format, Origin, Reader, Rule, VECTOR_
 use super::Error;
 use super::content::{MARK, Opened};
 use super::progress::{Progress, Watched};
+use crate::model::UNKNOWN_FORMAT;
 
 /// The error for a file without any content.
 pub(super) const EMPTY: &str = "is empty; expected a trace file";
@@ -89,7 +90,9 @@ fn read(opened: Opened, path: &Path, all: &Siblings, rules: &[Rule], progress: &
                 let format = peerscope_import::detect_bare_log(&head, &origin);
                 let format = format.ok_or_else(|| unknown_format(&head, &error.to_string()))?;
                 file.rewind().map_err(|error| format!("cannot be read: {error}"))?;
-                convert(format, buffered(file), origin, rules)?
+                let mut log = convert(format, buffered(file), origin, rules)?;
+                log.image.header.meta.push((UNKNOWN_FORMAT.to_owned(), true.into()));
+                log
             }
         }
     };

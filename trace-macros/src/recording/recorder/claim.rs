@@ -3,9 +3,10 @@
 //! An old trace at the requested path is replaced. If the trace there is still being written or belongs to the current
 //! run, this process adds its id to the file name instead. A file that is not a trace is never overwritten.
 
-use std::fs::File;
+use std::fs::{File, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use peerscope_format::header::{RUN, TraceHeader};
 use peerscope_format::value::Value;
@@ -52,6 +53,8 @@ pub(super) struct Claimed {
 pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::Result<Claimed> {
     let (mut path, mut names) = (path.to_owned(), 0);
     let names_from = path.clone();
+    // A process with a name of its own, as in a search, has nothing to decide and must not wait for others.
+    let _turn = path.exists().then(|| Turn::take(&path));
     loop {
         if of_parent.is_some() && std::path::absolute(&path).ok().as_deref() == of_parent {
             path = other_name(&names_from, &mut names);
@@ -91,6 +94,36 @@ pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::
             },
             Err(error) => return Err(error),
         }
+    }
+}
+
+/// The right to claim a file in a folder, which one process has at a time.
+///
+/// A process locks an old trace while it decides about it. Without turns, another that starts at the same moment would
+/// take that for a live writer, and both would leave the old trace in place.
+struct Turn(File);
+
+impl Turn {
+    /// Returns `None` where a folder cannot be locked, or if another program keeps it locked.
+    fn take(path: &Path) -> Option<Turn> {
+        const TRIES: u32 = 1000;
+        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let folder = File::open(folder).ok()?;
+        for _ in 0..TRIES {
+            match folder.try_lock() {
+                Ok(()) => return Some(Turn(folder)),
+                Err(TryLockError::WouldBlock) => std::thread::sleep(Duration::from_millis(1)),
+                Err(TryLockError::Error(_)) => break,
+            }
+        }
+        None
+    }
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        // Closing is not enough, because a child that another thread has forked meanwhile shares the lock.
+        let _ = self.0.unlock();
     }
 }
 

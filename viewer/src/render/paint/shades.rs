@@ -74,7 +74,7 @@ fn wordings(shade: &Shade) -> Vec<String> {
     }
 }
 
-fn area(shade: &Shade) -> Rect {
+pub(super) fn area(shade: &Shade) -> Rect {
     let [left, top, right, bottom] = shade.rect;
     Rect::from_min_max(pos2(left, top), pos2(right, bottom))
 }

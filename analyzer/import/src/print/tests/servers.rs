@@ -184,7 +184,7 @@ fn a_continued_line_belongs_to_its_record() {
 
 #[test]
 fn a_term_is_a_whole_word() {
-    for text in ["org.t13.ata", "/tmp/t1", "t2.micro", "ls -t 5", "T 501AF3", "can't 5"] {
+    for text in ["org.t13.ata", "/tmp/t1", "t2.micro", "ls -t 5", "T 501AF3", "can't 5", "{segment:{term:1, base:0}}"] {
         assert_eq!(import(&FORMAT, &format!("S0 reads {text}")).0[0]["guessed_term"], Value::Null, "{text}");
     }
     assert_eq!(each("S0T2 leads\nS1 follows in T3.", "guessed_term"), json!([2, 3]));

@@ -63,15 +63,19 @@ pub fn open_meant(
     let family = family(path);
     let mut reading = open_with(&family, rules, progress, outlined)?;
     let mut own = family.clone();
+    let mut is_latest = true;
     if family.len() > 1 {
         let runs = runs_of(&reading.trace, Unrelated::NextRun);
+        is_latest = runs.last().is_none_or(|latest| latest.contains(path));
         own.retain(|file| runs.iter().any(|run| run.contains(path) && run.contains(file)));
     }
     if own.len() < family.len() && !own.is_empty() {
         drop(reading);
         reading = open_with(&own, rules, progress, None)?;
         let skipped = count(family.len() - own.len(), "file");
-        reading.notes.push(format!("{}: skipped {skipped} of other runs beside it", path.display()));
+        let which =
+            if is_latest { "earlier runs" } else { "other runs, of which one is newer; pass the folder for it" };
+        reading.notes.push(format!("{}: skipped {skipped} of {which}", path.display()));
     }
     match &own[..] {
         [_, others @ ..] if !others.is_empty() => {
