@@ -71,6 +71,9 @@ pub struct Bug {
     /// The runs of its tests since it was last seen.
     pub runs_since: u64,
     pub is_closed: bool,
+    /// Whether the report in which it was last seen had no entry for it, because it may follow from another bug.
+    #[serde(default)]
+    pub is_folded: bool,
     /// The one that is the quickest to repeat comes first.
     pub failures: Vec<Occurrence>,
 }
@@ -303,10 +306,10 @@ impl List {
         fs::rename(temporary, file)
     }
 
-    /// Returns the open bugs, worst first.
+    /// Returns the open bugs, worst first. The folded ones come last.
     pub fn open(&self) -> Vec<&Bug> {
         let mut open = Vec::from_iter(self.bugs.iter().filter(|bug| !bug.is_closed));
-        open.sort_by_key(|bug| (bug.group, bug.number));
+        open.sort_by_key(|bug| (bug.is_folded, bug.group, bug.number));
         open
     }
 

@@ -66,7 +66,12 @@ fn write_list(bugs: &[&Bug], out: &mut dyn Write) -> io::Result<()> {
     if bugs.is_empty() {
         return writeln!(out, "no open bugs; `peerscope search` looks for some");
     }
-    for same in bugs.chunk_by(|one, other| one.group == other.group) {
+    // The folded bugs are listed in full once no other is open.
+    let (mut listed, mut folded): (Vec<&Bug>, Vec<&Bug>) = bugs.iter().partition(|bug| !bug.is_folded);
+    if listed.is_empty() {
+        listed.append(&mut folded);
+    }
+    for same in listed.chunk_by(|one, other| one.group == other.group) {
         same[0].group.iter().try_for_each(|group| writeln!(out, "{}:", group.heading()))?;
         for bug in same {
             let test = bug.failures.first().and_then(|it| it.describe_test()).map(|test| format!(" [{test}]"));
@@ -74,6 +79,10 @@ fn write_list(bugs: &[&Bug], out: &mut dyn Write) -> io::Result<()> {
             let line = format!("{}{}{}", bug.cause, test.unwrap_or_default(), since.unwrap_or_default());
             writeln!(out, "{}. {}", bug.number, Escaped(clip(&line, 600)))?;
         }
+    }
+    if !folded.is_empty() {
+        let numbers = Vec::from_iter(folded.iter().map(|bug| bug.number.to_string()));
+        writeln!(out, "other failures, which may have the same cause: {}", numbers.join(", "))?;
     }
     Ok(())
 }

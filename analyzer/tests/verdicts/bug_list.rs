@@ -264,3 +264,25 @@ fn a_sleep_does_not_fix_a_hang() {
     let confirm = format!("{edit} && peerscope confirm --seed 1 {LIMITS} -- $TESTS -run Close");
     project.expect(&confirm, 1, "^still fails: \nbut: the change adds a wait of up to 150 ms");
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn the_folded_failures_of_a_lab_stay_in_json_in_the_list_and_in_confirm() {
+    let lab = Project::new(folder("../../../samples/go-lab"));
+    let run = |command: &str| {
+        format!("cd raft && peerscope {command} -j 1 --for 60min --values never -- $TESTS -run 'Agree|Rejoin|Persist'")
+    };
+    // A leader takes no command, and each test notices that at a line of its own.
+    lab.expect("sed -i 's/if rf.role != Leader {/if rf.role == Leader {/' raft/raft.go && commit", 0, "");
+    let one_entry = "^fail.*: test-failed$\n^and 2 other failures, in .*; fix this first\nnot This is bug 2";
+    lab.expect(&run("search --seed 1 -n 1"), 1, one_entry);
+    let json = lab.expect(&format!("{} 2>/dev/null", run("search --seed 1 -n 1 --format json")), 1, "");
+    let report: serde_json::Value = serde_json::from_str(&json).unwrap();
+    assert_eq!(["causes", "folded"].map(|key| report[key].as_array().unwrap().len()), [1, 2]);
+
+    lab.expect("peerscope bugs", 0, "^1\\. \nnot ^2\\. \n^other failures.*: 2, 3");
+    lab.expect("peerscope bugs 3", 0, "This is bug 3");
+    lab.expect("peerscope bugs --close 1", 0, "^2\\. \n^3\\. \nnot ^other failures");
+    lab.expect(&format!("git checkout -q HEAD~ raft && {}", run("confirm -n 10")), 0, "^  2\\. gone\n^  3\\. gone");
+    lab.expect("peerscope bugs", 0, "^no open bugs");
+}

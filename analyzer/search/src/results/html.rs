@@ -26,7 +26,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
 /// Returns a section for each bug, which shows its clearest failure.
 fn sections(summary: &Summary) -> Vec<Section<'_>> {
     let mut sections = Vec::new();
-    for bug in grouping::of(summary) {
+    for bug in grouping::of(summary).entries {
         let (test, found) = bug.first();
         let verdict = &found.run.verdict;
         let finding = found.finding();

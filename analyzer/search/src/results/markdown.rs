@@ -75,7 +75,7 @@ fn write_overview(results: &RunResults, out: &mut dyn Write) -> io::Result<()> {
 /// Writes a section for each of the worst bugs of a search, and then its whole text report.
 fn write_search(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "# Peerscope: {}\n", text::search::total(summary))?;
-    for bug in grouping::of(summary).iter().take(MAX_DETAILS) {
+    for bug in grouping::of(summary).entries.iter().take(MAX_DETAILS) {
         let (test, found) = bug.first();
         writeln!(out, "## {}\n", markdown::code(&test.id.to_string()))?;
         markdown::block(out, "text", |out| writeln!(out, "{}", ci::details(test, found)))?;

@@ -2,10 +2,12 @@
 
 pub(super) mod account;
 mod collect;
+pub(crate) mod folding;
 pub(crate) mod grouping;
 pub mod headline;
 pub(super) mod impact;
 pub(crate) mod keys;
+pub(crate) mod proof;
 pub(super) mod shortfall;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -65,20 +65,23 @@ pub(super) fn update(
     let runs = List::runs(&root)?;
     List::update(&root, observer, |list| {
         // 1. Add the bugs, which gives them their numbers.
-        let bugs = grouping::of(summary);
-        let entries = bugs.iter().map(|bug| entry(bug, options, circumstances)).collect();
+        let listing = grouping::of(summary);
+        let bugs = listing.all();
+        let mut entries = Vec::from_iter(bugs.iter().map(|bug| entry(bug, options, circumstances)));
+        for without_entry in &mut entries[listing.entries.len()..] {
+            without_entry.is_folded = true;
+        }
         let numbers = list.add(&root, entries, revision);
 
         // 2. Keep the clearest run of each, and its whole description.
         let mut number_by_folder = BTreeMap::new();
-        for (mut bug, &number) in bugs.into_iter().zip(&numbers) {
-            bug.number = number;
+        for (bug, &number) in bugs.into_iter().zip(&numbers) {
             let (_, found) = bug.first();
             if let Err(error) = runs.keep(number, &found.run.folder) {
                 observer.note(&format!("the run of bug {number} was not kept: {error}"));
             }
             if let Some(listed) = list.get(number) {
-                listed.details = text::written(|out| text::search::write_details(summary, &bug, out));
+                listed.details = text::written(|out| text::search::write_details(summary, bug, number, out));
             }
             number_by_folder.insert(found.run.folder.clone(), number);
         }

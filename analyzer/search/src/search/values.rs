@@ -25,7 +25,7 @@ pub(super) fn add(summary: &mut Summary, launcher: &Launcher, asked: Option<When
 /// If the user has given `--values`, which is `asked`, that applies to every failure instead.
 fn add_to_failures(summary: &mut Summary, launcher: &Launcher, asked: Option<When>) {
     let mut wanted_folders = Vec::new();
-    for bug in grouping::of(summary).iter().take(MAX_DESCRIBED_BUGS) {
+    for bug in grouping::of(summary).entries.iter().take(MAX_DESCRIBED_BUGS) {
         let (test, found) = bug.first();
         if needs_provenance(test, found) {
             wanted_folders.push(found.run.folder.clone());

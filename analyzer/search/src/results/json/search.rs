@@ -16,6 +16,7 @@ use crate::schedules::SCHEDULE;
 /// Returns the report, without the keys that all commands share.
 pub(super) fn of(summary: &Summary) -> Value {
     let not_skipped = summary.tests.iter().filter(|test| test.result != TestResult::Skipped);
+    let listing = grouping::of(summary);
     json!({
         "status": summary.exit().status(),
         "seed": summary.seed,
@@ -27,7 +28,8 @@ pub(super) fn of(summary: &Summary) -> Value {
         "gaps": gaps(summary),
         "errors": summary.errors,
         "stopped": Vec::from_iter(summary.stopped.iter().map(stopped)),
-        "causes": Vec::from_iter(grouping::of(summary).iter().map(cause)),
+        "causes": Vec::from_iter(listing.entries.iter().map(cause)),
+        "folded": Vec::from_iter(listing.folded.iter().map(cause)),
         "not_recurred": Vec::from_iter(summary.missed.iter().map(missed)),
         "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)),
         "not_searched": summary.unconcerned,
@@ -71,6 +73,7 @@ fn cause(bug: &Bug<'_>) -> Value {
         "headline": headline(test, &found.run),
         "folder": found.run.folder.to_string_lossy(),
         "tests": Vec::from_iter(bug.tests().into_iter().map(name_of_test)),
+        "included": Vec::from_iter(bug.included.iter().map(cause)),
     })
 }
 

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::folding::Listing;
 use super::impact::Impact;
+use super::proof::is_stall;
 use super::{Found, Summary, Test, keys};
 use crate::bugs::Group;
 use crate::verdict::margin_ns;
@@ -15,6 +17,8 @@ pub(crate) struct Bug<'s> {
     pub(crate) number: u32,
     /// In a lab: what it does to the course's tests.
     pub(crate) impact: Option<Impact>,
+    /// The bugs whose runs all have its finding too. They have no entry of their own.
+    pub(crate) included: Vec<Bug<'s>>,
 }
 
 impl<'s> Bug<'s> {
@@ -36,7 +40,7 @@ impl<'s> Bug<'s> {
 }
 
 /// Returns the bugs that the new failures of a search show, the worst first.
-pub(crate) fn of(summary: &Summary) -> Vec<Bug<'_>> {
+pub(crate) fn of(summary: &Summary) -> Listing<'_> {
     // 1. List the failures, the clearest first.
     let mut failures = Vec::new();
     for test in &summary.tests {
@@ -59,16 +63,14 @@ pub(crate) fn of(summary: &Summary) -> Vec<Bug<'_>> {
     let mut bugs = Vec::new();
     for failures in groups.into_values() {
         let impact = Impact::of(summary, &failures);
-        bugs.push(Bug { failures, impact, number: 0 });
+        bugs.push(Bug { failures, impact, number: 0, included: Vec::new() });
     }
     bugs.sort_by_key(Bug::group);
 
-    // 4. Number them as in the project's list, or else by their position.
-    for (bug, position) in bugs.iter_mut().zip(1..) {
-        let (_, found) = bug.first();
-        bug.number = found.number.unwrap_or(position);
-    }
-    bugs
+    // 4. Choose those that get an entry.
+    let mut listing = Listing::of(bugs);
+    listing.number();
+    listing
 }
 
 /// Each item is a list of keys. Returns for each item the index of the first one that shares a key with it, directly or
@@ -98,6 +100,7 @@ fn first_of_groups<K: Ord>(items: impl IntoIterator<Item = impl IntoIterator<Ite
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_unproved: bool,
+    is_stall: bool,
     /// The pause that it needs.
     pause_ns: u64,
     /// The number of steps of its scenario. A failure without a scenario comes after those with one.
@@ -111,6 +114,7 @@ impl Rank {
         let scenario = verdict.provocation.outline.as_ref();
         Rank {
             is_unproved: !verdict.is_proved(),
+            is_stall: is_stall(verdict),
             pause_ns: verdict.deciding.as_ref().map_or(verdict.paused_ns, margin_ns),
             steps: scenario.map_or(usize::MAX, |outline| outline.steps.len()),
             lacks_deciding_choice: verdict.deciding.is_none(),

@@ -3,8 +3,8 @@
 use peerscope_detect::course::{self, Symptom};
 use peerscope_detect::diagnose::finding::TASK_PANICKED;
 use peerscope_report::report::escape::{Escaped, clip};
-use peerscope_report::report::twin::CauseKind;
 
+use super::proof::{Proof, is_vague_in_lab};
 use super::{Found, Kept, Test};
 use crate::judge::test::TestResult;
 use crate::results::limits::{MAX_MESSAGE, MAX_NAME};
@@ -16,7 +16,7 @@ pub(crate) fn headline(test: &Test, run: &Kept) -> String {
     }
     let verdict = &run.verdict;
     let frequency = frequency(test, run);
-    let cause = verdict.cause();
+    let cause = finding(test, run);
     let request = run.request.as_deref().map(|request| clip(request, MAX_MESSAGE));
 
     // What an experiment or a detector has proved comes first.
@@ -51,6 +51,19 @@ pub(crate) fn headline(test: &Test, run: &Kept) -> String {
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
         None => frequency,
     }
+}
+
+/// Names the finding of a failed `run`. The line is left out unless it is proved, because a stall or a failed check shows only
+/// where a defect was noticed.
+fn finding(test: &Test, run: &Kept) -> String {
+    match run.verdict.finding() {
+        (Some(detector), _) if !is_proved(test, run) => detector.to_owned(),
+        _ => run.verdict.cause(),
+    }
+}
+
+fn is_proved(test: &Test, run: &Kept) -> bool {
+    Proof::of(&run.verdict, test.is_lab) == Proof::Proved
 }
 
 /// Says how often `test` fails, and in which kind of run.
@@ -91,15 +104,12 @@ fn symptom(test: &Test, run: &Kept) -> Option<String> {
     Some(clip(request, MAX_MESSAGE).into())
 }
 
-/// Returns the message of one of our own checks that has failed in `run`, with its line if that helps.
+/// Returns the message of one of our own checks that has failed in `run`, with its line if it is a panic.
 fn message_of_own_check(test: &Test, run: &Kept) -> String {
     let title = title(run);
     let message = title.trim_start_matches(&format!("test `{}` failed: ", test.id));
-    // In a scenario of simulated nodes, a failed check only has the line of one of the test's functions, which does not help.
-    let has_useful_line = test.is_lab || run.verdict.cause().starts_with(TASK_PANICKED);
-    let (_, line) = run.verdict.finding();
-    match line {
-        Some(line) if has_useful_line => format!("{message} ({line})"),
+    match run.verdict.finding() {
+        (Some(TASK_PANICKED), Some(line)) if is_proved(test, run) => format!("{message} ({line})"),
         _ => message.to_owned(),
     }
 }
@@ -117,14 +127,7 @@ pub(crate) fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
     let is_course_test = test.is_lab && !test.is_scenario;
     let is_panic_in_solution =
         detector == Some(TASK_PANICKED) && line.is_some_and(|line| !course::is_tester_file(line));
-    is_course_test
-        && is_panic_in_solution
-        && deciding.is_none_or(|choice| is_vague(choice.kind, choice.order.is_some()))
-}
-
-/// Whether a deciding choice of this `kind` says little about a lab. All its tests draw random values.
-fn is_vague(kind: CauseKind, has_order: bool) -> bool {
-    kind == CauseKind::Random || kind == CauseKind::Pause && !has_order
+    is_course_test && is_panic_in_solution && deciding.is_none_or(is_vague_in_lab)
 }
 
 /// Whether the request that has failed in `run` says more than its deciding choice.
@@ -204,28 +207,17 @@ pub(crate) fn title(run: &Kept) -> String {
     Escaped(clip(first_line, MAX_NAME)).to_string()
 }
 
-/// Returns the [`headline`] of a failure. If that names no cause, the detector and the line of the finding follow it.
+/// Returns the [`headline`] of a failure. If that names no cause, its finding follows it.
 pub(crate) fn with_cause(test: &Test, run: &Kept) -> String {
     let headline = headline(test, run);
     let names_cause = run.verdict.lost_write().is_some()
         || is_named_by_finding(test, run)
         || run.verdict.deciding.is_some()
         || symptom(test, run).is_some();
-    if names_cause { headline } else { format!("{headline}: {}", run.verdict.cause()) }
+    if names_cause { headline } else { format!("{headline}: {}", finding(test, run)) }
 }
 
 /// Returns `count` with its `noun`, such as "1 run" or "2 runs".
 pub fn plural(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{CauseKind, is_vague};
-
-    #[test]
-    fn a_random_value_or_a_bare_pause_does_not_name_a_panic_in_a_lab() {
-        assert!(is_vague(CauseKind::Random, false) && is_vague(CauseKind::Pause, false));
-        assert!(!is_vague(CauseKind::Pause, true));
-    }
 }

@@ -154,17 +154,35 @@ fn failures_without_time_for_a_control_count() {
     assert!(status == 1 && text.contains("2 of 2 runs failed"), "{text}");
 }
 
-#[test]
-fn a_failure_of_a_course_test_comes_before_one_that_needs_our_faults() {
+/// Tests that fail at three lines, one of them only with a pause.
+fn failing_in_three_ways() -> Vec<FakeTest> {
     let paused = FakeTest::new("TestA", |now| (now.paused.as_millis() >= 3).then_some(10));
-    let mut target = Fake::new(&[passing("TestC"), paused, FakeTest::new("TestB", |_| Some(20))]);
+    vec![passing("TestC"), paused, FakeTest::new("TestB", |_| Some(20)), FakeTest::new("TestD", |_| Some(30))]
+}
+
+#[test]
+fn a_broken_rule_is_the_only_entry_of_a_lab_with_unexplained_failures() {
+    let mut target = Fake::new(&failing_in_three_ways());
     target.mishap = Some((0, Mishap::BreaksRuleAndHangs));
-    let (_, text) = search_as(&target, Duration::from_secs(30), true);
-    let first = r"This is bug 1\. It appears in failed runs of TestB";
-    let second = r"two-leaders.*This is bug 2\. It breaks a rule in TestC";
-    let third = r"TestA .*This is bug 3\. So far, this failure has happened only with faults";
-    assert!(regex::Regex::new(&format!("(?s){first}.*{second}.*{third}")).unwrap().is_match(&text), "{text}");
-    assert!(text.contains("Without added faults, 1 of 3 tests failed: TestB in "), "{text}");
+    let (status, text) = search_as(&target, Duration::from_secs(30), true);
+    assert!(status == 1 && text.lines().next().unwrap().contains("two-leaders"), "{text}");
+    assert!(text.contains("This is bug 1. It breaks a rule in TestC") && !text.contains("bug 2"), "{text}");
+    assert!(text.contains("\nand 3 other failures, in TestA, TestB, TestD; fix this first\n"), "{text}");
+    assert!(text.contains("Without added faults, 2 of 4 tests failed: Test"), "{text}");
+}
+
+#[test]
+fn without_a_proof_a_lab_has_one_entry_for_a_failure_of_a_course_test() {
+    let (status, text) = search_as(&Fake::new(&failing_in_three_ways()), Duration::from_secs(30), true);
+    assert!(status == 1 && text.contains("This is bug 1. It appears in failed runs of TestB"), "{text}");
+    assert!(text.contains("\nand 2 other failures, in TestA, TestD; fix this first\n"), "{text}");
+    assert!(text.lines().next().unwrap().ends_with(": test-failed") && !text.contains("bug 2"), "{text}");
+}
+
+#[test]
+fn the_tests_of_a_library_stay_apart() {
+    let (_, text) = search(&Fake::new(&failing_in_three_ways()), Duration::from_secs(30));
+    assert!(text.contains("This is bug 3") && !text.contains("other failure"), "{text}");
 }
 
 #[test]

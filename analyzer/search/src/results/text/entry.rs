@@ -31,8 +31,8 @@ pub(super) enum Detail {
     Headline,
     /// What fits into [`MAX_LINES`].
     Short,
-    /// Every test and every step, for `peerscope bugs N`.
-    Whole,
+    /// Every test and every step, for `peerscope bugs N`. The bug has this `number` in the project's list.
+    Whole { number: u32 },
 }
 
 pub(super) struct Entry<'e> {
@@ -126,7 +126,7 @@ impl<'e> Entry<'e> {
     /// Writes a line for each failure of the bug: its test, how often that fails, and its finding. Nothing is said twice.
     fn write_tests(&self, headline: &str, out: &mut dyn Write) -> io::Result<()> {
         let failures = &self.bug.failures;
-        let most = if self.detail == Detail::Whole { usize::MAX } else { MAX_TESTS };
+        let most = if matches!(self.detail, Detail::Whole { .. }) { usize::MAX } else { MAX_TESTS };
         let mut already_said = vec![headline.to_owned()];
         let mut previous_test = None;
         for (test, found) in failures.iter().take(most) {
@@ -153,6 +153,9 @@ impl<'e> Entry<'e> {
         }
         if failures.len() > most {
             writeln!(out, "  and {} (see --format json)", plural((failures.len() - most) as u64, "more failure"))?;
+        }
+        if !self.bug.included.is_empty() {
+            writeln!(out, "  the same finding comes with {}", self.names.count_others(&self.bug.included))?;
         }
         Ok(())
     }
@@ -233,7 +236,7 @@ impl<'e> Entry<'e> {
 
     /// Writes the number of the bug and, in a lab, what it does to the course's tests.
     fn write_number(&self, out: &mut dyn Write) -> io::Result<()> {
-        write!(out, "  This is bug {}.", self.bug.number)?;
+        write!(out, "  This is bug {}.", self.listed_number().unwrap_or(self.bug.number))?;
         if let Some(impact) = &self.bug.impact {
             write!(out, " {}", Escaped(clip(&impact.sentence, MAX_REASON)))?;
         }
@@ -290,8 +293,10 @@ impl<'e> Entry<'e> {
     ///
     /// A search with a seed numbers its bugs from 1, and the same number can mean another bug to other commands.
     fn listed_number(&self) -> Option<u32> {
-        let is_listed = self.detail == Detail::Whole || self.found.number.is_some();
-        is_listed.then_some(self.bug.number)
+        match self.detail {
+            Detail::Whole { number } => Some(number),
+            Detail::Headline | Detail::Short => self.found.number,
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Names the tests of a search in its text report.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use peerscope_report::report::escape::{Escaped, clip};
@@ -7,6 +8,11 @@ use peerscope_run::target::TestId;
 
 use crate::results::limits::MAX_NAME;
 use crate::results::search::Summary;
+use crate::results::search::grouping::Bug;
+use crate::results::search::headline::plural;
+
+/// How many tests a count of failures names.
+const MAX_TESTS: usize = 3;
 
 #[derive(Clone, Copy)]
 pub(super) struct Names<'s> {
@@ -36,5 +42,17 @@ impl<'s> Names<'s> {
             name += &format!(" in {package}");
         }
         Escaped(name).to_string()
+    }
+
+    /// Counts the failures of `bugs` that have no entry, such as "5 other failures, in TestA, TestB, TestC and 1 more".
+    pub(super) fn count_others(self, bugs: &[Bug<'_>]) -> String {
+        let failures = Vec::from_iter(bugs.iter().flat_map(|bug| &bug.failures));
+        let tests = BTreeSet::from_iter(failures.iter().map(|(test, _)| &test.id));
+        let named = Vec::from_iter(tests.iter().take(MAX_TESTS).map(|id| self.of(id)));
+        let mut text = format!("{}, in {}", plural(failures.len() as u64, "other failure"), named.join(", "));
+        if tests.len() > MAX_TESTS {
+            text += &format!(" and {} more", tests.len() - MAX_TESTS);
+        }
+        text
     }
 }

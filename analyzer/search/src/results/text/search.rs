@@ -15,6 +15,7 @@ use super::entry::{Detail, Entry};
 use super::names::Names;
 use crate::bugs::Group;
 use crate::results::limits::{MAX_DESCRIBED_BUGS, MAX_MESSAGE, MAX_NAME};
+use crate::results::search::folding::Listing;
 use crate::results::search::grouping::{self, Bug};
 use crate::results::search::headline::{self, plural};
 use crate::results::search::{Summary, impact};
@@ -27,10 +28,12 @@ pub(crate) fn write(summary: &Summary, style: Style, out: &mut dyn Write) -> io:
     let names = Names::new(summary);
 
     // The bugs.
-    for (index, bug) in grouping::of(summary).iter().enumerate() {
+    let listing = grouping::of(summary);
+    for (index, bug) in listing.entries.iter().enumerate() {
         let detail = if index < MAX_DESCRIBED_BUGS { Detail::Short } else { Detail::Headline };
         Entry::new(bug, names, detail, style).write(out)?;
     }
+    write_folded(&listing, names, out)?;
 
     // The tests without a new failure.
     uncounted::write_endless(summary, names, style, out)?;
@@ -57,12 +60,13 @@ pub(crate) fn write(summary: &Summary, style: Style, out: &mut dyn Write) -> io:
 /// It writes the whole report instead if there is no bug, or if no file has that report.
 pub(super) fn write_short(summary: &Summary, style: Style, out: &mut dyn Write) -> io::Result<()> {
     let Some(file) = &summary.whole_report else { return write(summary, style, out) };
-    let bugs = grouping::of(summary);
-    let Some((worst, others)) = bugs.split_first() else { return write(summary, style, out) };
+    let listing = grouping::of(summary);
+    let Some((worst, others)) = listing.entries.split_first() else { return write(summary, style, out) };
 
     let names = Names::new(summary);
     Entry::new(worst, names, Detail::Short, style).write(out)?;
     write_other_bugs(others, names, out)?;
+    write_folded(&listing, names, out)?;
     write_missed(summary, out)?;
     write_errors(summary, out)?;
     write!(out, "the whole report")?;
@@ -74,9 +78,18 @@ pub(super) fn write_short(summary: &Summary, style: Style, out: &mut dyn Write) 
     write_totals(summary, out)
 }
 
-/// Writes all that the report can say about one bug.
-pub(crate) fn write_details(summary: &Summary, bug: &Bug<'_>, out: &mut dyn Write) -> io::Result<()> {
-    Entry::new(bug, Names::new(summary), Detail::Whole, Style::Plain).write(out)
+/// Writes all that the report can say about one bug, which has this `number` in the project's list.
+pub(crate) fn write_details(summary: &Summary, bug: &Bug<'_>, number: u32, out: &mut dyn Write) -> io::Result<()> {
+    Entry::new(bug, Names::new(summary), Detail::Whole { number }, Style::Plain).write(out)
+}
+
+/// Counts the failures that have no entry, in one line.
+fn write_folded(listing: &Listing<'_>, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
+    if listing.folded.is_empty() {
+        return Ok(());
+    }
+    let entries = if listing.entries.len() == 1 { "this" } else { "these" };
+    writeln!(out, "and {}; fix {entries} first\n", names.count_others(&listing.folded))
 }
 
 /// Lists the `bugs` that a short report does not describe, one in a line. In a lab, each group has a heading.

@@ -13,6 +13,7 @@ use peerscope_trace::parallel::lock;
 
 use crate::results::limits::MAX_REASON;
 use crate::results::search::keys;
+use crate::results::search::proof::Proof;
 use crate::saved::{self, Saved};
 use crate::suite::OnFailure;
 use crate::{Verdict, schedules};
@@ -22,6 +23,7 @@ struct Announcer {
     open: Vec<(Aim, u32)>,
     accepted: Vec<Aim>,
     source_root: Option<PathBuf>,
+    is_lab: bool,
     observer: &'static dyn Observer,
     /// All names of the failures so far.
     seen: Mutex<BTreeSet<String>>,
@@ -40,6 +42,7 @@ pub(crate) fn announcer(session: &Session, open: &[Saved], accepted: &[Saved]) -
         open: numbered,
         accepted: saved::aims(accepted, session),
         source_root: session.source_root().map(PathBuf::from),
+        is_lab: session.checker.packages.as_ref().is_some_and(|packages| packages.is_lab()),
         observer: session.options.observer,
         seen: Mutex::default(),
     };
@@ -49,9 +52,13 @@ pub(crate) fn announcer(session: &Session, open: &[Saved], accepted: &[Saved]) -
 impl Announcer {
     /// Prints a line for a failure of `test`, unless it is accepted or an earlier failure had the same bug.
     fn announce(&self, test: &TestId, verdict: &Verdict) {
+        if self.accepted.iter().any(|aim| verdict.is(aim)) {
+            return;
+        }
         let mut seen = lock(&self.seen);
+        let is_first = seen.is_empty();
         let is_new_in_test = seen.insert(format!("{test:?} {}", verdict.cause()));
-        if !is_new_in_test || self.accepted.iter().any(|aim| verdict.is(aim)) {
+        if !is_new_in_test {
             return;
         }
 
@@ -64,7 +71,10 @@ impl Announcer {
         }
 
         let is_new_bug = !names.iter().any(|name| seen.contains(name));
-        if is_new_bug {
+        // As in the report, the unproved failures of a cluster are not listed one by one.
+        let is_in_cluster = self.is_lab || test.is_scenario();
+        let is_folded = is_in_cluster && !is_first && Proof::of(verdict, self.is_lab) != Proof::Proved;
+        if is_new_bug && !is_folded {
             self.observer
                 .note(&format!("found{open_bug_label}: {} [{test}]", clip(&cause_in_words(verdict), MAX_REASON)));
         }
