@@ -283,6 +283,6 @@ fn the_folded_failures_of_a_lab_stay_in_json_in_the_list_and_in_confirm() {
     lab.expect("peerscope bugs", 0, "^1\\. \nnot ^2\\. \n^other failures.*: 2, 3");
     lab.expect("peerscope bugs 3", 0, "This is bug 3");
     lab.expect("peerscope bugs --close 1", 0, "^2\\. \n^3\\. \nnot ^other failures");
-    lab.expect(&format!("git checkout -q HEAD~ raft && {}", run("confirm -n 10")), 0, "^  2\\. gone\n^  3\\. gone");
+    lab.expect(&format!("git checkout -q HEAD~ raft && {}", run("confirm -n 30")), 0, "^  2\\. gone\n^  3\\. gone");
     lab.expect("peerscope bugs", 0, "^no open bugs");
 }

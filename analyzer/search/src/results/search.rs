@@ -1,6 +1,7 @@
 //! The results of a search, in the form that its reports need.
 
 pub(super) mod account;
+pub(crate) mod bug;
 mod collect;
 pub(crate) mod folding;
 pub(crate) mod grouping;

@@ -11,6 +11,7 @@ use peerscope_run::{Error, Observer};
 
 pub(super) use self::announce::announcer;
 use crate::bugs::{self, List, Occurrence, Revision};
+use crate::results::search::bug::Bug;
 use crate::results::search::{Found, Standing, Summary, Test, grouping, keys};
 use crate::results::text;
 use crate::saved::Saved;
@@ -150,7 +151,7 @@ fn note_missed(summary: &mut Summary, list: &mut List, seen: &[u32]) {
 }
 
 /// Returns the entry of `bug` for the list. The failure that is the quickest to repeat comes first.
-fn entry(bug: &grouping::Bug<'_>, options: &str, circumstances: &str) -> bugs::Bug {
+fn entry(bug: &Bug<'_>, options: &str, circumstances: &str) -> bugs::Bug {
     let mut failures = bug.failures.clone();
     failures.sort_by_key(|(test, found)| time_per_failure(test, found));
     let failures = failures.iter().map(|(test, found)| occurrence(test, found, options, circumstances)).collect();

@@ -57,6 +57,8 @@ def search(subject: Subject, edit: Edit, folder: Path, options: argparse.Namespa
         package = subject.copy_to(folder / "source")
         edit.apply(package)
         limits = ["--seed", options.seed, "-j", 1, "--for", f"{options.seconds}s"]
+        if options.runs:
+            limits += ["-n", options.runs]
         arguments = [*limits, "-o", folder / "runs", "--", *subject.test_command]
         report = options.peerscope.report(package, "search", *arguments, seconds=options.seconds + EXTRA_SECONDS)
         if report["errors"]:
@@ -82,6 +84,7 @@ def main() -> int:
     parser.add_argument("--family", choices=FAMILIES, action="append", help="the programs to edit [default: all]")
     parser.add_argument("--count", type=int, default=24, help="the number of mutants of each family")
     parser.add_argument("--seconds", type=int, default=3, help="the time of each search")
+    parser.add_argument("--runs", type=int, help="end a search after this many runs of each test, if that is sooner")
     parser.add_argument("--max-entries", type=float, default=1.3, help="the most entries for a defect, on average")
     parser.add_argument("--min-found", type=float, default=0.5, help="the least share of mutants with an entry")
     parser.add_argument("--max-unrelated", type=float, default=0.15, help="the largest share of unrelated headlines")

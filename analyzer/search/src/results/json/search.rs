@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 
 use crate::bugs;
 use crate::judge::test::TestResult;
-use crate::results::search::grouping::{self, Bug};
+use crate::results::search::bug::Bug;
+use crate::results::search::grouping;
 use crate::results::search::headline::headline;
 use crate::results::search::{Found, Kept, Standing, Stopped, Summary, Test, account};
 use crate::schedules::SCHEDULE;

@@ -5,7 +5,7 @@
 use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry;
 
-use super::grouping::Bug;
+use super::bug::Bug;
 use super::proof::Proof;
 use super::{Found, Test};
 

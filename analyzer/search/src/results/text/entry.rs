@@ -15,7 +15,7 @@ use super::provocation::{self, Role};
 use crate::Verdict;
 use crate::results::limits::{MAX_MESSAGE, MAX_REASON};
 use crate::results::run::next::Next;
-use crate::results::search::grouping::Bug;
+use crate::results::search::bug::Bug;
 use crate::results::search::headline::{counts, is_named_by_finding, is_named_by_request, plural, title, with_cause};
 use crate::results::search::{Found, Kept, Test};
 

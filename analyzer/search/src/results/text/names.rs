@@ -8,7 +8,7 @@ use peerscope_run::target::TestId;
 
 use crate::results::limits::MAX_NAME;
 use crate::results::search::Summary;
-use crate::results::search::grouping::Bug;
+use crate::results::search::bug::Bug;
 use crate::results::search::headline::plural;
 
 /// How many tests a count of failures names.

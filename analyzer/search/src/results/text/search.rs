@@ -15,8 +15,9 @@ use super::entry::{Detail, Entry};
 use super::names::Names;
 use crate::bugs::Group;
 use crate::results::limits::{MAX_DESCRIBED_BUGS, MAX_MESSAGE, MAX_NAME};
+use crate::results::search::bug::Bug;
 use crate::results::search::folding::Listing;
-use crate::results::search::grouping::{self, Bug};
+use crate::results::search::grouping;
 use crate::results::search::headline::{self, plural};
 use crate::results::search::{Summary, impact};
 
