@@ -7,6 +7,7 @@
 
 pub mod constants;
 pub(crate) mod raft;
+pub mod verbs;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Body;

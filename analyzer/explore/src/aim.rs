@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
 use std::mem::discriminant;
 
+use peerscope_detect::detect::registry;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::change::Change;
@@ -162,7 +163,8 @@ impl Aim {
     pub fn is_same(&self, detector: Option<&str>, src: Option<&str>) -> bool {
         let is_there = |at: &Option<String>| match src {
             Some(src) => self.failing_lines.iter().any(|line| line == src),
-            None => at.is_none(),
+            // Earlier releases saved each stall with a line.
+            None => at.is_none() || detector.and_then(registry::find).is_some_and(|it| it.matches("raft/liveness")),
         };
         self.failure.as_ref().is_some_and(|failure| failure.detector.as_deref() == detector && is_there(&failure.at))
     }

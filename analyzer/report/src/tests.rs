@@ -5,3 +5,4 @@ mod diagnosis;
 mod hangs;
 mod scenario;
 mod silent_peer;
+mod stalls;

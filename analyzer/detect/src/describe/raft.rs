@@ -4,9 +4,10 @@
 //! "votes for itself", "commits up to index 8 in term 2".
 
 use peerscope_format::value::Term;
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::{Body, Kind, Progress};
 use peerscope_trace::model::{EventId, PeerId, Trace};
 
+use super::verbs::verb;
 use super::{Words, in_term};
 use crate::facts::{Entry, Facts, Mark, Voted};
 
@@ -16,17 +17,18 @@ pub(crate) fn change_text(trace: &Trace, event: EventId) -> String {
     let view = trace.event(event);
     let who = words.actor(event);
     let term = in_term(view.term());
+    let verb = verb(view);
     match view.body() {
-        Body::Role(body) => format!("{who} becomes {}{term}", body.role.unwrap_or("an unknown role")),
+        Body::Role(body) => format!("{who} {verb} {}{term}", body.role.unwrap_or("an unknown role")),
         Body::Vote(_) if Voted::of(view) == Voted::Nobody => format!("{who} has no vote{term}"),
         Body::Vote(body) => match body.candidate.map(|id| (id, trace.peer_of(view, id))) {
-            Some((_, Some(peer))) if Some(peer) == view.peer() => format!("{who} votes for itself{term}"),
-            Some((_, Some(peer))) => format!("{who} votes for {}{term}", words.peer(peer)),
-            Some((id, None)) => format!("{who} votes for {id}{term}"),
-            None => format!("{who} votes{term}"),
+            Some((_, Some(peer))) if Some(peer) == view.peer() => format!("{who} {verb} for itself{term}"),
+            Some((_, Some(peer))) => format!("{who} {verb} for {}{term}", words.peer(peer)),
+            Some((id, None)) => format!("{who} {verb} for {id}{term}"),
+            None => format!("{who} {verb}{term}"),
         },
         Body::TermChange(_) => {
-            view.term().map_or_else(|| format!("{who} changes its term"), |term| format!("{who} moves to term {term}"))
+            view.term().map_or_else(|| format!("{who} changes its term"), |term| format!("{who} {verb} term {term}"))
         }
         _ => format!("{who}: {}{term}", view.kind_name()),
     }
@@ -35,8 +37,37 @@ pub(crate) fn change_text(trace: &Trace, event: EventId) -> String {
 /// `peer 1 commits up to index 8 in term 2`.
 pub(crate) fn committing(facts: &Facts<'_>, peer: PeerId, at: Mark) -> String {
     let trace = facts.trace();
-    let term = in_term(trace.event(at.event).term());
-    format!("{} commits up to index {}{term}", Words(trace).peer(peer), at.index)
+    let event = trace.event(at.event);
+    // A snapshot, or a request that carries the index, also shows a commit.
+    let verb = if event.kind() == Some(Kind::Commit) { verb(event) } else { "commits" };
+    format!("{} {verb} up to index {}{}", Words(trace).peer(peer), at.index, in_term(event.term()))
+}
+
+/// `peer 1 installs a snapshot up to entry 8` or `peer 1 applies entry 8`, for a snapshot or an apply.
+pub(crate) fn reaching(words: Words<'_>, peer: PeerId, at: Mark) -> String {
+    let event = words.0.event(at.event);
+    let snapshot = if event.kind() == Some(Kind::Snapshot) { "a snapshot up to " } else { "" };
+    format!("{} {} {snapshot}entry {}", words.peer(peer), verb(event), at.index)
+}
+
+/// `peer 0 sets nextIndex of peer 1 to 5`. A `progress` event with both indexes can have the line of either.
+pub(crate) fn progress_text(words: Words<'_>, event: EventId) -> String {
+    let view = words.0.event(event);
+    let who = words.actor(event);
+    let Some(body) = view.typed::<Progress<'_>>() else { return change_text(words.0, event) };
+    let follower = match body.of {
+        Some(id) => words.0.peer_of(view, id).map_or_else(|| format!("peer {id}"), |peer| words.peer(peer)),
+        None => "a follower".into(),
+    };
+    match (body.matched, body.next) {
+        (Some(matched), Some(next)) => {
+            format!("{who} updates its indexes for {follower} to matchIndex={matched} and nextIndex={next}")
+        }
+        (Some(matched), None) => format!("{who} sets matchIndex of {follower} to {matched}"),
+        (None, Some(next)) => format!("{who} sets nextIndex of {follower} to {next}"),
+        // The Go runtime omits a negative nextIndex.
+        (None, None) => format!("{who} sets nextIndex of {follower} to a negative index"),
+    }
 }
 
 /// `persists term 34, votedFor none, last log index 7`.
@@ -65,8 +96,7 @@ pub(crate) fn name(entry: &Entry) -> String {
 
 /// `peer 0 appends entry 5 of term 2`.
 pub(crate) fn writing(words: Words<'_>, entry: &Entry) -> String {
-    if words.0.event(entry.event).kind() == Some(Kind::Snapshot) {
-        return format!("{} has a snapshot up to {}", words.peer(entry.peer), name(entry));
-    }
-    format!("{} appends {}", words.peer(entry.peer), name(entry))
+    let event = words.0.event(entry.event);
+    let snapshot = if event.kind() == Some(Kind::Snapshot) { "a snapshot up to " } else { "" };
+    format!("{} {} {snapshot}{}", words.peer(entry.peer), verb(event), name(entry))
 }

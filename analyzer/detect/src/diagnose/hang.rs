@@ -126,8 +126,6 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
 #[derive(Default)]
 struct Awaited<'t> {
     created: Option<EventId>,
-    /// The source files that use it.
-    files: FxHashSet<&'t str>,
     /// The lines that started the other tasks which used it.
     users: FxHashSet<&'t str>,
 }
@@ -146,7 +144,6 @@ impl<'t> Awaited<'t> {
         let object = |event: Event<'t>| (event.source(), event.field::<u64>(field), event.field::<&str>(field));
         let own = object(trace.event(wait.begin));
         for event in trace.events_of(kinds).filter(|event| object(*event) == own) {
-            awaited.files.extend(event.src().map(file));
             if event.kind() == Some(Kind::ChanNew) {
                 awaited.created = Some(event.id());
             } else if let Some(task) = event.task().filter(|task| *task != wait.task) {
@@ -158,20 +155,20 @@ impl<'t> Awaited<'t> {
 
     /// Whether there is reason to think that the task of `wait` would use the object if it could continue.
     fn depends_on(&self, facts: &Facts<'t>, wait: &Wait) -> bool {
-        let start = started_at(facts, wait.task);
-        if start.is_some_and(|start| self.users.contains(start)) {
-            return true;
-        }
+        let is_user = started_at(facts, wait.task).is_some_and(|start| self.users.contains(start));
         let may_have_it = self.created.is_none_or(|created| facts.precedes(created, wait.begin));
-        // Any background task waits to receive, so that wait counts only if its code is beside the object's.
-        let lines = [start, facts.trace().event(wait.begin).src()];
-        let is_near = self.files.is_empty() || lines.iter().any(|it| it.is_none_or(|it| self.files.contains(file(it))));
-        may_have_it && (is_near || !is_receive(wait))
+        // Every idle background loop waits to receive.
+        !is_receive(wait) && (is_user || may_have_it)
     }
 }
 
-fn file(src: &str) -> &str {
-    src.rsplit_once(':').map_or(src, |(file, _)| file)
+/// Whether the task of `wait` is back at a condition from which it has been woken before, as an idle worker is.
+fn waits_again(facts: &Facts<'_>, wait: &Wait) -> bool {
+    let trace = facts.trace();
+    let line = trace.event(wait.begin).src();
+    let mut earlier = trace.task_events(wait.task).before(wait.begin).iter().rev().map(|id| trace.event(id));
+    matches!(wait.on, WaitOn::Condition(_))
+        && earlier.any(|event| event.kind() == Some(Kind::CondWait) && event.src() == line)
 }
 
 fn started_at<'t>(facts: &Facts<'t>, task: TaskId) -> Option<&'t str> {
@@ -184,9 +181,9 @@ fn is_receive(wait: &Wait) -> bool {
 
 /// Decides which of the other blocked tasks of a hung test count as its cause.
 ///
-/// If a test waits to receive from a channel while its worker tasks are blocked too, the workers are the cause. The
-/// test only waits for their results, so the bug is where they are blocked. Nothing shows that the test depends on a
-/// bystander, such as an idle ticker, so that is no cause.
+/// A hang starts at the wait of the test. The exception is a test that waits to receive from a channel while its workers
+/// are blocked in the middle of their work: it only waits for their results. A task that may just be waiting for work is
+/// no cause.
 pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
     // How many workers the title names; the rest are counted. The title must stay one readable sentence, yet show
     // whether the workers are blocked in different places.
@@ -212,6 +209,8 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
     let mut workers: FxHashMap<TestId, Vec<Wait>> = FxHashMap::default();
     // Each bystander's wait, and the one that holds up its test.
     let mut bystanders: FxHashMap<Object, (Wait, Wait)> = FxHashMap::default();
+    // For each worker that may be idle, the wait that holds up its test. A finding such as a lost wakeup can still explain both.
+    let mut idle: FxHashMap<Object, Wait> = FxHashMap::default();
     for Stuck { wait, root, via, .. } in graph.stuck() {
         let begin = trace.event(wait.begin);
         let is_worker = *root == Root::Standstill
@@ -224,6 +223,8 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
         let Some((end, object)) = ends.get(&test).filter(|(end, _)| end.on != wait.on) else { continue };
         if !object.depends_on(facts, wait) {
             bystanders.insert(Object::Task(wait.task), (*wait, *end));
+        } else if waits_again(facts, wait) {
+            idle.insert(Object::Task(wait.task), *end);
         } else if awaited.contains_key(&test) {
             workers.entry(test).or_default().push(*wait);
         }
@@ -237,6 +238,11 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
                 // It may only be waiting for work, or for the test to stop it.
                 finding.class = Class::Suspected;
             }
+        }
+        if let Some(end) = finding.affects().iter().find_map(|object| idle.get(object))
+            && finding.affects().contains(&Object::Task(end.task))
+        {
+            finding.deed = end.begin;
         }
         let of_test = |object: &Object| match object {
             Object::Task(task) => Some((*object, workers.get(tests.get(task)?)?)),

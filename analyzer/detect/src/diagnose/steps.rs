@@ -18,6 +18,7 @@ use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
 use crate::describe::Words;
 use crate::describe::constants::message_fields;
+use crate::describe::verbs::verb;
 use crate::diagnose::finding::{Finding, Witness, cause_unknown};
 use crate::facts::Facts;
 
@@ -41,20 +42,15 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
         Some(Kind::RpcReturn) => format!("gets the result of {method}"),
         Some(Kind::OpCall) => "starts an operation".into(),
         Some(Kind::OpReturn) => "completes an operation".into(),
-        Some(Kind::LogAppend) if event.restored() => "restores its log".into(),
-        Some(Kind::Vote) if event.restored() => "restores its vote".into(),
-        Some(Kind::Snapshot) if event.restored() => "restores its snapshot".into(),
-        Some(Kind::Snapshot) if event.field("how") == Some("installed") => "installs a snapshot".into(),
-        Some(Kind::LogAppend) => "appends to its log".into(),
-        Some(Kind::Commit) => "commits".into(),
-        Some(Kind::Apply) => "applies an entry".into(),
+        Some(Kind::LogAppend) => format!("{} entries", verb(event)),
+        Some(Kind::Snapshot) => format!("{} a snapshot", verb(event)),
+        Some(Kind::Apply) => format!("{} an entry", verb(event)),
         Some(Kind::Progress) => "updates nextIndex or matchIndex".into(),
         Some(Kind::Persist) => "persists its state".into(),
         Some(Kind::PeerStart) => "starts".into(),
-        Some(Kind::Vote) if event.field::<peerscope_format::value::Id<'_>>("for").is_none() => "clears its vote".into(),
-        Some(Kind::Vote) => "votes".into(),
+        Some(Kind::Vote) if event.field::<peerscope_format::value::Id<'_>>("for").is_none() => "has no vote".into(),
+        Some(Kind::Vote | Kind::Commit) => verb(event).into(),
         Some(Kind::Role) => "changes its role".into(),
-        Some(Kind::Snapshot) => "saves a snapshot".into(),
         _ => format!("records `{}`", event.kind_name()),
     };
     let mut text = format!("{} {action}", Words(facts.trace()).actor(event.id()));
@@ -398,7 +394,7 @@ mod tests {
     #[test]
     fn a_snapshot_is_described_by_its_origin() {
         for (how, verb) in
-            [(r#""taken""#, "saves"), (r#""installed""#, "installs"), (r#""taken","restored":true"#, "restores")]
+            [(r#""taken""#, "takes"), (r#""installed""#, "installs"), (r#""taken","restored":true"#, "restores")]
         {
             let trace =
                 trace_from_jsonl(&format!(r#"{{"ts":1,"peer":0,"kind":"snapshot","last_index":3,"how":{how}}}"#));

@@ -8,6 +8,7 @@ use std::collections::{HashMap, HashSet};
 use peerscope_detect::course;
 use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
 use peerscope_detect::detect::registry;
+use peerscope_format::vocabulary::Kind;
 
 use super::{FindingNote, Report, WitnessNote};
 
@@ -34,9 +35,33 @@ pub struct Group {
 }
 
 impl FindingNote {
-    /// The responsible source line ("file:line"), if the trace records it.
+    /// The responsible source line ("file:line"), if the trace records it. Most stalls have none.
     pub fn src(&self) -> Option<&str> {
+        if self.is_stall_without_statement() {
+            return None;
+        }
         self.responsible()?.src.as_deref()
+    }
+
+    /// Whether it shows that a step did not happen, and no recorded statement is known to be wrong. Its witnesses are
+    /// then mostly on correct lines, such as the one that sends each request.
+    fn is_stall_without_statement(&self) -> bool {
+        match self.detector {
+            "apply-stalled"
+            | "commit-stalled"
+            | "election-livelock"
+            | "higher-term-ignored"
+            | "leader-churn"
+            | "slow-log-backtracking"
+            | "votes-without-leader" => true,
+            // Otherwise it has a follower's reply that contradicts its log, or the write of a wrong index.
+            "follower-never-catches-up" => {
+                let is_leaders_call = |kind: &str| kind == Kind::RpcSend.name() || kind == Kind::RpcReturn.name();
+                self.responsible().is_some_and(|witness| is_leaders_call(&witness.kind))
+            }
+            "silent-peer" => self.is_cause_unknown(),
+            _ => false,
+        }
     }
 
     /// The witness at the responsible source line.

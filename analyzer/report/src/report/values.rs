@@ -18,7 +18,6 @@ pub(crate) mod log;
 mod loops;
 #[doc(hidden)]
 pub mod obvious;
-mod omissions;
 mod origins;
 pub(crate) mod program;
 mod provenance;

@@ -17,12 +17,22 @@ fn a_blocked_task_is_the_cause_of_a_hung_test_only_if_the_test_may_depend_on_it(
     let (new, wait) = ("1 chan.new chan=done capacity=0 src=a.go:1", "1 chan.recv chan=done src=a.go:3");
     let idle = |file| format!("1 task.spawn child=2 src={file}:2; 2 task.begin; 2 chan.recv chan=jobs src={file}:9");
     let (near, far) = (idle("a.go"), idle("b.go"));
-    assert_eq!(first_line(&format!("{new}; {near}; {wait}")), "a.go:9");
-    // It cannot have the channel, or its code has nothing to do with it.
+    // A task that waits to receive may be idle, wherever its code is.
+    assert_eq!(first_line(&format!("{new}; {near}; {wait}")), "a.go:3");
     assert_eq!(first_line(&format!("{near}; {new}; {wait}")), "a.go:3");
     assert_eq!(first_line(&format!("{new}; {far}; {wait}")), "a.go:3");
     assert_eq!(first_line(&format!("{far}; 1 cond.wait cond=c src=a.go:3")), "a.go:3");
     assert_eq!(first_line(&format!("{far}; {new}; 1 chan.send chan=done src=a.go:3")), "a.go:3");
     // A task that cannot send is not idle.
     assert_eq!(first_line(&format!("{new}; {}; {wait}", far.replace("chan.recv", "chan.send"))), "b.go:9");
+}
+
+#[test]
+fn a_worker_that_is_back_at_its_condition_is_not_the_cause() {
+    let start = "1 chan.new chan=done capacity=0 src=a.go:1; 1 task.spawn child=2 src=a.go:2; 2 task.begin";
+    let park = "2 cond.wait cond=c src=a.go:9";
+    let wait = "1 chan.recv chan=done src=a.go:3";
+    assert_eq!(first_line(&format!("{start}; {wait}; {park}")), "a.go:9");
+    let round = format!("{park}; 1 cond.notify cond=c; 2 cond.wake cond=c");
+    assert_eq!(first_line(&format!("{start}; {round}; {wait}; {park}")), "a.go:3");
 }

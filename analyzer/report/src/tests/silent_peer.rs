@@ -16,7 +16,7 @@ fn followers_that_start_no_election() {
         test_test.go:9 the test fails";
     let events = edited(r#""role":"leader""#, r#""role":"follower""#);
     check(&format!("{events}\n\n{verdict}"));
-    assert!(headline(&events).ends_with("first: silent-peer at test_test.go:9 (cause unknown)"));
+    assert!(headline(&events).ends_with("first: silent-peer (cause unknown)"));
 }
 
 fn headline(events: &str) -> String {
@@ -33,5 +33,5 @@ fn only_a_task_that_stopped_is_a_root_cause() {
     let returned = r#"{"ts":3000,"peer":0,"task":2,"term":1,"kind":"rpc.return","rpc":1,"outcome":"dropped"}"#;
     let events = edited(end, &format!("{busy}\n{end}"));
     let events = events.replace(r#"{"ts":1000001000,"#, &format!("{returned}\n{}", r#"{"ts":1000001000,"#));
-    assert!(headline(&events).ends_with("first: silent-peer at raft.go:80 (cause unknown)"));
+    assert!(headline(&events).ends_with("first: silent-peer (cause unknown)"));
 }

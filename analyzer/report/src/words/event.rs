@@ -3,6 +3,7 @@
 //! The viewer, filters, stories and the comparison of two runs all use this phrase. It has no subject, and is escaped.
 
 use peerscope_detect::describe::in_term;
+use peerscope_detect::describe::verbs::verb;
 use peerscope_detect::facts::Facts;
 use peerscope_format::value::{Id, Ids, ValueRef};
 use peerscope_format::vocabulary::Body;
@@ -31,8 +32,8 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
     let text = text.unwrap_or_else(|| describe(event));
     let restored = match event.restored() {
         true if event.field("kept_by") == Some("ring") => " (kept by the ring)",
-        true => " (restored from disk)",
-        false => "",
+        true if !verb(event).starts_with("restores") => " (restored from disk)",
+        _ => "",
     };
     safe(&text, MAX_TEXT) + restored
 }
@@ -56,22 +57,23 @@ pub fn with_own_fields(text: String, event: Event<'_>) -> String {
 }
 
 fn raft_text(event: Event<'_>, body: &Body<'_>) -> Option<String> {
+    let verb = verb(event);
     Some(match *body {
-        Body::Role(body) => format!("becomes {}{}", name(body.role?), in_term(event.term())),
-        Body::TermChange(_) => format!("moves to term {}", event.term()?),
+        Body::Role(body) => format!("{verb} {}{}", name(body.role?), in_term(event.term())),
+        Body::TermChange(_) => format!("{verb} term {}", event.term()?),
         Body::Vote(body) if body.candidate.is_none() && !event.restored() => {
             format!("clears its vote{}", in_term(event.term()))
         }
-        Body::Vote(body) => format!("votes for {}{}", named_peer(event, body.candidate), in_term(event.term())),
+        Body::Vote(body) => format!("{verb} for {}{}", named_peer(event, body.candidate), in_term(event.term())),
         Body::LogAppend(body) => match (body.first, body.entries.map(|entries| entries.len() as u64)) {
-            (_, Some(0)) => "appends no entries".into(),
-            (Some(first), Some(1) | None) => format!("appends entry {first}"),
-            (Some(first), Some(count)) => format!("appends entries {first} to {}", first.0.saturating_add(count - 1)),
-            (None, _) => "appends entries".into(),
+            (_, Some(0)) => format!("{verb} no entries"),
+            (Some(first), Some(1) | None) => format!("{verb} entry {first}"),
+            (Some(first), Some(count)) => format!("{verb} entries {first} to {}", first.0.saturating_add(count - 1)),
+            (None, _) => format!("{verb} entries"),
         },
         Body::LogTruncate(body) => format!("truncates its log from index {}", body.from?),
-        Body::Commit(body) => format!("commits up to {}", body.index?),
-        Body::Apply(body) => format!("applies entry {}", body.index?),
+        Body::Commit(body) => format!("{verb} up to {}", body.index?),
+        Body::Apply(body) => format!("{verb} entry {}", body.index?),
         Body::Progress(body) => {
             let part =
                 |what: &str, index: Option<_>| index.map_or_else(String::new, |index| format!(", {what} {index}"));
@@ -86,10 +88,7 @@ fn raft_text(event: Event<'_>, body: &Body<'_>) -> Option<String> {
             values.extend(body.last_index.map(|index| format!("log up to index {index}")));
             if values.is_empty() { "persists its state".into() } else { format!("persists {}", values.join(", ")) }
         }
-        Body::Snapshot(body) => match body.how {
-            Some("installed") => format!("installs a snapshot up to {}", body.last_index?),
-            _ => format!("takes a snapshot up to {}", body.last_index?),
-        },
+        Body::Snapshot(body) => format!("{verb} a snapshot up to {}", body.last_index?),
         Body::Invariant(body) => {
             let name = body.name.map_or_else(|| "an invariant".into(), |text| format!("invariant {}", name(text)));
             format!("{name} {}", if body.holds == Some(false) { "is violated" } else { "holds" })

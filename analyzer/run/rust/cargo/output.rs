@@ -17,6 +17,7 @@ use crate::rust::libtest::{self, TestLine, Totals};
 const MAX_PANICS: usize = 100;
 const MAX_MESSAGE: usize = 2000;
 const MAX_MESSAGE_LINES: usize = 20;
+const MAX_LAST_WORDS: usize = 200;
 
 /// How the panic hooks of color-eyre and color-backtrace begin. They do not name the thread.
 const COLORED_PANIC: &str = "The application panicked (crashed).";
@@ -61,6 +62,8 @@ pub(super) struct Output {
     pub(super) results: Results,
     /// Another reason that the harness or the runtime gives for a failure.
     pub(super) error: Option<String>,
+    /// The last line, unless the harness has printed it. A C library says there why it aborts.
+    pub(super) last_words: Option<String>,
     pub(super) is_ignored: bool,
     /// The tests with nodes that have passed without running their scenario.
     pub(super) skipped: Vec<String>,
@@ -83,6 +86,7 @@ impl Output {
     fn of(lines: impl Iterator<Item = String>, own_threads: &[&str]) -> Output {
         let (mut output, mut lines) = (Output::default(), lines.peekable());
         let mut unnamed = Vec::new();
+        let mut last_line = None;
         let mut recent = VecDeque::<(String, Panic)>::new();
         while let Some(line) = lines.next() {
             if let Some(test) = output.results.add_line(&line, |test| output.last_panics.contains_key(test)) {
@@ -92,6 +96,9 @@ impl Output {
             }
             // The harness has begun a line with the test's name.
             let line = TestLine::parse(&line).map_or(&*line, |test| test.rest);
+            if !line.trim().is_empty() {
+                last_line = (!is_of_harness(line)).then(|| line.to_owned());
+            }
             if let Some((thread, src, start)) = peerscope_import::parse_panic(line) {
                 let is_message = |line: &String| {
                     let is_note = ["note: ", "stack backtrace:"].iter().any(|it| line.starts_with(it));
@@ -131,8 +138,16 @@ impl Output {
             }
             output.is_ignored |= Totals::parse(line).is_some_and(|totals| totals.is_one_ignored_test());
         }
+        output.last_words = last_line.map(|line| clip(strip_escapes(&line).trim(), MAX_LAST_WORDS).to_string());
         output
     }
+}
+
+/// Whether the test harness or Peerscope has printed `line`, which is without the name of a test at its start.
+fn is_of_harness(line: &str) -> bool {
+    let is_count = line.starts_with("running ") && (line.ends_with(" test") || line.ends_with(" tests"));
+    let is_result = ["ok", "FAILED", "ignored"].contains(&line.trim());
+    is_count || is_result || line.starts_with("peerscope: ") || Totals::parse(line).is_some()
 }
 
 /// Whether `line` gives a reason for a failure that is not a panic.
@@ -200,6 +215,18 @@ mod tests {
         let text = all.map(|(id, message)| format!("thread 'a' ({id}) panicked at a.rs:1:5:\n{message}\n\n")).concat();
         let output = Output::of(text.lines().map(String::from), &["a"]);
         assert_eq!([&output.last_panics["a"].message, &output.aborted.unwrap().message], ["empty"; 2]);
+    }
+
+    #[test]
+    fn the_last_words_are_the_programs_own() {
+        for (text, expected) in [
+            ("running 1 test\ntest a ... double free or corruption\n", Some("double free or corruption")),
+            ("running 1 test\ntest a ... ", None),
+            ("running 2 tests\ntest a ... hello\nok\ntest b ... ", None),
+        ] {
+            let output = Output::of(text.lines().map(String::from), &["a"]);
+            assert_eq!(output.last_words.as_deref(), expected, "{text}");
+        }
     }
 
     #[test]

@@ -120,7 +120,7 @@ fn unpaired_events_cannot_be_checked() {
         {"ts":9,"task":1,"term":2,"kind":"reply.used","rpc":1}
 
         gap stale-reply-acted-on: peer 0 acts on replies whose requests are not in the trace (0)
-        gap stale-reply-acted-on: 1 `reply.used` of peer 0 names no RPC: the reply returned on another thread (0)
+        gap stale-reply-acted-on: 1 `reply.used` of peer 0 names no RPC (0)
         gap stale-reply-acted-on: RPC 1 is sent twice (peers 0 and 1) (0, 1)
         gap stale-reply-acted-on: peer 0 records `rpc.*` without an id, so requests cannot be matched to replies (0)
         gap stale-reply-acted-on: 1 event (`rpc.send`, `reply.used`) names no peer

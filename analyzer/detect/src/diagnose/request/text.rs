@@ -156,7 +156,7 @@ pub(super) fn round_trip(facts: &Facts<'_>, attempt: &Attempt, caller: &str) -> 
         let command = Step::of(trace.event(entry.submit)).and_then(|step| step.get::<MapRef<'_>>("command"));
         let command = command.map_or("it".into(), |it| ValueRef::Map(it).to_string());
         steps.push(step(entry.submit, &format!("submits {command} as entry {}", entry.index)));
-        steps.extend(attempt.own_apply(facts).map(|apply| step(apply, &format!("executes entry {}", entry.index))));
+        steps.extend(attempt.own_apply(facts).map(|apply| step(apply, &format!("applies entry {}", entry.index))));
     }
     steps.extend(attempt.reply.map(|reply| step(reply, &format!("answers {}", contents(trace.event(reply))))));
     steps

@@ -59,8 +59,6 @@ impl Search<'_> {
         let log = self.log;
         let statement = log.statement(step)?;
         let trail = trail.with_obstacle(false);
-        self.follow_idle_branch(step, trail.plus(costs::IDLE_BRANCH));
-        self.follow_early_exit(step, trail.plus(costs::EARLY_EXIT));
         // A branch that jumps over the step says less than one that contains it.
         let mut extra = 0;
         for guard in statement.guards.iter().rev().take(4) {
@@ -95,13 +93,6 @@ impl Search<'_> {
         }
     }
 
-    /// The first step in the body of the case that begins with the step `case`.
-    fn first_in_case(&self, case: Number) -> Option<Number> {
-        let first = self.log.next_in_call(case)?;
-        let taken = self.log.get(case)?.id();
-        self.log.statement(first)?.guards.last().filter(|guard| guard.outcome == taken).map(|_| first)
-    }
-
     /// Asks why no statement changed `target`, which `step` read, within these records.
     pub(super) fn follow_absent_writes(&mut self, step: Number, target: &str, within: Range<Number>, trail: Trail) {
         let (log, Some(reader)) = (self.log, self.log.statement(step)) else { return };
@@ -113,7 +104,6 @@ impl Search<'_> {
         let object =
             self.receiver(step).filter(|_| is_own || is_local).map(|(address, _)| (address, &*reader.receiver));
         let trail = trail.plus(if trail.is_obstacle { 0 } else { costs::ABSENT_WRITE });
-        self.follow_companions(step, target, within.clone(), trail);
         // Storing the same constant again would change nothing.
         let is_constant = |it: &Record| {
             let flow = log.program.operand(it.id()).and_then(|it| it.flow.as_ref());
@@ -202,13 +192,6 @@ impl Search<'_> {
             let blocked = Vec::from_iter(blocked);
             let was_reached = log.first() > 1 || !log.steps_of_statement(guard.statement, 0..within.end).is_empty();
             if !branch.awaits.is_empty() && was_reached {
-                let case = blocked.first().and_then(|last| log.next_in_call(**last));
-                // If the statement updates a variable of this loop, the other case may have had to do so too.
-                let other = case.and_then(|case| self.first_in_case(case)).filter(|_| depth == 0 && goal.is_local());
-                if let Some(other) = other {
-                    let note = format!("this case ran, and not the one with {}", line_from(&goal.src, &branch.src));
-                    self.show(other, Ask::Nothing, trail, note);
-                }
                 awaited = &branch.awaits;
                 break;
             } else if branch.kind == StatementKind::Round && blocked.len() < steps.len() {

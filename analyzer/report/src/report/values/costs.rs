@@ -34,22 +34,14 @@ pub(super) const ABSENT_CALLER: u32 = SHORT_DETOUR;
 pub(super) const ABSENT_SEND: u32 = DETOUR;
 /// To the receive in which a call of the test waits.
 pub(super) const WAITING_CALL: u32 = DETOUR;
-/// To the end of a branch without an effect.
-pub(super) const IDLE_BRANCH: u32 = SHORT_DETOUR;
-/// To a `break` or `return` that skips elements.
-pub(super) const EARLY_EXIT: u32 = SHORT_DETOUR;
-/// From a loop over a map to the comparison that sorts its results.
-pub(super) const SORT: u32 = SHORT_DETOUR;
 /// To a restore that left a field at its initial value.
 pub(super) const UNRESTORED_FIELD: u32 = SHORT_DETOUR;
 /// To a field that is saved where another is restored from.
 pub(super) const SWAPPED_FIELDS: u32 = SHORT_DETOUR;
-/// To a call whose result only other callers use.
-pub(super) const DROPPED_RESULT: u32 = 3 * DETOUR;
 /// To an error with no proven link to the failure.
 pub(super) const OTHER_ERROR: u32 = DETOUR;
-/// To the last branches of the run, which nothing connects with the failure.
-pub(super) const RECENT_BRANCH: u32 = 100 * DETOUR;
+/// To the unfinished calls of a test whose failure is about something else.
+pub(super) const UNRELATED_WAIT: u32 = 100 * DETOUR;
 
 /// From a request to the branch with which its client reacts to the reply. The server's reason comes first.
 pub(super) const CLIENT: u32 = 3 * DETOUR;

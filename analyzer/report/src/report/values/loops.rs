@@ -1,7 +1,7 @@
 //! Finds what a failed test was still waiting for in a detailed replay.
 //!
-//! A retry loop becomes a count of rounds and the conditions of the exits that it did not take. A blocked send, receive or
-//! timer becomes a lead too. The last branches of the user's code are the fallback for a failure that nothing else explains.
+//! A retry loop becomes a count of rounds and the conditions of the exits that it did not take. A blocked send or receive
+//! becomes a lead too.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use peerscope_trace::text::duration;
 use super::branches::obstacle_note;
 use super::costs;
 use super::log::{MAX_STEPS, Number, Record};
-use super::program::{Flow, FlowKind, StatementKind};
+use super::program::StatementKind;
 use super::search::{Ask, Search, Trail};
 
 /// A loop with fewer rounds, or one that took less time, is not retrying.
@@ -21,9 +21,6 @@ const MIN_ROUNDS: usize = 3;
 const MIN_WAIT_NS: u64 = 1_000_000;
 /// How many of the last executions of an exit's condition are compared.
 const MAX_COMPARED: usize = 30;
-const MAX_RECENT: usize = 24;
-/// The functions of package `time` that take the length of a wait.
-const TIMERS: [&str; 5] = ["Sleep", "After", "NewTimer", "NewTicker", "Reset"];
 
 /// One execution of a loop.
 struct Retry {
@@ -52,9 +49,6 @@ impl Search<'_> {
             all.iter().filter(|top| !current.contains(top) && caller(**top).is_some_and(|it| current.contains(&it)));
         current.extend(Vec::from_iter(handlers));
         let loops = Vec::from_iter(current.iter().flat_map(|top| log.stack(*top)).flat_map(|step| self.retries(step)));
-        if loops.is_empty() {
-            all.into_iter().for_each(|top| self.follow_timer(top, trail.with_obstacle(true)));
-        }
         for retry in loops {
             self.follow_retry(&retry, trail.with_obstacle(true));
         }
@@ -93,37 +87,6 @@ impl Search<'_> {
         });
         if let Some((count, last)) = rounds.max() {
             self.show(last, Ask::Nothing, trail, format!("went round at least {count} times"));
-        }
-    }
-
-    /// If the step `top` of the user's code sleeps or waits for a channel, leads to the duration that its call last computed.
-    fn follow_timer(&mut self, top: Number, trail: Trail) {
-        let log = self.log;
-        let waits = log.statement(top).is_some_and(|it| !it.awaits.is_empty() || it.call(&TIMERS).is_some());
-        // The method `After` only compares two times.
-        let is_timer =
-            |call: &Flow| call.name != "After" || call.parts.first().is_some_and(|it| it.kind == FlowKind::Constant);
-        let is_computed = |call: &Flow| call.parts.get(1).is_some_and(|it| it.kind != FlowKind::Constant);
-        let mut earlier = log.back_in_call(top).take(MAX_COMPARED).filter(|_| waits && !self.is_tester(top));
-        let call = |step| log.statement(step)?.call(&TIMERS).filter(|it| is_timer(it) && is_computed(it));
-        if let Some((timer, call)) = earlier.find_map(|step| Some((step, call(step)?))) {
-            let note = "its goroutine is still waiting at the failure".into();
-            self.show(timer, Ask::Flow(call, Vec::new()), trail, note);
-        }
-    }
-
-    /// Leads to the last decisions of the user's code, for a failure that no value connects with it.
-    pub(super) fn follow_recent(&mut self, moment: Number, trail: Trail) {
-        let log = self.log;
-        let branches =
-            log.program.statements().filter(|(_, it)| matches!(it.kind, StatementKind::If | StatementKind::Case));
-        let mut last =
-            Vec::from_iter(branches.filter_map(|(id, _)| log.steps_of_statement(id, 0..moment).last().copied()));
-        last.retain(|step| !self.is_tester(*step));
-        last.sort();
-        // Leads of equal cost are taken in the order in which they were added.
-        for step in last.into_iter().rev().take(MAX_RECENT) {
-            self.show(step, Ask::Inputs, trail, "one of the last branches before the failure".into());
         }
     }
 

@@ -99,7 +99,6 @@ impl<'r> Search<'r> {
                 } else if flow.kind == FlowKind::Member {
                     // The order of a map's entries is a decision of its own.
                     self.decides = true;
-                    self.follow_sort(step, trail.plus(costs::SORT));
                 }
                 let index = Some(Part::Index(Some(rounds))).filter(|_| flow.kind == FlowKind::Element);
                 let path = if index.is_some() { joined(index, path) } else { Vec::new() };
@@ -167,7 +166,6 @@ impl<'r> Search<'r> {
     /// Only the branches that led here can explain more.
     fn end_at_constant(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
         if let (Some(Part::Field(name)), FlowKind::Zero | FlowKind::Literal) = (path.first(), flow.kind) {
-            self.follow_other_arm(step, name, trail);
             self.notes.push(format!("`{name}` starts with its zero value here"));
         }
         self.decides = true;

@@ -233,11 +233,6 @@ impl Statement {
         self.src.rsplit_once('/').map_or("", |(folder, _)| folder)
     }
 
-    /// Whether it changes variables, and no field or channel.
-    pub(crate) fn is_local(&self) -> bool {
-        !self.targets.is_empty() && self.targets.iter().all(|target| target.contains('@'))
-    }
-
     /// Whether it can send on a channel.
     pub(crate) fn sends(&self) -> bool {
         self.targets.iter().any(|target| target.starts_with("chan "))
@@ -252,4 +247,9 @@ impl Statement {
     pub(crate) fn call(&self, names: &[&str]) -> Option<&Flow> {
         self.calls.iter().find(|call| names.contains(&&*call.name))
     }
+}
+
+/// The name of a field without its type.
+pub(super) fn field_name(target: &str) -> &str {
+    target.rsplit('.').next().unwrap_or(target)
 }

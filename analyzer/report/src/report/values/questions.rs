@@ -1,7 +1,7 @@
 //! Where the search for a story starts: the statements that a [`Question`] is about.
 //!
 //! A question about a line, a variable or an event has one such statement. A failure has several: the failed assertion
-//! or the broken rule, the other events that the report cites, and whatever the test was still waiting for.
+//! or the broken rule, and whatever the test was still waiting for.
 
 use peerscope_detect::course::{self, Symptom};
 use peerscope_detect::detect::finding::{Class, Severity, TEST_FAILED};
@@ -126,19 +126,6 @@ fn in_helper(search: &Search<'_>, failure: Event<'_>, step: Number) -> Option<Nu
     inside.find(|it| log.statement(*it).is_some_and(|it| it.calls.iter().any(|call| call.name.starts_with("Fatal"))))
 }
 
-/// Leads to the events that the finding `first` cites.
-fn follow_witnesses(search: &mut Search<'_>, (trace, first): (&Trace, &FindingNote), moment: Number) {
-    let (log, trail) = (search.log, Trail::default());
-    let step_of = |event| links::cause_of(log, trace.event(event)).filter(|step| *step < moment);
-    for witness in first.witnesses.iter().rev().filter(|_| !first.is_cause_unknown()) {
-        let is_operation = matches!(trace.event(EventId(witness.event)).kind(), Some(Kind::OpCall | Kind::OpReturn));
-        if let Some(step) = step_of(EventId(witness.event)).filter(|step| !is_operation && !search.is_tester(*step)) {
-            search.follow_early_exit(step, trail.plus(costs::EARLY_EXIT));
-            search.follow_sort(step, trail.plus(costs::SORT));
-        }
-    }
-}
-
 /// Leads to the errors that have no proven link to the failure.
 fn follow_other_errors(search: &mut Search<'_>, (trace, report): (&Trace, &Report), moment: Number) {
     let (log, trail, groups) = (search.log, Trail::default(), report.groups());
@@ -239,7 +226,7 @@ impl Replay {
             }
             search.follow_swapped_fields(moment, trail.plus(costs::SWAPPED_FIELDS));
             follow_other_errors(search, (facts.trace(), report), moment);
-            search.follow_unfinished(moment, trail.plus(costs::RECENT_BRANCH));
+            search.follow_unfinished(moment, trail.plus(costs::UNRELATED_WAIT));
             return Ok(moment);
         }
         let is_lab_result = course::is_lab(facts.trace()) && subject.detector == TEST_FAILED && !is_wait(facts);
@@ -275,15 +262,12 @@ impl Replay {
         };
         // What else was going on has little bearing on a wrong value, and none on a panic.
         if step.is_none_or(|step| search.is_tester(step)) {
-            search.follow_unfinished(moment, trail.plus(if is_lab_result { costs::RECENT_BRANCH } else { 0 }));
-            search.follow_dropped_result(moment, trail.plus(costs::DROPPED_RESULT));
+            search.follow_unfinished(moment, trail.plus(if is_lab_result { costs::UNRELATED_WAIT } else { 0 }));
         }
         search.follow_swapped_fields(moment, trail.plus(costs::SWAPPED_FIELDS));
-        follow_witnesses(search, (facts.trace(), subject), moment);
         if !subject.is_of_service() {
             follow_other_errors(search, (facts.trace(), report), moment);
         }
-        search.follow_recent(moment, trail.plus(costs::RECENT_BRANCH));
         Ok(moment)
     }
 

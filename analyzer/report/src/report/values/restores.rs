@@ -5,9 +5,8 @@
 
 use super::costs;
 use super::log::{Kind, Number, Record};
-use super::omissions::field_name;
 use super::origins::Location;
-use super::program::{Statement, StatementKind};
+use super::program::{Statement, StatementKind, field_name};
 use super::search::{Ask, Part, Search, Trail};
 
 const ENCODERS: [&str; 2] = ["Encode", "Marshal"];

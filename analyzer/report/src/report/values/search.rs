@@ -14,7 +14,6 @@ use super::contrast::{Contrast, Likeness, innermost};
 use super::costs::{self, PASSED, SHOWN};
 use super::links::Links;
 use super::log::{Log, Number};
-use super::omissions::Deviant;
 use super::program::{Flow, FlowKind, Statement, StatementKind};
 
 const MIN_CALLERS_OF_ACCESSOR: usize = 3;
@@ -52,8 +51,6 @@ pub(super) enum Ask<'r> {
     Call,
     /// Nothing; it is only shown.
     Nothing,
-    /// Nothing; it completes the place that led to it, and is shown right after it.
-    Sequel,
 }
 
 #[derive(Clone)]
@@ -130,8 +127,6 @@ pub(super) struct Search<'r> {
     pub(super) notes: Vec<String>,
     /// The statements whose absence has been looked into, with the object that they would have run on, and at what cost.
     missed: FxHashMap<(u32, Option<u64>), u32>,
-    /// By field, the statements that change what usually changes with it, and leave it alone.
-    pub(super) deviants: FxHashMap<String, Vec<Deviant<'r>>>,
     /// Whether a value was last written before the log begins.
     pub(super) is_cut_off: bool,
     /// What is wrong with the request that the story follows, if it follows one.
@@ -145,7 +140,7 @@ pub(super) struct Search<'r> {
 
 impl<'r> Search<'r> {
     pub(super) fn new(log: &'r Log, links: Links<'r>, is_tester: &'r dyn Fn(&str) -> bool) -> Search<'r> {
-        let (fresh, notes, missed, deviants, trouble, packages, contrasts) = Default::default();
+        let (fresh, notes, missed, trouble, packages, contrasts) = Default::default();
         Search {
             log,
             links,
@@ -156,7 +151,6 @@ impl<'r> Search<'r> {
             line: None,
             notes,
             missed,
-            deviants,
             is_cut_off: false,
             trouble,
             packages,
@@ -197,15 +191,14 @@ impl<'r> Search<'r> {
         let mut has_own_places = false;
         while found.len() < most && leads.len() < MAX_LEADS {
             for mut lead in self.fresh.drain(..) {
-                let cost = if matches!(lead.ask, Ask::Sequel) { 0 } else { last.0 };
-                (lead.trail.cost, lead.trail.parent) = (lead.trail.cost + cost, last.1.or(lead.trail.parent));
+                (lead.trail.cost, lead.trail.parent) = (lead.trail.cost + last.0, last.1.or(lead.trail.parent));
                 queue.push(Reverse((lead.trail.cost, leads.len())));
                 leads.push(lead);
             }
             let Some(Reverse((_, index))) = queue.pop() else { break };
             let Lead { step, ask, trail, note } = leads[index].clone();
-            // A short story of a request is better than one that is filled up with unrelated branches.
-            if self.trouble.is_some() && trail.cost >= costs::RECENT_BRANCH && has_own_places {
+            // A short story of a request is better than one that is filled up with unrelated waits.
+            if self.trouble.is_some() && trail.cost >= costs::UNRELATED_WAIT && has_own_places {
                 break;
             }
             let (Some(record), Some(statement)) = (self.log.get(step), self.log.statement(step)) else { continue };
@@ -258,7 +251,7 @@ impl<'r> Search<'r> {
                 let cost = if is_again { SHOWN } else { SHOWN + costs::OTHER_EXECUTION };
                 last = (if is_same { PASSED } else { cost }, Some(known));
             } else if !is_tester || tester_places < self.room_for_tester(statement) {
-                has_own_places |= trail.cost < costs::RECENT_BRANCH;
+                has_own_places |= trail.cost < costs::UNRELATED_WAIT;
                 tester_places += usize::from(is_tester);
                 places.insert(src, found.len());
                 // What did not happen is the main question of a wait, and a side question otherwise.
@@ -341,7 +334,7 @@ impl<'r> Search<'r> {
             self.follow_parting(self.first_parting(step), trail.plus(costs::GUARD_OF_BRANCH));
             trail.is_obstacle |= trail.is_wait;
         }
-        if !matches!(ask, Ask::Tested | Ask::Nothing | Ask::Sequel) {
+        if !matches!(ask, Ask::Tested | Ask::Nothing) {
             self.follow_parting(self.parting_before(step), trail);
         }
         let is_routine = self.is_routine(step, &ask);
@@ -372,7 +365,7 @@ impl<'r> Search<'r> {
                 self.decides = self.trouble.is_none() && self.log.statement(step).is_some_and(|it| self.is_chosen(it));
                 return self.follow_guards(step, trail);
             }
-            Ask::Nothing | Ask::Sequel => return,
+            Ask::Nothing => return,
         }
         if self.decides && is_routine && self.notes.is_empty() {
             self.decides = false;

@@ -8,8 +8,8 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{EventId, PeerId};
 
 use super::log::{Number, Record};
-use super::omissions::field_name;
 use super::program::Statement;
+use super::program::field_name;
 use super::search::{Ask, Part, Search, Trail};
 use super::{costs, links};
 

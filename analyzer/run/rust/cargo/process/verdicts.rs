@@ -46,7 +46,7 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
         own_panic = output.aborted.as_ref().or(own_panic);
     }
     let fatal = output.error.as_deref().filter(|error| error.starts_with("fatal"));
-    let mut crash = describe(log, end, fatal, own_panic, symbols).filter(|_| !is_orderly);
+    let mut crash = describe(log, end, output, reason(fatal, own_panic), symbols).filter(|_| !is_orderly);
     let has_crashed = crash.is_some();
     let verdict = |(index, (name, leader)): (usize, (&&str, Option<u32>))| {
         // In real time, only the harness's output says which tests have ended.
@@ -71,7 +71,8 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
 /// Why the only test of a process has failed. One that is blocked has no reason, because its waits are the better report.
 fn failure(log: &Log, end: End, output: &Output, thread: &str, symbols: &Symbols) -> Option<Failure> {
     let panic = output.aborted.as_ref().or(output.last_panics.get(thread)).or(output.panics.last());
-    describe(log, end, output.error.as_deref(), panic.map(|it| decisive(it, log, output)), symbols)
+    let reason = reason(output.error.as_deref(), panic.map(|it| decisive(it, log, output)));
+    describe(log, end, output, reason, symbols)
 }
 
 /// In real time, only the output can lead to the panic that a test has passed on. A simulation has an event for each.
@@ -83,14 +84,17 @@ fn reason(error: Option<&str>, panic: Option<&Panic>) -> Option<Failure> {
     error.map(|error| (error.into(), None)).or_else(|| panic.map(|it| (it.message.clone(), it.src.clone())))
 }
 
-fn describe(log: &Log, end: End, error: Option<&str>, panic: Option<&Panic>, symbols: &Symbols) -> Option<Failure> {
+fn describe(log: &Log, end: End, output: &Output, reason: Option<Failure>, symbols: &Symbols) -> Option<Failure> {
     let Some((hang, last)) = log.hang() else {
         let End::Status(status @ 1..) = end else { return None };
-        let why = match status {
+        let mut why = match status {
             129.. => format!("the process was ended by signal {}", status - 128),
             _ => format!("the process exited with status {status}"),
         };
-        return reason(error, panic).or(Some((why, None)));
+        if let Some(words) = &output.last_words {
+            why += &format!("; its last output was \"{words}\"");
+        }
+        return reason.or(Some((why, None)));
     };
     let why = match hang {
         Hang::Spinning => SPINS.into(),

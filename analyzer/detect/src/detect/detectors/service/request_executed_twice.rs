@@ -142,9 +142,17 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
         entries.sort_by_key(|applied| applied.index);
         entries.dedup_by_key(|applied| applied.index);
     }
-    let mut finding = shared::error(case.key_event(), format!("{} is executed twice", name(request)), "");
+    // Without two recorded executions, the read may be what repeats the value.
+    let is_recorded = case.executions.len() > 1;
+    let title = if is_recorded {
+        format!("{} is executed twice", name(request))
+    } else {
+        format!("a read returns the value of {} twice", name(request))
+    };
+    let mut finding = shared::error(case.key_event(), title, "");
     if let [first, second, ..] = entries[..] {
-        finding.title += &format!(", as entries {} and {}", first.index, second.index);
+        let link = if is_recorded { ", as" } else { "; the request is in" };
+        finding.title += &format!("{link} entries {} and {}", first.index, second.index);
         if trace.event(first.event).cluster() != trace.event(second.event).cluster() {
             finding.title += " of two groups";
             finding.fix = "transfer the duplicate table with the shard, and keep the higher sequence number of each \
@@ -260,7 +268,7 @@ mod tests {
             Vec::from_iter(lines.iter().enumerate().map(|(ts, line)| format!(r#"{{"ts":{ts},{line}}}"#))).join("\n")
         };
         check(&format!("{}\n\nclean request-executed-twice", history(false)));
-        let verdict = r#"error request-executed-twice: Append("k", "x") is executed twice
+        let verdict = r#"error request-executed-twice: a read returns the value of Append("k", "x") twice
         op.call a client calls Append("k", "x")
         rpc.recv peer 0 receives the request, in attempt 2
         op.return Get("k") returns "xx"

@@ -33,7 +33,7 @@ func (s *Stock) Order(id int) Receipt {
 	if id < 0 {
 		receipt.Status = "refused"
 	} else {
-		s.pending++ // story: TestOtherArm
+		s.pending++
 	}
 	s.receipts[id] = receipt
 	return receipt
@@ -109,21 +109,6 @@ func (a awaiter) Await(count int, reply *Receipt) error { return a.stock.Await(c
 
 func Fill(s *shelf.Shelf, items int) {
 	s.Put(items * 2) // story: TestBackHome
-}
-
-func Expire(due time.Time, pokes chan bool, done chan bool) {
-	now := time.Now()
-	for {
-		select {
-		case now = <-time.After(due.Sub(now)):
-			done <- true
-			return
-		case open := <-pokes:
-			if !open { // story: TestSilentTimeout
-				return
-			}
-		}
-	}
 }
 
 func Check(id, expected int, results chan string) {

@@ -8,18 +8,6 @@ import (
 	"example.test/values/shelf"
 )
 
-func TestOtherArm(t *testing.T) {
-	s := NewStock()
-	for i := 0; i < 5; i++ {
-		if s.Order(1).Status == "done" {
-			return
-		}
-		s = s.Copy()
-		time.Sleep(time.Second)
-	}
-	t.Fatal("not done")
-}
-
 func TestCopiedMap(t *testing.T) {
 	s := NewStock()
 	s.Keep(1, 5)
@@ -71,19 +59,6 @@ func TestBackHome(t *testing.T) {
 	Fill(s, 1)
 	if items := s.Items(); items != 1 {
 		t.Fatal(items)
-	}
-}
-
-func TestSilentTimeout(t *testing.T) {
-	pokes, done := make(chan bool), make(chan bool, 1)
-	defer close(pokes)
-	go Expire(time.Now().Add(2*time.Second), pokes, done)
-	time.Sleep(time.Second)
-	pokes <- true
-	select {
-	case <-done:
-	case <-time.After(1500 * time.Millisecond):
-		t.FailNow()
 	}
 }
 

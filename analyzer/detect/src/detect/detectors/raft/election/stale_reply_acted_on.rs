@@ -333,8 +333,7 @@ fn uses_unnamed(facts: &Facts<'_>) -> Option<Gap> {
     let name = if count == 1 { "names" } else { "name" };
     let by = if named.is_empty() { String::new() } else { format!(" of {}", Words(trace).peers(&named)) };
     (count > 0).then(|| {
-        Gap::of(named, format!("{count} `reply.used`{by} {name} no RPC: the reply returned on another thread"))
-            .advise("write reply_used!(peer, rpc, ...)")
+        Gap::of(named, format!("{count} `reply.used`{by} {name} no RPC")).advise("write reply_used!(peer, rpc, ...)")
     })
 }
 

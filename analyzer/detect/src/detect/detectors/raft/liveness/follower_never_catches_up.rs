@@ -6,6 +6,7 @@ use peerscope_trace::model::{EventId, PeerId};
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
+use crate::describe::raft::progress_text;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::origins;
 use crate::detect::detectors::raft::stalls::{self, Streak};
@@ -166,42 +167,28 @@ fn scan<'r>(
     progress
 }
 
-/// Where the leader's task handles a reply.
-#[derive(Default)]
-struct Handling {
-    /// The first lock that it acquires.
-    begin: Option<EventId>,
-    /// Its last assignment of the follower's `nextIndex`, with the value.
-    assignment: Option<(EventId, u64)>,
-}
-
-impl Handling {
-    fn of(facts: &Facts<'_>, round: &Round) -> Handling {
-        const MAX_EVENTS: usize = 32;
-        const UNRELATED: &[Kind] = &[
-            Kind::RpcSend,
-            Kind::RpcRecv,
-            Kind::RpcReturn,
-            Kind::MsgSend,
-            Kind::MsgRecv,
-            Kind::Sleep,
-            Kind::CondWait,
-            Kind::ChanRecv,
-        ];
-        let (trace, mut handling) = (facts.trace(), Handling::default());
-        let later = std::iter::successors(trace.next_in_line(round.returned), |event| trace.next_in_line(*event));
-        let later = later.take(MAX_EVENTS).map(|event| trace.event(event));
-        for event in later.take_while(|event| event.kind().is_none_or(|kind| !UNRELATED.contains(&kind))) {
-            match event.body() {
-                Body::LockAcquire(_) => handling.begin = handling.begin.or(Some(event.id())),
-                Body::Progress(body) if body.of.and_then(|id| trace.peer_of(event, id)) == Some(round.to) => {
-                    handling.assignment = body.next.map(|next| (event.id(), next.0)).or(handling.assignment);
-                }
-                _ => {}
-            }
-        }
-        handling
-    }
+/// The last assignment of the follower's `nextIndex` with which the leader's task handles a reply, and its value.
+fn assignment(facts: &Facts<'_>, round: &Round) -> Option<(EventId, u64)> {
+    const MAX_EVENTS: usize = 32;
+    const UNRELATED: &[Kind] = &[
+        Kind::RpcSend,
+        Kind::RpcRecv,
+        Kind::RpcReturn,
+        Kind::MsgSend,
+        Kind::MsgRecv,
+        Kind::Sleep,
+        Kind::CondWait,
+        Kind::ChanRecv,
+    ];
+    let trace = facts.trace();
+    let later = std::iter::successors(trace.next_in_line(round.returned), |event| trace.next_in_line(*event));
+    let later = later.take(MAX_EVENTS).map(|event| trace.event(event));
+    let handling = later.take_while(|event| event.kind().is_none_or(|kind| !UNRELATED.contains(&kind)));
+    let assignments = handling.filter_map(|event| match event.body() {
+        Body::Progress(body) if trace.peer_of(event, body.of?) == Some(round.to) => Some((event.id(), body.next?.0)),
+        _ => None,
+    });
+    assignments.last()
 }
 
 /// The snapshot that the follower acknowledged last before the stall, if it still lacks the entries when it rejects a
@@ -230,7 +217,7 @@ fn snapshot_end(facts: &Facts<'_>, round: &Round) -> Option<u64> {
 
 /// Returns the leader's last assignment of `nextIndex` before the snapshot of `round`, if that is not above its
 /// `matchIndex`.
-fn lowered_next_index(facts: &Facts<'_>, stall: &Stall<'_>, round: &Round) -> Option<(EventId, u64)> {
+fn lowered_next_index(facts: &Facts<'_>, stall: &Stall<'_>, round: &Round) -> Option<EventId> {
     if round.request != Request::Snapshot {
         return None;
     }
@@ -243,7 +230,7 @@ fn lowered_next_index(facts: &Facts<'_>, stall: &Stall<'_>, round: &Round) -> Op
         if body.of.and_then(|id| trace.peer_of(event, id)) == Some(round.to) {
             matched = body.matched.or(matched);
             if let Some(next) = body.next {
-                lowered = (matched >= Some(next)).then_some((event.id(), next.0));
+                lowered = (matched >= Some(next)).then_some(event.id());
             }
         }
     }
@@ -260,7 +247,7 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     let is_ignored = |round: &Round| Some(facts.rounds().commit_at(round.to, streak.last.returned)) < round.last.get();
     // Heartbeats may have their own code, which ignores replies.
     let rejected = recent().filter(|round| round.request == Request::Append && round.reply == Reply::Rejected);
-    let next = |round: &Round| Handling::of(facts, round).assignment.map(|(_, next)| next);
+    let next = |round: &Round| assignment(facts, round).map(|(_, next)| next);
     let backs_up = |round: &Round| next(round).is_some_and(|next| Some(next) <= round.prev.get());
     let is_empty = |round: &Round| round.last.get() <= round.prev.get();
     let ever_backs_up = rejected.clone().any(backs_up);
@@ -347,18 +334,15 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     for round in [Some(streak.first), snapshot, rejected.or(resent).or(Some(streak.last))].into_iter().flatten() {
         stalls::witness(facts, &mut finding, round);
         if round.returned == key_event {
-            let (event, action) = match Handling::of(facts, round) {
-                Handling { assignment: Some((event, next)), .. } => {
-                    (event, format!("sets nextIndex of {follower} to {next}"))
-                }
-                _ if let Some((event, next)) = lowered_next_index(facts, stall, round) => {
-                    (event, format!("sets nextIndex of {follower} to {next}, which is not above its matchIndex"))
-                }
-                Handling { begin: Some(event), .. } => (event, "continues here after the reply".into()),
-                _ => (key_event, "receives the reply".into()),
+            let (event, text) = if let Some((event, _)) = assignment(facts, round) {
+                (event, progress_text(words, event))
+            } else if let Some(event) = lowered_next_index(facts, stall, round) {
+                (event, format!("{}; nextIndex is not above matchIndex", progress_text(words, event)))
+            } else {
+                (key_event, format!("{leader} receives the reply"))
             };
             finding.deed = event;
-            finding.witness(event, format!("{leader} {action}"));
+            finding.witness(event, text);
         }
     }
     let role = facts.roles().stated_at(

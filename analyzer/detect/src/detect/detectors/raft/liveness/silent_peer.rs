@@ -185,7 +185,7 @@ fn report(
     let text = match last.kind()? {
         Kind::RpcSend => format!("{task} waits for the {} reply", last.field::<&str>("method").unwrap_or("RPC")),
         Kind::Sleep if has_woken(facts, last, since, failure) => {
-            format!("{task} sleeps, and sends nothing when it wakes")
+            format!("{task} sleeps here, and sends nothing more")
         }
         Kind::Sleep => format!("{task} is asleep when the test fails"),
         Kind::TaskEnd => format!("{task} ends"),
@@ -334,7 +334,7 @@ mod tests {
     fn only_a_sleep_that_ended_is_said_to_wake() {
         check_steps(&[(4_900_000_000, SLEEP)], "raft.go:80 task 2 is asleep when the test fails");
         let steps = [(4_600_000_000, SLEEP), (4_900_000_000, r#""kind":"sleep.end""#), (4_900_000_000, SLEEP)];
-        check_steps(&steps, "raft.go:80 task 2 sleeps, and sends nothing when it wakes");
+        check_steps(&steps, "raft.go:80 task 2 sleeps here, and sends nothing more");
         let other = r#""kind":"sleep","for":1000,"src":"raft.go:75""#;
         let steps = [(4_000_000_000, other), (4_000_001_000, r#""kind":"sleep.end""#), (4_000_001_000, SLEEP)];
         check_steps(&steps, "raft.go:80 task 2 is asleep when the test fails");

@@ -3,7 +3,7 @@
 use peerscope_format::vocabulary::Kind;
 
 use crate::describe::Words;
-use crate::describe::raft::committing;
+use crate::describe::raft::{committing, reaching};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::indexes;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
@@ -72,7 +72,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     let before = match trace.event(from.event).kind() {
-        Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", from.index),
+        Some(Kind::Snapshot) => reaching(Words(trace), advance.peer, from),
         _ => committing(facts, advance.peer, from),
     };
     finding.witness(from.event, before);

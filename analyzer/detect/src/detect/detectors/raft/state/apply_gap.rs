@@ -13,6 +13,7 @@ use rustc_hash::FxHashMap;
 
 use crate::course::{self, Symptom};
 use crate::describe::Words;
+use crate::describe::raft::reaching;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, origins, protocol};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
@@ -189,8 +190,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     let title = format!("{peer} applies entry {} and skips {left_out}", jump.to.index);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, jump.to.event, title, "");
     let before = match trace.event(jump.from.event).kind() {
-        Some(Kind::Apply) => format!("{peer} applies entry {}", jump.from.index),
-        Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", jump.from.index),
+        Some(Kind::Apply | Kind::Snapshot) => reaching(words, jump.peer, jump.from),
         _ if trace.event(jump.from.event).incarnation() > 0 => format!("{peer} restarts"),
         _ => format!("{peer} starts with lastApplied=0"),
     };
@@ -198,9 +198,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
         finding.deed = jump.from.event;
         finding.title = format!("{before} although it has applied entry {last}, and continues with the next entry");
         finding.fix = DELIVER_IN_ORDER.into();
-        let how =
-            if trace.event(applied).kind() == Some(Kind::Apply) { "applies" } else { "installs a snapshot up to" };
-        finding.witness(applied, format!("{peer} {how} entry {last}"));
+        finding.witness(applied, reaching(words, jump.peer, Mark { index: last, event: applied }));
     } else {
         finding.witness(by_another, format!("{} applies entry {missing}", words.actor(by_another)));
     }

@@ -8,6 +8,7 @@ use peerscope_trace::model::PeerId;
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
+use crate::describe::raft::reaching;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, origins};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
@@ -71,14 +72,13 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
     let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
     let is_snapshot = trace.event(from.event).kind() == Some(Kind::Snapshot);
     let is_restart = is_snapshot && trace.event(from.event).restored();
-    let (title, before) = if is_snapshot {
-        let verb = if is_restart { "restarts from" } else { "installs" };
-        let before = format!("{peer} {verb} a snapshot up to entry {}", from.index);
-        (format!("{peer} applies entry {index}, which its snapshot already covers"), before)
+    let before = reaching(Words(trace), advance.peer, from);
+    let title = if is_snapshot {
+        format!("{peer} applies entry {index}, which its snapshot already covers")
     } else {
         let after = if from.index == index { String::new() } else { format!(" after entry {}", from.index) };
         let again = if is_again { " again" } else { "" };
-        (format!("{peer} applies entry {index}{again}{after}"), format!("{peer} applies entry {}", from.index))
+        format!("{peer} applies entry {index}{again}{after}")
     };
     let fix = if is_restart {
         origins::RESTORE_LAST_APPLIED

@@ -7,7 +7,7 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::EventId;
 
 use crate::describe::Words;
-use crate::describe::raft::committing;
+use crate::describe::raft::{committing, reaching};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, origins};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
@@ -57,9 +57,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     let peer = Words(trace).peer(advance.peer);
     let recorded = |event: EventId, index: u64| match trace.event(event).kind() {
         Some(Kind::Commit) => committing(facts, advance.peer, Mark { index, event }),
-        Some(Kind::Apply) => format!("{peer} applies entry {index}"),
-        _ if advance.step == Advanced::Compact => format!("{peer} compacts its log up to entry {index}"),
-        _ => format!("{peer} installs a snapshot up to entry {index}"),
+        _ => reaching(Words(trace), advance.peer, Mark { index, event }),
     };
     let had = if advance.step == Advanced::Compact { "its last snapshot reached" } else { "it had already reached" };
     let title = format!("{}, although {had} entry {}", recorded(advance.to.event, advance.to.index), from.index);
@@ -125,9 +123,9 @@ mod tests {
         snapshot(
             "taken",
             50,
-            "error snapshot-regression: peer 2 compacts its log up to entry 50, although its last snapshot reached entry 55
-               raft.rs:110 peer 2 compacts its log up to entry 55
-               raft.rs:120 peer 2 compacts its log up to entry 50",
+            "error snapshot-regression: peer 2 takes a snapshot up to entry 50, although its last snapshot reached entry 55
+               raft.rs:110 peer 2 takes a snapshot up to entry 55
+               raft.rs:120 peer 2 takes a snapshot up to entry 50",
         );
     }
 

@@ -12,7 +12,7 @@ use peerscope_trace::model::{EventId, LineId, PeerId};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
-use crate::describe::raft::committing;
+use crate::describe::raft::{committing, reaching};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::indexes;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
@@ -117,16 +117,14 @@ fn leads(facts: &Facts<'_>, event: EventId) -> bool {
 
 fn report(facts: &Facts<'_>, advance: &Advance, committed: Mark) -> Finding {
     let trace = facts.trace();
-    let (peer, index) = (Words(trace).peer(advance.peer), advance.to.index);
-    let action = match advance.step {
-        Advanced::Apply => format!("{peer} applies entry {index}"),
-        _ => format!("{peer} takes a snapshot up to entry {index}"),
-    };
+    let words = Words(trace);
+    let peer = words.peer(advance.peer);
+    let action = reaching(words, advance.peer, advance.to);
     let title = format!("{action} while commitIndex={}", committed.index);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
     let before = match trace.event(committed.event).kind() {
         Some(Kind::Commit) => committing(facts, advance.peer, committed),
-        Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", committed.index),
+        Some(Kind::Snapshot) => reaching(words, advance.peer, committed),
         _ => format!("{peer} starts with commitIndex=0"),
     };
     finding.witness(committed.event, before);

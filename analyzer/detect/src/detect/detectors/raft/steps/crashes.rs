@@ -8,6 +8,8 @@ use peerscope_trace::model::{Event, EventId, PeerId};
 use rustc_hash::FxHashMap;
 
 use super::context::Context;
+use crate::describe::Words;
+use crate::describe::raft::progress_text;
 use crate::detect::detectors::raft::origins;
 use crate::detect::finding::{Class, Finding, Nature, Object};
 
@@ -118,13 +120,12 @@ fn next_index(
             latest.insert(follower, (event.id(), body.next.map(|next| next.0)));
         }
     }
-    let (follower, (event, next)) =
+    let (follower, (event, _)) =
         latest.into_iter().filter(|(_, (_, next))| is_outside(*next)).max_by_key(|(_, set)| *set)?;
     if bounds.is_none() && !may_be_first_use(cx, event, follower, panic) {
         return None;
     }
-    let value = next.map_or_else(|| "a negative index".into(), |next| next.to_string());
-    let action = format!("{} sets nextIndex of {} to {value}", cx.name(peer), cx.name(follower));
+    let action = progress_text(Words(trace), event);
     let title = format!("{action}, outside the range 1 to {} that its log allows", end.saturating_add(1));
     let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, "");
     finding.witness(event, action);

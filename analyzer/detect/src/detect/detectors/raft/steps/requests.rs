@@ -9,12 +9,12 @@ use peerscope_format::vocabulary::{Kind, Progress};
 use super::context::Context;
 use super::rules::{Deviation, Harm};
 use crate::describe::Words;
-use crate::describe::raft::{change_text, name, writing};
+use crate::describe::raft::{change_text, name, progress_text, reaching, writing};
 use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::Results;
 use crate::facts::raft::steps::{RaftRole, Sent, Step};
-use crate::facts::{Entry, Log, Slot};
+use crate::facts::{Entry, Log, Mark, Slot};
 
 /// Shows where the sender got `entry`, and where it restored its snapshot if that is the entry.
 fn with_origin(cx: &Context<'_, '_>, deviation: Deviation, sent: &Sent<'_>, entry: &Entry) -> Deviation {
@@ -22,7 +22,7 @@ fn with_origin(cx: &Context<'_, '_>, deviation: Deviation, sent: &Sent<'_>, entr
     let event = trace.event(entry.event);
     match sent.state.written_snapshot {
         Some(written) if event.restored() && event.kind() == Some(Kind::Snapshot) => deviation
-            .with(written, format!("{peer} saves a snapshot up to index {}", entry.index))
+            .with(written, reaching(Words(trace), entry.peer, Mark { index: entry.index, event: written }))
             .with(entry.event, format!("{peer} restarts from that snapshot")),
         _ => deviation.with(entry.event, writing(Words(trace), entry)),
     }
@@ -113,7 +113,7 @@ pub(super) fn next_index_kept(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<D
         "{leader} leads term {term} with nextIndex={next} for {follower}, left over from term {old}; its log ends at index {end}"
     );
     let deviation = Deviation::new(harm, elected, title, affects).with(elected, change_text(trace, elected));
-    Some(deviation.with(progress.id(), format!("{leader} sets nextIndex of {follower} to {next}")))
+    Some(deviation.with(progress.id(), progress_text(Words(trace), progress.id())))
 }
 
 /// A `prevLogIndex` beyond the leader's log is the fault of the write to `nextIndex`, if the request only copies that.
@@ -127,7 +127,7 @@ pub(super) fn next_index_beyond_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Op
         return None;
     }
     let request = wrong_previous_entry(cx, step)?;
-    let action = format!("{} sets nextIndex of {} to {next}", cx.name(sent.peer), cx.name(step.peer));
+    let action = progress_text(Words(cx.facts.trace()), write.id());
     let title = format!("{action}; then {}", request.title);
     Some(Deviation { event: write.id(), title, ..request }.with(write.id(), action))
 }

@@ -43,7 +43,8 @@ pub(super) fn stale_request_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> O
         None if step.accepted() == Some(true) => (Harm::Possible, input.event),
         None => return None,
     };
-    let title = format!("{peer}, in term {own}, accepts a request from the leader of term {term}");
+    let verb = if step.accepted() == Some(true) { "accepts" } else { "acts on" };
+    let title = format!("{peer}, in term {own}, {verb} a request from the leader of term {term}");
     Some(Deviation::new(harm, event, title, [Object::History(scope), Object::Progress(step.peer)]))
 }
 

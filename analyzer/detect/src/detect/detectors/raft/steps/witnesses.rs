@@ -6,6 +6,7 @@ use peerscope_trace::model::{Event, EventId};
 
 use super::context::Context;
 use crate::describe::raft::change_text;
+use crate::describe::verbs::verb;
 use crate::detect::finding::Finding;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results};
@@ -102,10 +103,12 @@ fn change(event: Event<'_>) -> Option<String> {
     Some(match event.kind()? {
         Kind::Commit => format!("sets commitIndex={}", index("index")?),
         Kind::LogTruncate => format!("removes its entries from index {}", index("from")?),
-        Kind::Snapshot => format!("replaces its log up to index {} with a snapshot", index("last_index")?),
+        Kind::Snapshot => format!("{} a snapshot up to entry {}", verb(event), index("last_index")?),
         _ => match (index("first")?, event.typed::<LogAppend<'_>>()?.entries?.len() as u64) {
-            (first, 1) => format!("appends entry {first}"),
-            (first, count) => format!("appends entries {first} to {}", first.checked_add(count.checked_sub(1)?)?),
+            (first, 1) => format!("{} entry {first}", verb(event)),
+            (first, count) => {
+                format!("{} entries {first} to {}", verb(event), first.checked_add(count.checked_sub(1)?)?)
+            }
         },
     })
 }
