@@ -58,7 +58,7 @@ pub enum Kind {
     Entry,
     /// The first statement, condition or arm on a line.
     Statement,
-    /// The start of the body of a `for`. It follows the site of the loop itself.
+    /// The start of the body of a `for`, or the guard of an arm. It follows the site of the loop or the arm itself.
     Round,
 }
 

@@ -87,6 +87,7 @@ impl Launcher {
         };
         let mut session = Session::new(command, options, checker);
         session.snapshot = snapshot;
+        session.built = kept::inputs_of(&program);
         Ok(match program {
             Program::Go(project, overlay) => {
                 Launcher::Command(CommandTarget::new(session, Some((project, overlay))).into())

@@ -14,7 +14,7 @@ use peerscope_explore::schedule::Date;
 use peerscope_report::report;
 use peerscope_trace::parallel::{self, lock};
 
-use self::snapshot::Snapshot;
+use self::snapshot::{Built, Snapshot};
 use super::os::{self, Signals};
 use super::outcome::Checker;
 use super::run::Run;
@@ -60,6 +60,7 @@ pub struct Session {
     pub checker: Checker,
     /// The version of the source that all builds of a search use.
     pub snapshot: Option<Snapshot>,
+    pub(crate) built: Option<Built>,
     pub examined: Mutex<Examined>,
     /// The tests that have left the simulation because they pass only in real time.
     pub undecided: Mutex<BTreeSet<String>>,
@@ -109,6 +110,7 @@ impl Session {
             options,
             checker,
             snapshot: None,
+            built: None,
             examined: Mutex::default(),
             undecided: Mutex::default(),
             signals,

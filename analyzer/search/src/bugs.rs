@@ -15,7 +15,7 @@ use peerscope_run::target::{Target, TestId};
 use peerscope_run::{Error, Observer, cache};
 use serde::{Deserialize, Serialize};
 
-use self::runs::Runs;
+pub(crate) use self::runs::Runs;
 use super::saved::{self, Examination, Saved};
 use super::{identity, schedules};
 
@@ -143,6 +143,14 @@ impl Occurrence {
 impl Bug {
     fn located(&self, root: &Path) -> Vec<Located> {
         self.failures.iter().filter_map(|it| it.located(root)).collect()
+    }
+
+    /// Keeps the run in `folder`, which its details describe, for as long as it is open.
+    pub(crate) fn keep_run(&mut self, runs: &Runs, folder: &Path, observer: &dyn Observer) {
+        match runs.keep(self.number, folder, &self.details) {
+            Ok(details) => self.details = details,
+            Err(error) => observer.note(&format!("the run of bug {} was not kept: {error}", self.number)),
+        }
     }
 
     /// Names each of its tests once.

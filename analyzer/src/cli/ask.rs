@@ -13,6 +13,8 @@ use std::path::PathBuf;
 
 use peerscope_report::report::duration;
 use peerscope_report::report::escape::Escaped;
+use peerscope_report::words::names;
+use peerscope_run::simulation::recipe::Recipe;
 
 /// The arguments that all of them have.
 #[derive(clap::Args)]
@@ -55,6 +57,18 @@ fn times(text: &str) -> Result<Times, &'static str> {
         return Err("the range ends before it begins");
     }
     Ok(Times { range, text: text.into() })
+}
+
+/// For an answer that comes from the run itself, but quotes the files as they are now.
+fn note_on_quotes(recipe: &Recipe) -> Option<String> {
+    let edited = recipe.edited_files();
+    if edited.is_empty() {
+        return None;
+    }
+    let files = names::enumerate(&edited, 8);
+    Some(format!(
+        "{files} changed since the run. Values and line numbers are the run's, but the quoted source is current"
+    ))
 }
 
 fn write_notes(notes: &[String], out: &mut dyn Write) -> io::Result<()> {

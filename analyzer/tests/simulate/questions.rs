@@ -94,12 +94,13 @@ fn the_counts_are_the_same_in_other_editions() {
 #[ignore = "heavy; .ci/run runs it"]
 fn a_line_shows_its_operands_and_its_outcome() {
     let project = failed_project("2021");
-    let lines = ["condition", "second", "arm", "otherwise", "late", "careless", "long"].map(line).join(" ");
+    let lines = ["condition", "second", "guard", "arm", "otherwise", "late", "careless", "long"].map(line).join(" ");
     let expected = [
         "false entry.value=1",
         r#"false self.data={} entry.key="k""#,
         "false entry.value=2",
         r#"true self.data={"k": 1} entry.key="k""#,
+        "false length=2",
         "length=2",
         "true entry.value=3",
         "false last=0 round=0",

@@ -28,9 +28,9 @@ fn a_stall_shows_the_lines_that_have_changed_and_commands_that_work() {
 if number > expected.3 .\n.*was true; number = \d+, expected = \d+
 // unreached\n.* peer \d: is not reached again after this, although line 34 still runs";
     // With a seed, the numbers of a report are not those of the list of bugs.
-    let next = r"^ +peerscope print '.*a run/\d+' chain.go:34$";
+    let next = r"^ +peerscope print '.*a run/\d+' chain.go:34 --peer \d --time \.\.\d+ms --last 10$";
     let report = project.expect(&format!("{SEARCH} -n 4 -o 'a run' -- $TESTS"), 1, &format!("{lines}\n{next}"));
-    let details = project.expect("peerscope bugs 1", 0, "^ +peerscope lines 1 chain.go:Serve --time");
+    let details = project.expect("peerscope bugs 1", 0, "^ +peerscope lines 1 chain.go:Serve --peer . --time");
     for text in [report, details] {
         let command = |name| text.lines().find(|line| line.trim_start().starts_with(name)).unwrap();
         project.expect(command("peerscope print"), 0, "number ?= ?");

@@ -71,8 +71,8 @@ fn a_replay_that_differs_says_so() {
         0,
         "^note: the replay differs from the run",
     );
-    project.expect("sed -i '1i // The lines move.' till.go && peerscope lines run Sell", 0, "^ +3  33 \nnot note:");
-    project.expect("peerscope print run till.go:33", 0, "^note: till.go has been saved since the run");
+    project.expect("sed -i '1i // The lines move.' till.go && peerscope lines run Sell", 0, "^ +3  33 \nnot differs");
+    project.expect("peerscope print run till.go:33", 0, "^note: this answer is about the edited code.*till.go changed");
     project.expect(
         "sed -i 's/> 2/> 9/' till.go && SHOP=1 peerscope lines run Sell",
         0,
@@ -120,4 +120,65 @@ fn a_note_names_the_loop_that_it_counts_and_the_line_that_a_branch_skips() {
     let rounds = "the loop at box_test.go:10 went round 5 times in 5\\.00[0-9] s";
     project.expect("peerscope test --simulate --seed 1 -o run -- $TESTS", 1, rounds);
     project.expect("peerscope why run box.go:15", 0, "so line 10 did not run \\(a way to line 15\\)");
+}
+
+fn shelf() -> (Project, String) {
+    let project = Project::new(folder("changes"));
+    let report = project.expect("peerscope test --simulate --seed 1 -o run -- $TESTS", 1, "");
+    (project, report)
+}
+
+/// Runs each command of `report` that asks a question, as it is printed. Returns all answers.
+fn ask_as_typed(project: &Project, report: &str) -> String {
+    let commands = report.lines().filter_map(|line| Some(&line[line.find("peerscope ")?..]));
+    let questions = commands.filter(|it| ["print", "lines", "follow"].contains(&it.split(' ').nth(1).unwrap()));
+    questions.map(|command| project.expect(command, 0, "")).collect()
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn guards_maps_and_closures_leave_nothing_out() {
+    let (project, report) = shelf();
+    assert!(ask_as_typed(&project, &report).contains("last=4"), "{report}");
+    let ask = |question: &str, patterns: &str| project.expect(&format!("peerscope {question}"), 0, patterns);
+    ask("print run shelf.go:18", "true  floor=0  term=1  s.term=2\\n.*false  floor=0  term=3 \n^3 executions$");
+    ask("print run shelf.go:20", "false  term=3  s.term=2\\n.*true  term=9  s.term=2\\n2 executions$");
+    ask("print run shelf.go:20 term", "term=3\\n.*term=9\\n2 executions$");
+    ask("print run shelf.go:27 shelf.go:33", "s.counts\\[\"k\"\\] becomes 41\nn=38");
+    ask("lines run double", "^ +1  33 ");
+    ask("follow run 41", r#"stores it in s.counts\["k"\] = 41"#);
+    ask("follow run 76", r#"deletes .* s.named\["k"\]"#);
+    let steps = r#"stores it in s.spare\["a"\]
+stores it in s.kept\["a"\]
+deletes .* s.items\["a"\]
+deletes .* s.spare\["a"\]
+stores it in s.row\[1\]
+shelf.go:45 .*\n.*overwrites s.row
+not shelf.go:44"#;
+    ask("follow run vase", steps);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn an_answer_after_an_edit_is_about_the_run_or_begins_with_the_edit() {
+    let (project, _) = shelf();
+    project.expect("sed -i 's/= 1/= 0/' limits.go && peerscope print run shelf.go:20", 0, "false  term=3\nnot note:");
+    project.expect("peerscope why run", 0, r"\Anote: limits.go changed since the run");
+    let question = "peerscope print run shelf.go:20 step";
+    project.expect(question, 0, "^note: this answer is about the edited code.*: limits.go changed\nstep=0");
+    project.expect(&format!("git checkout -q limits.go && {question}"), 0, "step=1\nnot note:");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn the_commands_of_an_open_bug_outlive_its_search() {
+    let project = Project::new(folder("changes"));
+    project.expect("peerscope search --seed 1 -j 1 -n 1 -o runs -- $TESTS; rm -r runs", 0, "");
+    let details = project.expect("peerscope bugs 1", 0, "not  runs/");
+    assert!(ask_as_typed(&project, &details).contains("last=4"), "{details}");
+    let after = |label: &str| details.lines().find_map(|line| line.trim().strip_prefix(label)).unwrap();
+    project.expect(after("replay: "), 1, "ticket 6 follows");
+    project.expect(&format!("test -d {}", after("next: peerscope view ")), 0, "");
+    project.expect("peerscope why 1", 0, "Number: last \\+ 2");
+    project.expect("peerscope why 2", 2, "no bug 2");
 }

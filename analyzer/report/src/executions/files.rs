@@ -233,6 +233,8 @@ pub struct Extent {
     pub probe: Probe,
     /// The digest of each source file, by its name in the trace.
     pub sources: BTreeMap<String, u64>,
+    /// The files that were not as in the run when the replay was built.
+    pub edited: Vec<String>,
     /// Where the replay differed from the run.
     pub difference: Option<String>,
     /// Whether real time has ended the replay.

@@ -235,18 +235,51 @@ impl<'r> Machine<'r> {
     }
 
     fn result(&mut self, step: Number, call: &'r Flow) -> Option<Id> {
-        let Some(callee) = self.callee(step, call) else { return self.encoded_result(step, call) };
+        let Some(callee) = self.callee(step, call) else {
+            return if call.name == "Clone" { self.cloned(step, call) } else { self.encoded_result(step, call) };
+        };
         let last = self.log.last_step(callee)?;
         let statement = self.log.statement(last).filter(|it| it.kind == StatementKind::Return)?;
         Some(self.evaluate(last, statement.flows.get(call.index)?))
     }
 
-    /// Executes the builtin `copy`, whose target is the slice `to`.
+    /// The result of `maps.Clone` or `slices.Clone`.
+    fn cloned(&mut self, step: Number, call: &'r Flow) -> Option<Id> {
+        let [_, argument] = &call.parts[..] else { return None };
+        let original = self.evaluate(step, argument);
+        let copy = match self.memory.nodes[original] {
+            Node::Map { address } => {
+                let entries = self.memory.maps.get(&address)?;
+                self.memory.spend(entries.len());
+                Node::Entries(entries.iter().map(|(summary, entry)| (*summary, *entry)).collect())
+            }
+            Node::Slice { .. } | Node::List { .. } => {
+                let (length, items) = self.memory.elements(original);
+                Node::List { length, items }
+            }
+            _ => return None,
+        };
+        Some(self.memory.add(copy))
+    }
+
+    /// The value that `maps.Copy` takes from its source for the key of the record `key`.
+    pub(super) fn copied_entry(&mut self, step: Number, flow: &'r Flow, key: Number) -> Id {
+        let source = flow.parts.first().map_or(NOTHING, |source| self.evaluate(step, source));
+        let known = match self.memory.nodes[source] {
+            Node::Map { address } => self.entry(address, key),
+            _ => None,
+        };
+        known.unwrap_or_else(|| self.memory.add(Node::Unknown))
+    }
+
+    /// Executes the builtin `copy` or `clear`, whose target is the slice `to`, between the bounds of `flow` if it has any.
     pub(super) fn copy_elements(&mut self, step: Number, flow: &'r Flow, to: Id) {
         let from = flow.parts.first().map_or(NOTHING, |from| self.evaluate(step, from));
         let (count, items) = self.memory.elements(from);
-        if let Node::Slice { address, length, of } = self.memory.nodes[to] {
-            self.memory.fill(address, of, count.unwrap_or(length).min(length), &items);
-        }
+        let Node::Slice { address, length, of } = self.memory.nodes[to] else { return };
+        let low = self.integer(step, flow.key).unwrap_or(0);
+        let room = self.integer(step, flow.end).unwrap_or(length).saturating_sub(low);
+        let start = address.saturating_add(low.saturating_mul(self.memory.types.size(of)));
+        self.memory.fill(start, of, count.unwrap_or(room).min(room), &items);
     }
 }

@@ -32,6 +32,7 @@ mod stalls;
 mod tests;
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use peerscope_trace::model::{EventId, Trace};
@@ -177,16 +178,24 @@ impl Replay {
 
     /// The values of a step that mean something to a reader, each once, with their records.
     fn shown_values(&self, step: Number) -> Vec<(Number, Value)> {
+        self.shown_values_among(step, 0..=u32::MAX)
+    }
+
+    /// The same, of these `operands` only.
+    fn shown_values_among(&self, step: Number, operands: RangeInclusive<u32>) -> Vec<(Number, Value)> {
         let statement = self.log.statement(step);
         let has_condition = statement.is_some_and(|it| matches!(it.kind, StatementKind::If | StatementKind::Round));
         let condition = statement.filter(|_| has_condition).and_then(|it| it.flows.first()).map(|it| it.operand);
         let mut shown = Vec::<(Number, Value)>::new();
-        for (number, record) in self.log.values(step).filter(|(_, record)| Some(record.id()) != condition) {
-            let name = self.log.program.operand(record.id()).map_or("", |it| &it.text);
+        let is_wanted = |operand: u32| operands.contains(&operand) && Some(operand) != condition;
+        for (number, record) in self.log.values(step).filter(|(_, record)| is_wanted(record.id())) {
+            let operand = self.log.program.operand(record.id());
+            let name = operand.map_or("", |it| &it.text);
             let is_key = record.is(Kind::ReadEntry) || record.is(Kind::WriteEntry);
             let name = if name.len() > MAX_NAME { "" } else { name };
             let Some(text) = self.text(record).filter(|it| !name.is_empty() && it != name && !is_key) else { continue };
-            let value = Value { name: name.into(), text, is_write: record.is_write() };
+            let is_write = record.is_write() || operand.is_some_and(|it| it.is_assigned);
+            let value = Value { name: name.into(), text, is_write };
             let is_known = |it: &Value| it.name == value.name && it.is_write == value.is_write;
             if !shown.iter().any(|(_, it)| is_known(it)) {
                 shown.push((number, value));

@@ -61,6 +61,7 @@ type File struct {
 	relative string
 	edits    []edit
 	appended []string
+	copies   []func() // They append copies of edited code, so they run after all passes.
 }
 
 // The order of edits at the same offset.

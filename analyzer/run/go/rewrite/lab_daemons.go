@@ -85,7 +85,7 @@ func (r *rewriter) hostedName(u unit) string {
 	return ""
 }
 
-// host runs after all other edits of a package, because it copies the edited initializers of its variables.
+// host runs after the passes that instrument a package. It adds a copy of the edited initializer of each variable.
 func (r *rewriter) host(p *Package, u unit) {
 	name := r.hostedName(u)
 	if p.inNodes {
@@ -138,7 +138,8 @@ func (r *rewriter) host(p *Package, u unit) {
 			continue
 		}
 		steps = append(steps, fmt.Sprint("_psInitialize", len(steps)))
-		f.Append(fmt.Sprintf("//line %s:%d\nfunc %s() { %s%s = %s }", f.Path, f.line(value.Pos()), steps[len(steps)-1], onPanic, strings.Join(targets, ", "), f.Edited(value)))
+		start := fmt.Sprintf("//line %s:%d\nfunc %s() { %s%s = ", f.Path, f.line(value.Pos()), steps[len(steps)-1], onPanic, strings.Join(targets, ", "))
+		f.copies = append(f.copies, func() { f.Append(start + string(f.Edited(value)) + " }") })
 	}
 	p.Files[0].Append(fmt.Sprintf("func init() { _ps.DeclarePackage(%q, %s) }", name, strings.Join(concat(steps, inits), ", ")))
 	if p.Name == "labrpc" {

@@ -94,6 +94,7 @@ func printPointsOf(node ast.Node) []printPoint {
 func (f *File) printPoints(line int) (points []printPoint) {
 	labels := map[ast.Stmt]token.Pos{}
 	inHeader := map[ast.Node]bool{}
+	hasConditions := map[ast.Node]bool{}
 	ast.Inspect(f.AST, func(node ast.Node) bool {
 		if node == nil {
 			return false
@@ -117,6 +118,9 @@ func (f *File) printPoints(line int) (points []printPoint) {
 			inHeader[n.Init], inHeader[n.Post] = true, true
 		case *ast.SwitchStmt:
 			inHeader[n.Init] = true
+			for _, clause := range n.Body.List {
+				hasConditions[clause] = n.Tag == nil && clause.(*ast.CaseClause).List != nil
+			}
 		case *ast.TypeSwitchStmt:
 			inHeader[n.Init], inHeader[n.Assign] = true, true
 		case *ast.CommClause:
@@ -126,6 +130,11 @@ func (f *File) printPoints(line int) (points []printPoint) {
 			return true
 		}
 		points = printPointsOf(node)
+		// Such a case prints whenever it is tested, and not only when it is taken.
+		if hasConditions[node] {
+			first := node.(*ast.CaseClause).List[0]
+			points = []printPoint{{scope: first.Pos(), condition: first}}
+		}
 		// A label must stay with its loop.
 		statement, _ := node.(ast.Stmt)
 		if label, isLabeled := labels[statement]; isLabeled && len(points) > 0 && points[0].at == node.Pos() {

@@ -145,7 +145,7 @@ const maxLeftOut = 16
 // where it enters the package. A function whose detailed form does not compile is therefore left out alone.
 func (r *rewriter) attemptValues(p *Package, u unit, rewritten *view, edit func()) bool {
 	const notice = "the values of %s are not recorded, because its rewritten form does not compile (%v)"
-	known, leftOut := r.statements, map[*ast.FuncDecl]bool{}
+	known, leftOut := r.statements, map[ast.Node]bool{}
 	var notices []string
 	for {
 		err := r.attempt(p, u, rewritten, func() {
@@ -159,12 +159,12 @@ func (r *rewriter) attemptValues(p *Package, u unit, rewritten *view, edit func(
 		}
 		r.statements = known
 		fn := functionAt(p, err)
-		if fn == nil || leftOut[fn] || len(leftOut) == maxLeftOut {
+		if fn == nil || leftOut[fn.node] || len(leftOut) == maxLeftOut {
 			r.gaps = append(r.gaps, fmt.Sprintf(notice, "package "+p.Path, err))
 			return false
 		}
-		leftOut[fn] = true
-		notices = append(notices, fmt.Sprintf(notice, "function "+fn.Name.Name, err))
+		leftOut[fn.node] = true
+		notices = append(notices, fmt.Sprintf(notice, "function "+fn.name, err))
 	}
 }
 
@@ -192,9 +192,14 @@ func (r *rewriter) attempt(p *Package, u unit, rewritten *view, edit func()) (er
 	}()
 	p.mapping, p.hasScenarios = nil, false
 	for _, f := range p.Files {
-		f.edits, f.appended = nil, nil
+		f.edits, f.appended, f.copies = nil, nil, nil
 	}
 	edit()
+	for _, f := range p.Files {
+		for _, appendCopy := range f.copies {
+			appendCopy()
+		}
+	}
 	// Every package imports the runtime, so that waiting for it delays the initialization of all alike.
 	setRoot := fmt.Sprintf("_ps.SetRoot(%q, %q)", r.root+"/", r.base)
 	p.Files[0].Append("func init() { " + setRoot + " }")

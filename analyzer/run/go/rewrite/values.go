@@ -27,7 +27,7 @@ type statement struct {
 	Function string `json:"function"`
 	Receiver string `json:"receiver,omitempty"` // The name of its type.
 	Kind     string `json:"kind,omitempty"`     // enter, if, switch, case, loop, round, return or exit.
-	// It enters a declared function, and not a literal.
+	// It enters a function that is in no other.
 	IsDeclaration bool    `json:"declaration,omitempty"`
 	Guards        []guard `json:"guards,omitempty"` // From the outermost.
 	// The condition, the results of a return, the values that it sends, or a call that is the whole statement.
@@ -37,6 +37,9 @@ type statement struct {
 	Awaits  []string `json:"awaits,omitempty"`  // The targets of the sends that it can receive.
 	Loop    int      `json:"loop,omitempty"`    // Of a round, the statement that begins its loop.
 	Exits   []int    `json:"exits,omitempty"`   // Of a round, the statements that leave its loop.
+	// Of a case with conditions, their operands, and the first operand in them. The step of its switch evaluates them.
+	Tests  []int `json:"tests,omitempty"`
+	Tested int   `json:"tested,omitempty"`
 }
 
 // guard is a branch on which a statement depends. The outcome of a condition is 0 or 1. That of a switch, select or
@@ -81,25 +84,56 @@ type detailer struct {
 }
 
 // recordValues instruments the functions of p, except those that are left out.
-func recordValues(p *Package, table *statementTable, leftOut map[*ast.FuncDecl]bool, isDetailed func(*types.Package) bool) {
+func recordValues(p *Package, table *statementTable, leftOut map[ast.Node]bool, isDetailed func(*types.Package) bool) {
 	for _, f := range p.Files {
 		earlier := f.edits[:len(f.edits):len(f.edits)]
-		for _, decl := range f.AST.Decls {
-			fn, ok := decl.(*ast.FuncDecl)
-			if !ok || leftOut[fn] || fn.Body == nil || p.Info.Defs[fn.Name] == nil || isLogging(p.Info.Defs[fn.Name]) {
+		for _, fn := range functionsOf(p, f) {
+			if leftOut[fn.node] {
 				continue
 			}
-			d := detailer{File: f, pkg: p, table: table, isDetailed: isDetailed, function: fn.Name.Name, earlier: earlier}
-			d.receiver = p.Info.Defs[fn.Name].Type().(*types.Signature).Recv()
+			d := detailer{File: f, pkg: p, table: table, isDetailed: isDetailed, function: fn.name, earlier: earlier}
+			d.receiver = fn.signature.Recv()
 			entry := len(table.Statements)
-			d.body(p.Info.Defs[fn.Name].Type().(*types.Signature), fn.Type, fn.Body)
+			d.body(fn.signature, fn.header, fn.body)
 			table.Statements[entry].IsDeclaration = true
 		}
 	}
 }
 
+// outerFunction is a declared function, or a literal in the initial value of a package's variable.
+type outerFunction struct {
+	node      ast.Node
+	name      string // A literal has that of its variable.
+	signature *types.Signature
+	header    *ast.FuncType
+	body      *ast.BlockStmt
+}
+
+// functionsOf returns the functions of f that are in no other, except those that only print.
+func functionsOf(p *Package, f *File) (functions []outerFunction) {
+	variable := ""
+	ast.Inspect(f.AST, func(node ast.Node) bool {
+		switch n := node.(type) {
+		case *ast.FuncDecl:
+			if object := p.Info.Defs[n.Name]; n.Body != nil && object != nil && !isLogging(object) {
+				functions = append(functions, outerFunction{n, n.Name.Name, object.Type().(*types.Signature), n.Type, n.Body})
+			}
+			return false
+		case *ast.ValueSpec:
+			variable = n.Names[0].Name
+		case *ast.FuncLit:
+			if signature, ok := p.Info.TypeOf(n).(*types.Signature); ok {
+				functions = append(functions, outerFunction{n, variable, signature, n.Type, n.Body})
+			}
+			return false
+		}
+		return true
+	})
+	return functions
+}
+
 // functionAt returns the function of p that a compile error is in, or nil. Rewriting keeps the numbers of lines.
-func functionAt(p *Package, err error) *ast.FuncDecl {
+func functionAt(p *Package, err error) *outerFunction {
 	var at token.Position
 	switch err := err.(type) {
 	case types.Error:
@@ -108,9 +142,9 @@ func functionAt(p *Package, err error) *ast.FuncDecl {
 		at = err[0].Pos
 	}
 	for _, f := range p.Files {
-		for _, decl := range f.AST.Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && f.Path == at.Filename && f.line(fn.Pos()) <= at.Line && at.Line <= f.line(fn.End()) {
-				return fn
+		for _, fn := range functionsOf(p, f) {
+			if f.Path == at.Filename && f.line(fn.node.Pos()) <= at.Line && at.Line <= f.line(fn.node.End()) {
+				return &fn
 			}
 		}
 	}
@@ -319,15 +353,28 @@ func (d *detailer) switchStatement(n *ast.SwitchStmt, s *statement, label string
 			d.Insert(n.Tag.End(), ")")
 		}
 	}
-	for _, c := range n.Body.List {
+	cases := make([]statement, len(n.Body.List))
+	for i, c := range n.Body.List {
+		first := len(d.table.Operands) + 1
 		for _, e := range c.(*ast.CaseClause).List {
-			tested.Parts = append(tested.Parts, d.expression(e))
+			part := d.expression(e)
+			// Without a tag, each case has conditions. One that is false leaves no other record.
+			if n.Tag == nil {
+				part = d.tested(e, part)
+				cases[i].Tests = append(cases[i].Tests, part.Operand)
+				cases[i].Tested = first
+			}
+			tested.Parts = append(tested.Parts, part)
 		}
 	}
 	s.Flows = []*flow{tested}
-	for _, c := range n.Body.List {
+	for i, c := range n.Body.List {
 		c := c.(*ast.CaseClause)
-		d.clause(s, label, c.Pos(), c.Colon, c.Body, func() []string { return nil })
+		d.clause(s, label, c.Pos(), c.Colon, c.Body, func() []string {
+			d.current.Tests = cases[i].Tests
+			d.current.Tested = cases[i].Tested
+			return nil
+		})
 	}
 }
 

@@ -105,14 +105,95 @@ func (d *detailer) builtin(n *ast.CallExpr, name string) *flow {
 		result.Key = d.evaluated(n.Args[0])
 		return result
 	case "copy":
-		// The elements keep their addresses, so the copy counts as a write of the slice itself.
-		stored := &flow{Kind: "same", Name: name, Parts: d.expressions(n.Args[1])}
-		if d.pkg.Info.Types[n.Args[0]].Addressable() {
-			d.inPlace("Write", n.Args[0], stored)
+		d.overwrite(n.Args[0], d.expression(n.Args[1]))
+		return constantFlow
+	case "clear":
+		if d.isMap(n.Args[0]) {
+			// As in any call, the first part is the receiver.
+			return &flow{Kind: "compute", Parts: []*flow{constantFlow, d.expression(n.Args[0])}}
 		}
+		d.overwrite(n.Args[0], constantFlow)
 		return constantFlow
 	case "panic", "min", "max":
 		return &flow{Kind: "compute", Parts: d.expressions(n.Args...)}
 	}
 	return constantFlow
+}
+
+// overwrite instruments the target of `copy` or `clear`. The elements keep their addresses, so that counts as a write of
+// the slice itself, which has the bounds of a target such as log[from:].
+func (d *detailer) overwrite(target ast.Expr, source *flow) {
+	stored := &flow{Kind: "same", Name: "copy", Parts: []*flow{source}}
+	if part, ok := stripParens(target).(*ast.SliceExpr); ok {
+		if _, isSlice := d.coreType(part.X).(*types.Slice); !isSlice || !d.isInt(part.Low) || !d.isInt(part.High) {
+			return
+		}
+		target = part.X
+		if part.Low != nil {
+			stored.Key = d.index(part.Low)
+		}
+		if part.High != nil {
+			stored.End = d.index(part.High)
+		}
+	}
+	if d.isAddressable(target) {
+		d.inPlace("Write", target, stored)
+	}
+}
+
+// isInt reports whether a bound is missing or can be recorded.
+func (d *detailer) isInt(bound ast.Expr) bool {
+	return bound == nil || types.Identical(d.pkg.Info.TypeOf(bound), types.Typ[types.Int])
+}
+
+// hasPlainKeys reports whether e is a map that the runtime's generic functions take in every version of Go.
+func (d *detailer) hasPlainKeys(e ast.Expr) bool {
+	m, isMap := d.coreType(e).(*types.Map)
+	return isMap && !types.IsInterface(m.Key())
+}
+
+// newValueOfEntry records what an assignment has computed, if its target is the entry of a map. Any other value that it
+// stores has a record of its own. It returns the calls that must follow the statement.
+func (d *detailer) newValueOfEntry(target ast.Expr, stored *flow) []string {
+	index, isIndex := stripParens(target).(*ast.IndexExpr)
+	if !isIndex || !d.hasPlainKeys(index.X) {
+		return nil
+	}
+	value := *stored
+	if value.Kind == "same" {
+		value = *value.Parts[0]
+	}
+	if value.Kind != "compute" && value.Kind != "constant" {
+		return nil
+	}
+	id := d.newOperand(index, nil)
+	d.table.Operands[id-1].Assigned = true
+	*stored = flow{Kind: "same", Operand: id, Parts: []*flow{&value}}
+	d.wrapOutside(index.X, fmt.Sprintf("_ps.Assigning(%d, ", id), ")")
+	return []string{"_ps.Finish()"}
+}
+
+// changeOfMap instruments a statement that is a call with this flow, if it changes many entries of its first argument.
+// It returns the calls that must follow the statement.
+func (d *detailer) changeOfMap(n *ast.CallExpr, call *flow) []string {
+	callee := d.pkg.Info.Uses[calleeIdent(n)]
+	if callee == nil || len(n.Args) == 0 || !d.hasPlainKeys(n.Args[0]) {
+		return nil
+	}
+	_, isBuiltin := callee.(*types.Builtin)
+	isOfMaps := callee.Pkg() != nil && listed("maps golang.org/x/exp/maps", callee.Pkg().Path())
+	m := n.Args[0]
+	entry := types.ExprString(m) + "[key]"
+	switch {
+	case isBuiltin && callee.Name() == "clear", isOfMaps && listed("Clear DeleteFunc", callee.Name()):
+		d.wrapOutside(m, fmt.Sprintf("_ps.Deleting(%d, ", d.addOperand(entry, &flow{Kind: "deleted"})), ")")
+		d.current.Targets = append(d.current.Targets, call.Parts[1].Target+" deleted")
+		return []string{"_ps.Finish()"}
+	case isOfMaps && callee.Name() == "Copy" && len(n.Args) == 2:
+		id := d.addOperand(entry, &flow{Kind: "entry", Name: "Copy", Parts: []*flow{call.Parts[2]}})
+		d.wrapOutside(m, "_ps.Indexed(", ")")
+		d.wrapOutside(n.Args[1], fmt.Sprintf("_ps.Copied(%d, ", id), ")")
+		d.current.Targets = append(d.current.Targets, call.Parts[1].Target)
+	}
+	return nil
 }

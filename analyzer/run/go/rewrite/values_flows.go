@@ -17,6 +17,8 @@ type operand struct {
 	Flow *flow  `json:"flow,omitempty"` // Of a write, the value that it stores.
 	// Whether the write creates a variable.
 	Defines bool `json:"defines,omitempty"`
+	// Whether it is the new value of a map's entry.
+	Assigned bool `json:"assigned,omitempty"`
 	// The names of its values in the table, from 1.
 	Enumeration int `json:"enumeration,omitempty"`
 	class       *valueClass
@@ -171,11 +173,14 @@ func (d *detailer) simple(node ast.Stmt) (definitions []string) {
 			defineAll(n.Lhs, values)
 		} else {
 			for i, target := range n.Lhs {
-				d.assign(target, values[i], n.Tok != token.ASSIGN)
+				stored := d.assign(target, values[i], n.Tok != token.ASSIGN)
+				if len(n.Lhs) == 1 {
+					definitions = d.newValueOfEntry(target, stored)
+				}
 			}
 		}
 	case *ast.IncDecStmt:
-		d.assign(n.X, constantFlow, true)
+		definitions = d.newValueOfEntry(n.X, d.assign(n.X, constantFlow, true))
 	case *ast.DeclStmt:
 		// A later specification can use an earlier one, but the calls can only follow them all.
 		for _, spec := range n.Decl.(*ast.GenDecl).Specs {
@@ -195,6 +200,7 @@ func (d *detailer) simple(node ast.Stmt) (definitions []string) {
 	case *ast.ExprStmt:
 		if call, ok := stripParens(n.X).(*ast.CallExpr); ok {
 			s.Flows = []*flow{d.call(call)}
+			definitions = d.changeOfMap(call, s.Flows[0])
 		} else {
 			d.await(stripParens(n.X).(*ast.UnaryExpr))
 		}
@@ -219,15 +225,16 @@ func (d *detailer) values(list []ast.Expr, count int) (flows []*flow) {
 	return flows
 }
 
-// assign instruments the target of an assignment. With isUpdate, the statement reads it too.
-func (d *detailer) assign(e ast.Expr, value *flow, isUpdate bool) {
+// assign instruments the target of an assignment. With isUpdate, the statement reads it too. It returns the
+// flow of the stored value.
+func (d *detailer) assign(e ast.Expr, value *flow, isUpdate bool) *flow {
 	e = stripParens(e)
 	var old *flow
 	stored := &flow{Kind: "same", Parts: []*flow{value}}
 	if index, ok := e.(*ast.IndexExpr); ok && d.isMap(index.X) {
 		old = d.entry(index.X, index.Index, e, stored)
 	} else if ident, ok := e.(*ast.Ident); ok && ident.Name == "_" {
-		return
+		return stored
 	} else {
 		d.inPlace("Write", e, stored)
 		if old = d.place(e); isUpdate {
@@ -238,6 +245,7 @@ func (d *detailer) assign(e ast.Expr, value *flow, isUpdate bool) {
 		*stored = flow{Kind: "compute", Name: d.operation(e), Parts: []*flow{old, value}}
 	}
 	d.current.Targets = append(d.current.Targets, old.Target)
+	return stored
 }
 
 // coreType returns the underlying type of e. For a type parameter, it is that of the first type in its constraint.
@@ -269,7 +277,11 @@ func (d *detailer) entry(m, key, whole ast.Expr, stored *flow) *flow {
 	conversion, info := "", d.pkg.Info.Types[key]
 	if basic, isBasic := info.Type.(*types.Basic); info.Value != nil && isBasic {
 		conversion = types.Default(basic).String()
-	} else if _, isLiteral := key.(*ast.BasicLit); isLiteral || info.IsNil() || info.Value != nil && !d.isTypedConstant(key) {
+	} else if literal := d.underlyingLiteral(key); literal != "" {
+		result.Key = d.newOperand(whole, stored)
+		d.wrapOutside(m, fmt.Sprintf("_ps.IndexedBy(%d, %t, ", result.Key, stored != nil), ", "+literal+")")
+		return result
+	} else if info.IsNil() || info.Value != nil {
 		return result
 	}
 	result.Key = d.newOperand(whole, stored)
@@ -278,9 +290,18 @@ func (d *detailer) entry(m, key, whole ast.Expr, stored *flow) *flow {
 	return result
 }
 
-func (d *detailer) isTypedConstant(e ast.Expr) bool {
-	constant, ok := d.pkg.Info.Uses[calleeIdent(&ast.CallExpr{Fun: e})].(*types.Const)
-	return ok && types.Identical(constant.Type(), d.pkg.Info.TypeOf(e))
+// underlyingLiteral spells a constant in its underlying type, since the name of its own may be hidden or not imported.
+// It is empty unless e is a constant string, integer or boolean.
+func (d *detailer) underlyingLiteral(e ast.Expr) string {
+	value := d.pkg.Info.Types[e].Value
+	if value == nil {
+		return ""
+	}
+	basic, isBasic := d.pkg.Info.TypeOf(e).Underlying().(*types.Basic)
+	if !isBasic || basic.Info()&(types.IsString|types.IsInteger|types.IsBoolean) == 0 {
+		return ""
+	}
+	return basic.Name() + "(" + value.ExactString() + ")"
 }
 
 // place returns the load of an addressable expression, without recording it. Its parts are the pointer or slice through
@@ -426,12 +447,17 @@ func (d *detailer) binary(n *ast.BinaryExpr) *flow {
 	if _, isPlain := d.pkg.Info.TypeOf(n).(*types.Basic); isPlain && (n.Op == token.LAND || n.Op == token.LOR) {
 		result.Kind = map[token.Token]string{token.LAND: "and", token.LOR: "or"}[n.Op]
 		for i, e := range []ast.Expr{n.X, n.Y} {
-			id := d.addOperand("", nil)
-			d.wrapOutside(e, fmt.Sprintf("_ps.Branch(%d, ", id), ")")
-			result.Parts[i] = &flow{Kind: "same", Operand: id, Parts: []*flow{result.Parts[i]}}
+			result.Parts[i] = d.tested(e, result.Parts[i])
 		}
 	}
 	return result
+}
+
+// tested records whether e holds, which is a part of a condition and has this flow.
+func (d *detailer) tested(e ast.Expr, value *flow) *flow {
+	id := d.addOperand("", nil)
+	d.wrapOutside(e, fmt.Sprintf("_ps.Branch(%d, ", id), ")")
+	return &flow{Kind: "same", Operand: id, Parts: []*flow{value}}
 }
 
 func (d *detailer) await(receive *ast.UnaryExpr) {

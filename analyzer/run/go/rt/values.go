@@ -91,7 +91,9 @@ type Frame struct {
 	entry, skipped    uint32 // Its first statement, and its last one if a spin kept that out of the log.
 	isLeftOut         bool
 	pending           []pendingWrite
-	maps              []uint64 // Those whose keys are being evaluated.
+	maps              []uint64       // Those whose keys are being evaluated.
+	assignedKey       unsafe.Pointer // A copy of the key that the statement has written last.
+	finish            func()         // Records what the statement has done to a map.
 }
 
 // pendingWrite is recorded once its statement has ended, when the new value is there.
@@ -229,6 +231,8 @@ func Statement(statement uint32) bool {
 		}
 		f.flush(false)
 		f.maps = f.maps[:0]
+		f.assignedKey = nil
+		f.finish = nil
 		f.addStep(stepRecord, statement)
 	}
 	return true
@@ -294,7 +298,7 @@ func Branch[T ~bool](operand uint32, value T) bool { return Evaluated(operand, b
 // Indexed notes the map whose key is evaluated next.
 func Indexed[T any](m T) T {
 	if f := topFrame(); f != nil {
-		f.maps = push(f.maps, addressKey(*(*unsafe.Pointer)(unsafe.Pointer(&m))))
+		f.maps = push(f.maps, addressOfMap(m))
 	}
 	return m
 }
@@ -305,10 +309,10 @@ func Keyed[T any](operand uint32, isWrite bool, key T) T {
 		kind := uint64(readEntryRecord)
 		if isWrite {
 			kind = writeEntryRecord
-			values.changes++
+			copied := key
+			f.assignedKey = unsafe.Pointer(&copied)
 		}
-		typeOf((*T)(nil)).keepKey(unsafe.Pointer(&key))
-		f.addValue(kind, operand, pop(&f.maps), unsafe.Pointer(&key), typeOf((*T)(nil)))
+		addKey(f, kind, operand, pop(&f.maps), key)
 	}
 	return key
 }

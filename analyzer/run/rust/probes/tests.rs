@@ -102,6 +102,16 @@ fn operands_are_the_locals_that_exist_before_the_line() {
 }
 
 #[test]
+fn the_line_of_a_guarded_arm_asks_at_the_guard_and_counts_at_the_arm() {
+    let text = "fn f(a: A, b: u8) {\n match a {\n Some(c) if c > b => g(a),\n c if let Some(d) = c => g(d),\n }\n}";
+    let edited = edit(text, &Wanted { counts_statements: true, ..asking(&[3, 4]) }, 0).unwrap();
+    let arms = edited.sites.iter().filter(|site| site.line > 2);
+    let values = Vec::from_iter(arms.map(|site| (site.line, site.values.as_ref().map(|names| names.join(" ")))));
+    assert_eq!(values, [(3, None), (3, Some("c b".into())), (4, Some("c".into()))]);
+    syn::parse_str::<syn::File>(&edited.text).unwrap();
+}
+
+#[test]
 fn positions_map_back_to_the_original() {
     let text = "fn f(é: u8) {\n    while é > 0 { g(é).await }\n}\nfn g() {}";
     let edited = edit(text, &Wanted { counts_statements: true, ..asking(&[2]) }, 0).unwrap();

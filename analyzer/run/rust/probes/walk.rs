@@ -1,6 +1,6 @@
 //! Chooses the sites of a file, and inserts their code.
 //!
-//! That code is only ever a statement before another. No expression of the user moves into a call or out of its
+//! That code is only ever a statement before another, or a block around the guard of an arm. No expression of the user moves into a call or out of its
 //! temporary scope, so borrows, moves and the order of drops stay as they are.
 
 use std::collections::BTreeSet;
@@ -106,6 +106,14 @@ fn type_name(named: &Type) -> Option<String> {
         Type::Path(named) => Some(named.path.segments.last()?.ident.to_string()),
         Type::Reference(reference) => type_name(&reference.elem),
         _ => None,
+    }
+}
+
+fn has_let(condition: &Expr) -> bool {
+    match condition {
+        Expr::Let(_) => true,
+        Expr::Binary(chain) => has_let(&chain.left) || has_let(&chain.right),
+        _ => false,
     }
 }
 
@@ -264,8 +272,24 @@ impl Walk<'_> {
         }
     }
 
+    /// Gives the guard of an arm a site, so that a question sees each of its tests, and not only those that held.
+    fn guard(&mut self, line: u32, names: Vec<String>, condition: &Expr) {
+        let outer = self.scope.len();
+        self.scope.extend(names);
+        let operands = |scope: &[String]| operands::of_expression(condition, scope);
+        if let Some(site) = self.choose((line, Kind::Round), true, operands) {
+            let Range { start, end } = bytes(condition);
+            self.edits.insert(start, "{ ");
+            let asked = self.write(start, site);
+            let report = asked.map(|site| format!("{RUNTIME}::outcome({site}, _peerscope); ")).unwrap_or_default();
+            self.edits.insert(start, "let _peerscope: bool = ");
+            self.edits.insert(end, format!("; {report}_peerscope }}"));
+        }
+        self.scope.truncate(outer);
+    }
+
     /// Visits an arm of a `match` or a `select!`, which declares `names`.
-    fn arm(&mut self, line: u32, names: Vec<String>, body: &Expr) {
+    fn arm(&mut self, line: u32, may_ask: bool, names: Vec<String>, body: &Expr) {
         let outer = self.scope.len();
         self.scope.extend(names.iter().cloned());
         let has_body_on_line = line_of(body.span()) == line && !matches!(body, Expr::Block(_));
@@ -273,7 +297,7 @@ impl Walk<'_> {
             let read = if has_body_on_line { operands::of_expression(body, scope) } else { Vec::new() };
             if read.is_empty() { names } else { read }
         };
-        let site = self.choose((line, Kind::Statement), true, operands);
+        let site = self.choose((line, Kind::Statement), may_ask, operands);
         match body {
             Expr::Block(body) => {
                 if let Some(site) = site {
@@ -469,7 +493,20 @@ impl Visit<'_> for Walk<'_> {
     }
 
     fn visit_arm(&mut self, arm: &syn::Arm) {
-        self.arm(line_of(arm.pat.span()), bindings(&arm.pat), &arm.body);
+        let line = line_of(arm.pat.span());
+        let guard = match &arm.pat {
+            // The variables of an `if let` guard could not leave the block around it.
+            syn::Pat::Guard(guarded) if !has_let(&guarded.guard) => {
+                Some((line_of(guarded.if_token.span), &guarded.guard))
+            }
+            _ => None,
+        };
+        let is_guard_asked = guard.is_some_and(|(own_line, _)| own_line == line);
+        // The arm comes first, so the count of its line is how often it was taken.
+        self.arm(line, !is_guard_asked, bindings(&arm.pat), &arm.body);
+        if let Some((own_line, condition)) = guard {
+            self.guard(own_line, bindings(&arm.pat), condition);
+        }
     }
 
     fn visit_expr_closure(&mut self, closure: &syn::ExprClosure) {
@@ -486,7 +523,7 @@ impl Visit<'_> for Walk<'_> {
         }
         for mut branch in macros::branches(invocation) {
             branch.names.retain(|name| operands::is_variable(name));
-            self.arm(branch.line, branch.names, &branch.body);
+            self.arm(branch.line, true, branch.names, &branch.body);
         }
         self.has_edited_macro |= self.edits.len() > before;
     }

@@ -369,7 +369,7 @@ impl CommandTarget {
         probe::collect_steps(directory, &statements, &written).map_err(unusable)?;
         let covered = files::Extent { counts_all: true, ..files::Extent::default() };
         // The caller compares the events, and drops a replay that differs.
-        probe::finish(&self.session, directory, &Original { test, traces: &[] }, attempt.end, covered)
+        probe::finish(&self.session, directory, &Original { test, traces: &[], edited: &[] }, attempt.end, covered)
             .map_err(|error| error.to_string())?;
         let left = fs::read_dir(directory).map_err(unusable)?.flatten().map(|entry| entry.path());
         left.filter(|it| it.file_name().is_some_and(|it| it.to_string_lossy().starts_with("process.")) && *it != file)

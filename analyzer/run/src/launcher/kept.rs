@@ -11,7 +11,17 @@ use crate::go::{Overlay, Project};
 use crate::place::Place;
 use crate::program::Program;
 use crate::session::Session;
-use crate::session::snapshot::{ATTEMPTS, Language, Snapshot};
+use crate::session::snapshot::{ATTEMPTS, Built, Language, Snapshot};
+
+/// Returns where the source of a `program` is, which has just been built.
+pub(super) fn inputs_of(program: &Program) -> Option<Built> {
+    let (language, roots) = match program {
+        Program::Go(_, overlay) => (Language::Go, overlay.source_directories()),
+        Program::Simulated(suite) => (Language::Rust, Vec::from_iter(suite.graph.0.keys().cloned())),
+        Program::Plain => return None,
+    };
+    Some(Built { language, roots, time: SystemTime::now() })
+}
 
 /// Calls `build` until no file has changed during the call, and keeps that version.
 pub(super) fn prepare(build: impl Fn() -> Result<Program, Error>) -> Result<(Program, Option<Snapshot>), Error> {
@@ -19,13 +29,8 @@ pub(super) fn prepare(build: impl Fn() -> Result<Program, Error>) -> Result<(Pro
     loop {
         let begin = SystemTime::now();
         let program = build()?;
-        let mut snapshot = match &program {
-            Program::Go(_, overlay) => Snapshot::take(Language::Go, &overlay.source_directories())?,
-            Program::Simulated(suite) => {
-                Snapshot::take(Language::Rust, &Vec::from_iter(suite.graph.0.keys().cloned()))?
-            }
-            Program::Plain => return Ok((program, None)),
-        };
+        let Some(built) = inputs_of(&program) else { return Ok((program, None)) };
+        let mut snapshot = Snapshot::take(built.language, &built.roots)?;
         builds += 1;
         snapshot.unstable = snapshot.written_since(begin, previous.take().as_ref()).map(PathBuf::from);
         if snapshot.unstable.is_none() || builds == ATTEMPTS {

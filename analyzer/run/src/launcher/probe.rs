@@ -27,6 +27,8 @@ pub struct Original<'a> {
     pub test: &'a str,
     /// Its traces. They are left out if real time has ended the run, because no replay ends at the same event.
     pub traces: &'a [PathBuf],
+    /// The files that have changed since.
+    pub edited: &'a [String],
 }
 
 /// Completes the recording that a replay has left in `directory`.
@@ -54,7 +56,8 @@ pub(super) fn finish(
     }
     let sources = Sources::new(session.source_root().unwrap_or(Path::new(".")));
     let sources = files.into_iter().filter_map(|file| Some((file.to_owned(), sources.digest(file)?))).collect();
-    let extent = Extent { test: original.test.into(), sources, difference, was_stopped, ..extent };
+    let edited = original.edited.to_vec();
+    let extent = Extent { test: original.test.into(), sources, edited, difference, was_stopped, ..extent };
     extent.save(directory).map_err(Error::at(directory))
 }
 

@@ -43,7 +43,7 @@ impl Launcher {
         let probe = Probe { files: files.values().cloned().collect(), ..Probe::default() };
         let replay = || {
             let alone = Run { test: run.test.or(Some(&test.name)), ..*run };
-            self.record_lines(&probe, &alone, &Original { test: &test.id, traces: &traces }, &directory)
+            self.record_lines(&probe, &alone, &Original { test: &test.id, traces: &traces, edited: &[] }, &directory)
         };
         let stall = match session.options.observer.phase("replaying with line counts", replay) {
             Ok(trace) => {

@@ -1,5 +1,6 @@
 //! Keeps the version of the source with which a search has begun, and finds out how the working tree differs from it.
 
+mod digests;
 mod inputs;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +11,7 @@ use std::time::SystemTime;
 
 use peerscope_trace::read::pinned;
 
+pub(crate) use self::digests::{Built, Digests};
 pub(crate) use self::inputs::Language;
 
 use crate::{Error, cache};
@@ -25,6 +27,15 @@ fn stamp(path: &Path) -> Stamp {
     Some((metadata.modified().ok()?, metadata.len()))
 }
 
+/// Returns the files that Go would now compile beside the `known` ones. In Rust, a new file has no effect until another one
+/// names it.
+fn new_files<T>(known: &BTreeMap<PathBuf, T>) -> BTreeSet<PathBuf> {
+    let go_files = known.keys().filter(|path| path.extension().is_some_and(|it| it == "go"));
+    let packages = BTreeSet::from_iter(go_files.filter_map(|path| path.parent()));
+    let new = packages.into_iter().flat_map(inputs::entries).filter(|path| !known.contains_key(path));
+    new.filter(|path| Language::Go.compiles(path) && path.is_file()).collect()
+}
+
 struct File {
     canonical: PathBuf,
     stamp: Stamp,
@@ -32,7 +43,6 @@ struct File {
 }
 
 pub struct Snapshot {
-    language: Language,
     /// What the compiler reads, by the paths under which it does.
     files: BTreeMap<PathBuf, File>,
     /// The test data. Tests read it from the working tree, so it cannot be kept.
@@ -58,14 +68,7 @@ impl Snapshot {
         files.extend(others.iter().filter_map(read));
         let data = all.iter().filter(|path| !files.contains_key(*path) && inputs::is_test_data(path, roots));
         let data = data.map(|path| (path.clone(), stamp(path))).collect();
-        Ok(Snapshot {
-            language,
-            files,
-            data,
-            replaced: Vec::new(),
-            unstable: None,
-            directory: cache::Temporary::new("sources")?,
-        })
+        Ok(Snapshot { files, data, replaced: Vec::new(), unstable: None, directory: cache::Temporary::new("sources")? })
     }
 
     /// Returns a file that may have changed during a build which began at `begin`, just after the `previous` snapshot.
@@ -98,12 +101,7 @@ impl Snapshot {
     pub(crate) fn touched(&self) -> BTreeSet<PathBuf> {
         let written = self.files.iter().filter(|(path, file)| stamp(path) != file.stamp);
         let mut all = BTreeSet::from_iter(written.map(|(path, _)| path.clone()));
-        // In Rust, a new file has no effect until another one names it.
-        let go_files = self.files.keys().filter(|path| path.extension().is_some_and(|it| it == "go"));
-        for package in BTreeSet::from_iter(go_files.filter_map(|path| path.parent())) {
-            let new = inputs::entries(package).filter(|path| !self.files.contains_key(path));
-            all.extend(new.filter(|path| self.language.compiles(path) && path.is_file()));
-        }
+        all.extend(new_files(&self.files));
         all
     }
 

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::outcome::{Outcome, Test};
 use crate::session::Session;
+use crate::session::snapshot::Digests;
 use crate::supervisor::End;
 use crate::{Error, cache, place, private};
 
@@ -40,6 +41,9 @@ pub struct Recipe {
     /// A digest of each variable of the environment. It is too short to give a secret away.
     #[serde(default)]
     environment: BTreeMap<String, u16>,
+    /// The version of the source that has run. Release 0.1.5 did not record it.
+    #[serde(default)]
+    sources: Option<Digests>,
     /// Whether real time has ended the run.
     pub was_stopped: bool,
     pub has_hung: bool,
@@ -84,6 +88,10 @@ impl Recipe {
         let mut tests = Vec::from_iter(outcome.tests.iter().map(recorded));
         tests.sort_by_key(|test| !test.has_failed);
 
+        let sources = match &session.snapshot {
+            Some(snapshot) => Some(Digests::of(snapshot)),
+            None => session.built.as_ref().map(Digests::read).transpose()?,
+        };
         let directory = env::current_dir().map_err(Error::at(Path::new(".")))?;
         let recipe = Recipe {
             owner: owner()?,
@@ -92,6 +100,7 @@ impl Recipe {
             arguments,
             schedule,
             environment: environment(),
+            sources,
             was_stopped: matches!(outcome.end, End::Interrupted | End::TookTooLong(_)),
             has_hung: matches!(outcome.end, End::Hung(_)),
             tests,
@@ -120,6 +129,20 @@ impl Recipe {
         let now = environment();
         let names = BTreeSet::from_iter(now.keys().chain(self.environment.keys()));
         names.into_iter().filter(|name| now.get(*name) != self.environment.get(*name)).cloned().collect()
+    }
+
+    /// The files that have changed since the run, named from its source root if they are below that.
+    pub fn edited_files(&self) -> Vec<String> {
+        // A folder from elsewhere must not decide which files are read.
+        if !self.is_own() {
+            return Vec::new();
+        }
+        let name = |path: &Path| path.strip_prefix(&self.source_root).unwrap_or(path).display().to_string();
+        self.sources.iter().flat_map(Digests::edited).map(|path| name(&path)).collect()
+    }
+
+    pub fn lacks_sources(&self) -> bool {
+        self.sources.is_none()
     }
 
     /// Whether this user has made the run. A folder from elsewhere must not decide which command a question runs.

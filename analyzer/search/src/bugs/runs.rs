@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use peerscope_run::{Error, private};
+use peerscope_report::report::escape::quoted;
+use peerscope_run::{Error, private, shell};
 
 /// The runs of the bugs in one list.
 pub struct Runs {
@@ -20,11 +21,23 @@ impl Runs {
         self.directory.join(number.to_string())
     }
 
-    /// Replaces the run of a bug with the one in `folder`.
-    pub fn keep(&self, number: u32, folder: &Path) -> Result<(), Error> {
+    /// Replaces the run of a bug with the one in `folder`. Returns the bug's `details`, with commands that name the kept files.
+    pub fn keep(&self, number: u32, folder: &Path, details: &str) -> Result<String, Error> {
         let own = self.folder(number);
         let _ = fs::remove_dir_all(&own);
-        link_all(folder, &own).map_err(Error::at(&own))
+        let mut copies = Vec::new();
+        link_all(folder, &own, &mut copies).map_err(Error::at(&own))?;
+
+        let mut details = details.to_owned();
+        for (original, copy) in copies {
+            let absolute = std::path::absolute(&original).map_err(Error::at(&original))?;
+            for path in [original, absolute] {
+                // Reports and `replay:` commands quote in different ways.
+                details = replace_word(&details, &quoted(&path), &quoted(&copy));
+                details = replace_word(&details, &shell::line(&[path.into()]), &quoted(&copy));
+            }
+        }
+        Ok(details)
     }
 
     pub(super) fn remove_all_but(&self, open: &[u32]) {
@@ -37,16 +50,29 @@ impl Runs {
     }
 }
 
-/// Copies a directory. On the same file system, the copies take no room.
-fn link_all(from: &Path, to: &Path) -> io::Result<()> {
+/// Replaces `old` where it is a whole word of a command.
+fn replace_word(text: &str, old: &str, new: &str) -> String {
+    let mut result = text.to_owned();
+    for end in [' ', ';', '\n'] {
+        result = result.replace(&format!(" {old}{end}"), &format!(" {new}{end}"));
+    }
+    result
+}
+
+/// Copies a directory, and adds each path with that of its copy to `copies`. On the same file system, they take no room.
+fn link_all(from: &Path, to: &Path, copies: &mut Vec<(PathBuf, PathBuf)>) -> io::Result<()> {
     private::create_dir_all(to)?;
+    copies.push((from.into(), to.into()));
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let target = to.join(entry.file_name());
         if entry.file_type()?.is_dir() {
-            link_all(&entry.path(), &target)?;
-        } else if entry.file_type()?.is_file() && fs::hard_link(entry.path(), &target).is_err() {
-            fs::copy(entry.path(), target)?;
+            link_all(&entry.path(), &target, copies)?;
+        } else if entry.file_type()?.is_file() {
+            if fs::hard_link(entry.path(), &target).is_err() {
+                fs::copy(entry.path(), &target)?;
+            }
+            copies.push((entry.path(), target));
         }
     }
     Ok(())
@@ -63,8 +89,12 @@ mod tests {
         fs::create_dir_all(search.join("values")).unwrap();
         fs::write(search.join("values/a"), "first").unwrap();
         let runs = Runs::beside(&directory.path().join("bugs-1.json"));
-        runs.keep(1, &search).unwrap();
-        runs.keep(2, &search).unwrap();
+        runs.keep(1, &search, "").unwrap();
+        let commands = |folder: &Path| {
+            let sibling = quoted(search.with_file_name("search2"));
+            format!("view {}\ntest --schedule {} -- {sibling}\n", quoted(folder), quoted(folder.join("values/a")))
+        };
+        assert_eq!(runs.keep(2, &search, &commands(&search)).unwrap(), commands(&runs.folder(2)));
         fs::remove_dir_all(search).unwrap();
 
         runs.remove_all_but(&[2]);

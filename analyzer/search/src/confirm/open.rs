@@ -5,7 +5,7 @@ use std::path::Path;
 use peerscope_run::target::{Presence, Target};
 use peerscope_run::{Error, Observer};
 
-use crate::bugs::{self, List, Occurrence, Revision};
+use crate::bugs::{self, List, Occurrence, Revision, Runs};
 use crate::identity;
 use crate::results::fix::Answer;
 use crate::saved::{Examination, Saved};
@@ -109,9 +109,10 @@ pub(crate) fn update(
     checked: &[Occurrence],
     observer: &dyn Observer,
 ) -> Result<(), Error> {
+    let runs = List::runs(root)?;
     List::update(root, observer, |list| {
         close_gone_bugs(list, answer, versions, checked);
-        number_failures(list, answer, root);
+        number_failures(list, answer, root, &runs, observer);
     })
 }
 
@@ -142,7 +143,7 @@ fn is_of_other_branch(list: &List, number: u32, versions: &Versions) -> bool {
 }
 
 /// Gives each failure of the new version the number of its open bug. Adds it to the `list` if it has none.
-fn number_failures(list: &mut List, answer: &mut Answer, root: &Path) {
+fn number_failures(list: &mut List, answer: &mut Answer, root: &Path, runs: &Runs, observer: &dyn Observer) {
     for failure in &mut answer.failures {
         let Some(entry) = failure.entry.take() else { continue };
         // A run can show a known failure beside another root cause. Its entry describes that other cause, so it is skipped.
@@ -152,6 +153,13 @@ fn number_failures(list: &mut List, answer: &mut Answer, root: &Path) {
         }
         let number = entry.failures.first().and_then(|first| list.number_of(first));
         let is_open = number.and_then(|number| list.get(number)).is_some_and(|bug| !bug.is_closed);
-        failure.bug = if is_open { number } else { list.add(root, vec![entry], versions::revision().as_ref()).pop() };
+        if is_open {
+            failure.bug = number;
+            continue;
+        }
+        failure.bug = list.add(root, vec![entry], versions::revision().as_ref()).pop();
+        if let Some(added) = failure.bug.and_then(|number| list.get(number)) {
+            added.keep_run(runs, &failure.folder, observer);
+        }
     }
 }

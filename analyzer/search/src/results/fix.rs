@@ -24,7 +24,7 @@ pub struct NewFailure {
     pub cause: String,
     pub(super) results: RunResults,
     pub verdict: Verdict,
-    pub(super) folder: PathBuf,
+    pub(crate) folder: PathBuf,
     pub saved: Option<Schedule>,
     /// What the list of bugs needs of it, and then its number there.
     pub entry: Option<Bug>,

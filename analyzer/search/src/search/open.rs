@@ -78,11 +78,9 @@ pub(super) fn update(
         let mut number_by_folder = BTreeMap::new();
         for (bug, &number) in bugs.into_iter().zip(&numbers) {
             let (_, found) = bug.first();
-            if let Err(error) = runs.keep(number, &found.run.folder) {
-                observer.note(&format!("the run of bug {number} was not kept: {error}"));
-            }
             if let Some(listed) = list.get(number) {
                 listed.details = text::written(|out| text::search::write_details(summary, bug, number, out));
+                listed.keep_run(&runs, &found.run.folder, observer);
             }
             number_by_folder.insert(found.run.folder.clone(), number);
         }

@@ -15,7 +15,7 @@ use peerscope_search::results::Exit;
 use peerscope_trace::model::{TestId, Trace};
 use peerscope_trace::read::Problem;
 
-use super::lines::find_peers;
+use super::lines::find_all_peers;
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::{self, Format};
@@ -98,10 +98,7 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     };
     let trace = &evidence.trace;
     input::mention(trace, &evidence.problems);
-    let mut peers = Vec::new();
-    for name in &args.peer {
-        peers.extend(find_peers(name, trace)?);
-    }
+    let peers = find_all_peers(&args.peer, trace)?;
     let answer = Answer {
         trace,
         sought: &args.value,
@@ -173,7 +170,7 @@ fn of_run(run: &Run) -> Result<Evidence, Failure> {
     let reading = input::open(&run.traces())?;
     let all = reading.trace.tests();
     let tests = all.ids().filter(|id| run.is_same_test(&all.id(*id).to_string())).collect();
-    let notes = Vec::from_iter(run.note_on_test());
+    let notes = Vec::from_iter(super::note_on_quotes(&run.recipe).into_iter().chain(run.note_on_test()));
     let source_root = source_root(run);
     Ok(Evidence { trace: reading.trace, problems: reading.problems, recording: None, tests, notes, source_root })
 }

@@ -183,7 +183,15 @@ fn columns(args: &Args, trace: &Trace) -> Result<Vec<(String, Column)>, Failure>
     Ok(columns)
 }
 
-pub(super) fn find_peers(name: &str, trace: &Trace) -> Result<Vec<PeerId>, Failure> {
+pub(super) fn find_all_peers(names: &[String], trace: &Trace) -> Result<Vec<PeerId>, Failure> {
+    let mut peers = Vec::new();
+    for name in names {
+        peers.extend(find_peers(name, trace)?);
+    }
+    Ok(peers)
+}
+
+fn find_peers(name: &str, trace: &Trace) -> Result<Vec<PeerId>, Failure> {
     let peers = trace.peers();
     let cluster_of =
         |peer: PeerId| peers.scope(peer).cluster.map(|cluster| trace.clusters().name(cluster).into_owned());

@@ -17,6 +17,7 @@ use peerscope_search::results::Exit;
 use peerscope_trace::model::Trace;
 use serde_json::json;
 
+use super::lines::find_all_peers;
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::{self, Format, Where};
@@ -54,6 +55,9 @@ pub(in crate::cli) struct Args {
     words: Vec<String>,
     #[command(flatten)]
     filter: Where,
+    /// Show only this peer: an ID or a name, `CLUSTER/PEER`, or `CLUSTER/` for all of its peers
+    #[arg(long, value_name = "PEER")]
+    peer: Vec<String>,
     /// Show only this range of simulated time, such as `1.5s..2s` or `3s..`
     #[arg(long, value_name = "FROM..TO", value_parser = super::times)]
     time: Option<Times>,
@@ -85,17 +89,32 @@ struct Answer<'a> {
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let run = run::find(&args.common)?;
-    let probe = parse(&args.words, &run)?;
-    let (recording, executions) = executions(&run, &probe)?;
+    let mut probe = parse(&args.words, &run)?;
+    let mut moves = Vec::new();
+    // If a recording at hand has the statements, no replay is wasted on a line that has none.
+    if let Some(known) = run.current_recordings(&probe.files).iter().find(|it| it.extent.counts_all) {
+        moves = move_to_statements(&run, &mut probe, known)?;
+    }
+    let mut answered = executions(&run, &probe)?;
+    let further_moves = move_to_statements(&run, &mut probe, &answered.0)?;
+    if !further_moves.is_empty() {
+        moves.extend(further_moves);
+        answered = executions(&run, &probe)?;
+    }
+    let (recording, executions) = answered;
     let mut opened = run.open(recording)?;
     let mut warnings = std::mem::take(&mut opened.notes);
     warnings.extend(executions.gap);
-    warnings.extend(run.note_on_edits(&probe.files, &opened.recording));
+    warnings.extend(moves);
 
     let mut answers = Answers::new(&opened.trace, executions.all, &opened.tests);
     let total = answers.rows.len();
     let times = args.time.unwrap_or_default();
     answers.rows.retain(|(execution, _)| times.range.contains(&execution.moment.ts));
+    if !args.peer.is_empty() {
+        let peers = find_all_peers(&args.peer, &opened.trace)?;
+        answers.rows.retain(|(_, who)| who.peer.is_some_and(|peer| peers.contains(&peer)));
+    }
     let query = answers.parse(&args.filter.text()).map_err(Failure::Usage)?;
     warnings.extend(answers.caveats(&query));
     let mut hints = Vec::from_iter(answers.keep_matching(&query).map_err(Failure::at(&run.folder))?);
@@ -191,22 +210,65 @@ fn read(run: &Run, probe: &Probe, recording: &Recording) -> Result<Executions, F
     executions.map_err(Failure::Input)
 }
 
-/// The asked lines as the recording spells them. It is an error if one has no statement, because "never ran" would be false.
+/// The asked lines that have a statement, as the recording spells them.
 fn spelled(run: &Run, probe: &Probe, recording: &Recording) -> Result<BTreeSet<String>, Failure> {
     let mut srcs = BTreeSet::new();
     for (path, line) in &probe.lines {
-        let sites = run.sites_in(path, recording)?;
-        if let Some((_, site)) = sites.get(line) {
-            srcs.insert(site.src.clone());
-            continue;
-        }
-        let nearest = [sites.range(..line).next_back(), sites.range(line..).next()];
-        let nearest = Vec::from_iter(nearest.into_iter().flatten().map(|(_, (_, site))| site.src.clone()));
-        let notes = String::from_iter(recording.table.notes.iter().map(|note| format!("; {note}")));
-        let nearest = nearest.join(" or ");
-        return Err(Failure::Usage(format!("no recorded statement begins on line {line}; try {nearest}{notes}")));
+        srcs.extend(run.sites_in(path, recording)?.get(line).map(|(_, site)| site.src.clone()));
     }
     Ok(srcs)
+}
+
+/// Replaces each asked line inside a longer statement by the first line of that, and returns a note for each.
+///
+/// It is an error if a line is in no statement, because "never ran" would be false.
+fn move_to_statements(run: &Run, probe: &mut Probe, recording: &Recording) -> Result<Vec<String>, Failure> {
+    let mut moves = Vec::new();
+    if recording.table.sites.is_empty() {
+        return Ok(moves);
+    }
+    for (path, line) in &mut probe.lines {
+        let sites = run.sites_in(path, recording)?;
+        if sites.contains_key(line) {
+            continue;
+        }
+        let Some(start) = statement_around(&source_lines(path)?, *line, &|line| sites.contains_key(&line)) else {
+            let nearest = [sites.range(..*line).next_back(), sites.range(*line..).next()];
+            let nearest = Vec::from_iter(nearest.into_iter().flatten().map(|(_, (_, site))| site.src.clone()));
+            let notes = String::from_iter(recording.table.notes.iter().map(|note| format!("; {note}")));
+            let nearest = nearest.join(" or ");
+            return Err(Failure::Usage(format!("no recorded statement begins on line {line}; try {nearest}{notes}")));
+        };
+        moves.push(format!("line {line} is inside the statement that begins on line {start}, which is shown"));
+        *line = start;
+    }
+    probe.lines.sort();
+    probe.lines.dedup();
+    Ok(moves)
+}
+
+/// The first line of the statement that `line` continues. It relies on indentation, so it needs no parser.
+fn statement_around(source: &[String], line: u32, has_statement: &dyn Fn(u32) -> bool) -> Option<u32> {
+    let indentation = |text: &str| text.len() - text.trim_start().len();
+    let is_code = |text: &str| {
+        let text = text.trim_start();
+        !text.is_empty() && !text.starts_with(['}', ')', ']']) && !text.starts_with("//")
+    };
+    let (own, above) = source.get(..line as usize)?.split_last()?;
+    if !is_code(own) {
+        return None;
+    }
+    // A method that is called on a block is as far left as the start of that block.
+    let mut limit = indentation(own) + usize::from(own.trim_start().starts_with('.'));
+    for (number, text) in (1..line).zip(above).rev() {
+        let is_further_left = is_code(text) && indentation(text) < limit;
+        if is_further_left && has_statement(number) {
+            return Some(number);
+        } else if is_further_left {
+            limit = indentation(text);
+        }
+    }
+    None
 }
 
 /// The text of each asked line.
@@ -321,6 +383,15 @@ impl Answer<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_line_belongs_to_the_statement_that_it_continues() {
+        let text = "fn f() {\n  let a = T {\n    b: U {\n      c: 1,\n    },\n\n    // d\n  }\n  .e();\n}\nconst G: u8 =\n  1;";
+        let source = Vec::from_iter(text.lines().map(String::from));
+        let start = |line| statement_around(&source, line, &|line| line <= 2);
+        assert_eq!([3, 4, 9].map(start), [Some(2); 3]);
+        assert_eq!([5, 6, 7, 10, 11, 12].map(start), [None; 6]);
+    }
 
     #[test]
     fn the_first_and_the_last_rows_do_not_overlap() {

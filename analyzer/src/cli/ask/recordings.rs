@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use peerscope_report::executions::Recording;
+use peerscope_report::executions::files::Extent;
 use peerscope_report::words::names;
 use peerscope_run::launcher::probe::{Original, Probe};
 use peerscope_run::{cache, os, place, private, shell, target};
@@ -40,7 +41,8 @@ impl Run {
             })
         };
         let mut all = self.recordings();
-        all.retain(|recording| recording.extent.difference.is_none() && is_current(recording));
+        let is_of_run = |extent: &Extent| extent.edited.is_empty() && extent.difference.is_none();
+        all.retain(|recording| is_of_run(&recording.extent) && is_current(recording));
         all
     }
 
@@ -99,7 +101,8 @@ impl Run {
         if recipe.was_stopped {
             traces.clear();
         }
-        let original = Original { test: &self.test.id, traces: &traces };
+        let edited = recipe.edited_files();
+        let original = Original { test: &self.test.id, traces: &traces, edited: &edited };
         let alone = self.test.ran_alone.then_some(self.test.name.as_str());
 
         progress::show_when_redirected();
@@ -112,16 +115,6 @@ impl Run {
         result
     }
 
-    /// Only the events of a replay are compared with those of the run, and an edit can change a value but no event.
-    pub(super) fn note_on_edits(&self, files: &[PathBuf], recording: &Recording) -> Option<String> {
-        let modified = |path: &PathBuf| path.metadata().and_then(|it| it.modified()).ok();
-        let recorded = modified(self.traces().first()?)?;
-        let edited = files.iter().find(|file| modified(file).is_some_and(|time| time > recorded))?;
-        let name = edited.file_name()?.display();
-        let note = format!("{name} has been saved since the run; these are the values of its current code");
-        (self.recipe.is_own() && recording.extent.difference.is_none()).then_some(note)
-    }
-
     /// What may have made a replay differ.
     fn suspects(&self, recording: &Recording) -> Vec<String> {
         let mut suspects = Vec::new();
@@ -132,7 +125,6 @@ impl Run {
         if recording.extent.probe.expressions.iter().any(|expression| expression.contains('(')) {
             suspects.push("a call in an expression".into());
         }
-        suspects.push("an edit since the run".into());
         suspects
     }
 
@@ -142,12 +134,24 @@ impl Run {
         let is_own = |id: &TestId| self.is_same_test(&trace.tests().id(*id).to_string());
         let tests = trace.tests().ids().filter(is_own).collect();
 
-        let mut notes = Vec::from_iter(self.note_on_test());
+        let mut notes = Vec::new();
+        // Only the events of a replay are compared with those of the run, and an edit can change a value but no event.
+        if !recording.extent.edited.is_empty() {
+            let files = names::enumerate(&recording.extent.edited, 8);
+            notes.push(format!("this answer is about the edited code, not the run that failed: {files} changed since"));
+        }
+        let is_replay_for_question = recording.directory.starts_with(self.folder.join(ASKED));
+        if is_replay_for_question && self.recipe.lacks_sources() {
+            notes.push("an earlier release recorded this run, so an edit since then is not noticed".into());
+        }
+        notes.extend(self.note_on_test());
         if let Some(difference) = &recording.extent.difference {
-            let suspects = self.suspects(&recording).join(", or ");
-            notes.push(format!(
-                "the replay differs from the run, so this is about another run: {difference}. The cause can be {suspects}"
-            ));
+            let mut note = format!("the replay differs from the run, so this is about another run: {difference}");
+            let suspects = self.suspects(&recording);
+            if !suspects.is_empty() {
+                note += &format!(". The cause can be {}", suspects.join(", or "));
+            }
+            notes.push(note);
         }
         if recording.extent.was_stopped {
             notes.push("the replay was stopped in real time, so it may end before or after the run".into());

@@ -10,12 +10,11 @@ use peerscope_report::report::escape::quoted;
 use peerscope_report::report::twin;
 use peerscope_report::words::names;
 use peerscope_run::launcher::detailed;
+use peerscope_run::place;
 use peerscope_run::simulation::recipe::{Recipe, RecordedTest};
-use peerscope_run::{cache, place};
-use peerscope_search::bugs::List;
 
 use super::Common;
-use crate::cli::{Failure, input, progress};
+use crate::cli::{Failure, bugs, input};
 
 /// The subdirectory of a run with one recording for each question.
 pub(super) const ASKED: &str = "asked";
@@ -43,26 +42,8 @@ pub(super) fn find(args: &Common) -> Result<Run, Failure> {
 }
 
 fn folder_of_bug(number: u32) -> Result<PathBuf, Failure> {
-    let mut root = PathBuf::from(".");
-    let mut list = List::load(&root, progress::STDERR)?;
-    // A search may have tested a module below this directory.
-    if list.bugs.is_empty()
-        && let Some((searched, _)) = cache::latest_search()
-    {
-        list = List::load(&searched, progress::STDERR)?;
-        root = searched;
-    }
-    let folder = List::runs(&root)?.folder(number);
-    let problem = match list.get(number) {
-        None => format!("this project has no bug {number}; `peerscope bugs` lists the open ones"),
-        Some(bug) if bug.is_closed => format!("bug {number} is closed, so its run is gone"),
-        Some(_) if !folder.is_dir() => {
-            format!("bug {number} has no run; `peerscope search` keeps one when it sees it again")
-        }
-        Some(_) if !Recipe::is_in(&folder) => return Err(cannot_replay(&folder, &format!("bug {number}"))),
-        Some(_) => return Ok(folder),
-    };
-    Err(Failure::Input(problem))
+    let folder = bugs::folder_of(number)?;
+    if Recipe::is_in(&folder) { Ok(folder) } else { Err(cannot_replay(&folder, &format!("bug {number}"))) }
 }
 
 /// `path` can also be a trace of the run or of one of its replays, or the folder of a whole search.

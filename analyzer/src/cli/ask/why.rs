@@ -2,7 +2,7 @@
 //!
 //! It reads the files that `peerscope test --simulate` left in a run's `values` folder, and runs nothing.
 
-use std::io::Write;
+use std::io::{self, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -13,18 +13,20 @@ use peerscope_report::report::values::{PLACES, Question, Replay};
 use peerscope_run::go::map_reduce;
 use peerscope_run::launcher::detailed::DIRECTORY;
 use peerscope_run::place;
+use peerscope_run::simulation::recipe::Recipe;
 use peerscope_search::results::Exit;
 use peerscope_trace::model::EventId;
 use peerscope_trace::read::Reading;
 
 use crate::cli::args::{self, Format};
-use crate::cli::{Failure, input, output};
+use crate::cli::{Failure, bugs, input, output};
 
 const HELP: &str = "\
 `peerscope test --simulate` records the values of a failed Go test, and prints the directory. For a test that passes, add \
 `--values always` to it.
 
 Examples:
+  peerscope why 1                                   what led to bug 1
   peerscope why run                                 what led to the failure
   peerscope why run --continue                      the next places of that answer
   peerscope why run raft.go:212                     the last time that line ran, or why it never did
@@ -40,7 +42,7 @@ Exit status:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(in crate::cli) struct Args {
-    /// The directory of a simulated run, or of its detailed replay
+    /// The directory of a simulated run or of its detailed replay, or the number of an open bug
     #[arg(value_name = "DIR")]
     directory: PathBuf,
     /// Ask about this line [default: the failure]
@@ -58,9 +60,9 @@ pub(in crate::cli) struct Args {
     /// Leave out the first twelve places
     #[arg(long = "continue")]
     continues: bool,
-    /// Quote source lines from below this directory
-    #[arg(long, value_name = "DIR", default_value = ".")]
-    source_root: PathBuf,
+    /// Quote source lines from below this directory [default: that of the run, or else .]
+    #[arg(long, value_name = "DIR")]
+    source_root: Option<PathBuf>,
     /// Select the output format
     #[arg(long, value_enum, default_value_t)]
     format: Format,
@@ -89,11 +91,22 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     };
     let first = if args.continues { PLACES } else { 0 };
     let places = first..args.places.saturating_add(first);
-    let provenance = provenance(&args.directory, &question, places.clone(), Some(&args.source_root))?;
+    let directory = bugs::resolve(&args.directory)?;
+    let recipe = directory.ancestors().take(2).find_map(|folder| Recipe::load(folder).ok()).filter(Recipe::is_own);
+    let notes = Vec::from_iter(recipe.as_ref().and_then(super::note_on_quotes));
+    let root_of_run = recipe.map(|recipe| recipe.source_root).filter(|root| root.is_dir());
+    let root = args.source_root.or(root_of_run).unwrap_or_else(|| ".".into());
+    let provenance = provenance(&directory, &question, places.clone(), Some(&root))?;
     output::print(Exit::Clean, |out| match args.format {
-        Format::Json => report::write_json(out, &provenance),
-        Format::Text if provenance.is_empty() => writeln!(out, "the recorded statements explain nothing further"),
+        Format::Json => {
+            super::write_notes(&notes, &mut io::stderr())?;
+            report::write_json(out, &provenance)
+        }
         Format::Text => {
+            super::write_notes(&notes, out)?;
+            if provenance.is_empty() {
+                return writeln!(out, "the recorded statements explain nothing further");
+            }
             provenance.write_text(out, output::style())?;
             if provenance.continues { writeln!(out, "more: use --places {}", places.end + PLACES) } else { Ok(()) }
         }

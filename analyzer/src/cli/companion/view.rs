@@ -2,15 +2,17 @@
 
 use std::env;
 use std::ffi::OsString;
+use std::path::PathBuf;
 
 use peerscope_report::report::escape::quoted;
+use peerscope_run::simulation::recipe::Recipe;
 use peerscope_run::{cache, os};
 use peerscope_search::results::Exit;
 
-use crate::cli::{Failure, input};
+use crate::cli::{Failure, bugs, input};
 
 const HELP: &str = "\
-Without arguments, this opens the latest search of this project. All arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \
+Without arguments, this opens the latest search of this project. A number opens the run of that open bug. All other arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \
 The exit status is the viewer's. `peerscope-viewer --help` lists all its options, including:
   --at finding:ID  Select a finding by its ID in the report
   --at event:N     Select an event by its number
@@ -18,6 +20,7 @@ The exit status is the viewer's. `peerscope-viewer --help` lists all its options
   --compare GOOD   Show this passing run beside the trace, from where they part
 
 Examples:
+  peerscope view 1
   peerscope view run.pscope --at finding:two-leaders-in-term/1
   peerscope view --compare good.pscope bad.pscope";
 
@@ -47,14 +50,23 @@ const VIEWER: &str = "peerscope-viewer";
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let Some(viewer) = super::find(VIEWER).and_then(|path| std::path::absolute(path).ok()) else {
-        input::say(&alternatives(&args.args));
+        // `check` takes no number of a bug.
+        let traces = args.args.iter().map(|arg| bugs::resolve(arg.as_ref()).map_or_else(|_| arg.clone(), Into::into));
+        input::say(&alternatives(&Vec::from_iter(traces)));
         return Ok(Exit::Unusable);
     };
     let mut arguments = args.verbatim();
-    if !names_trace(&arguments)
-        && let Some((source_root, runs)) = cache::latest_search()
-    {
-        // The viewer quotes the sources below its working directory, but an option may have a path relative to ours.
+    if let Some(index) = first_trace(&arguments) {
+        let given = PathBuf::from(&arguments[index]);
+        let folder = bugs::resolve(&given)?;
+        let is_only_a_bug = folder != given && arguments.len() == 1;
+        if is_only_a_bug && let Ok(recipe) = Recipe::load(&folder) {
+            // The viewer quotes the sources below its working directory.
+            let _ = os::directory::enter(&recipe.source_root);
+        }
+        arguments[index] = folder.into();
+    } else if let Some((source_root, runs)) = cache::latest_search() {
+        // An option may have a path that is relative to our directory.
         if arguments.is_empty() {
             let _ = os::directory::enter(&source_root);
         }
@@ -81,27 +93,27 @@ fn alternatives(args: &[OsString]) -> [String; 3] {
     ]
 }
 
-/// Whether some argument is neither an option of the viewer nor the value of one.
-fn names_trace(arguments: &[std::ffi::OsString]) -> bool {
+/// The index of the first argument that is neither an option of the viewer nor the value of one.
+fn first_trace(arguments: &[OsString]) -> Option<usize> {
     const WITH_VALUE: [&str; 8] =
         ["--at", "--axis", "--screenshot", "--settings", "--size", "--svg", "--view", "--where"];
-    let mut words = arguments.iter().map(|word| word.to_string_lossy());
-    while let Some(word) = words.next() {
+    let mut words = arguments.iter().map(|word| word.to_string_lossy()).enumerate();
+    while let Some((index, word)) = words.next() {
         if WITH_VALUE.contains(&&*word) {
             words.next();
         } else if word == "--" || word == "--follow" || !word.starts_with("--") {
-            return true;
+            return Some(index);
         }
     }
-    false
+    None
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn the_value_of_an_option_is_no_trace() {
-        let names_trace = |line: &str| super::names_trace(&Vec::from_iter(line.split(' ').map(Into::into)));
-        assert!(!names_trace("--light --screenshot a.png --size=9x9"));
-        assert!(names_trace("--screenshot a.png run") && names_trace("--light run") && names_trace("-- --odd"));
+        let first_trace = |line: &str| super::first_trace(&Vec::from_iter(line.split(' ').map(Into::into)));
+        assert_eq!(first_trace("--light --screenshot a.png --size=9x9"), None);
+        assert_eq!(["--screenshot a.png 1", "--light run", "-- --odd"].map(first_trace), [Some(2), Some(1), Some(0)]);
     }
 }

@@ -53,6 +53,7 @@ impl Store {
         match self.log.len() { // 2
             0 => unreachable!(), // 0
             1 => 10, // 1
+            length if length > 7 => 0, // 0 guard
             length => { // 1 arm
                 length as u32 // 1
             }

@@ -238,7 +238,11 @@ impl<'r> Pass<'r, '_> {
             }
             return;
         }
-        let value = self.machine.evaluate(step, flow);
+        let value = if flow.kind == FlowKind::Entry && flow.name == "Copy" {
+            self.machine.copied_entry(step, flow, key)
+        } else {
+            self.machine.evaluate(step, flow)
+        };
         let entry = Entry { key, key_holds: self.machine.memory.matches(record, false), value };
         self.machine.memory.maps.entry(record.address()).or_default().insert(record.summary(), entry);
         let after = self.machine.memory.hits_of_entry(entry);

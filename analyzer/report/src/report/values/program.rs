@@ -44,6 +44,11 @@ pub(crate) struct Statement {
     pub(crate) start: u32,
     /// Of a round, the statements that leave its loop.
     pub(crate) exits: Vec<u32>,
+    /// Of a case with conditions, their operands. The step of its switch evaluates them.
+    pub(crate) tests: Vec<u32>,
+    /// The first operand in those conditions. The last one is the last of `tests`.
+    #[serde(rename = "tested")]
+    pub(crate) first_tested: u32,
 }
 
 #[derive(Clone, Copy, Default, Deserialize, PartialEq, Eq)]
@@ -81,6 +86,9 @@ pub(crate) struct Operand {
     pub(crate) flow: Option<Flow>,
     /// Whether the write creates a variable.
     pub(crate) defines: bool,
+    /// Whether it is the new value of a map's entry. That has no address, so its record is a read.
+    #[serde(rename = "assigned")]
+    pub(crate) is_assigned: bool,
     /// The enumeration that its values are of, from 1.
     enumeration: usize,
 }

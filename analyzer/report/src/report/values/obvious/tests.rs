@@ -129,8 +129,26 @@ fn the_next_questions_name_no_line_of_a_test_or_of_another_project() {
             {{"ts":3,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"no","src":"store_test.go:3"}}"#
         ))
     };
-    assert_eq!(failed_after("store.go:3"), ["print store.go:3", "lines store.go:Put"]);
-    assert_eq!(failed_after("net/http/server.go:3"), ["lines "]);
+    assert_eq!(
+        failed_after("store.go:3"),
+        ["print store.go:3 --time ..1ms --last 10", "lines store.go:Put --time ..1ms"]
+    );
+    assert_eq!(failed_after("net/http/server.go:3"), ["lines --time ..1ms"]);
+}
+
+#[test]
+fn the_next_questions_are_about_the_peer_and_the_time_of_the_line() {
+    let beside = |cluster: &str| {
+        questions(&format!(
+            r#"{{"ts":0,"test":"t","task":1,"kind":"test.begin","name":"t"}}
+            {{"ts":1,"test":"t","task":2,"cluster":"{cluster}","peer":1,"kind":"log","msg":"up"}}
+            {{"ts":2500000,"test":"t","task":3,"cluster":"a","peer":1,"kind":"log","msg":"put","src":"store.go:3"}}
+            {{"ts":7000000,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"no","src":"store_test.go:3"}}"#
+        ))
+    };
+    let expected = ["print store.go:3 --peer 1 --time ..3ms --last 10", "lines store.go:Put --peer 1 --time ..8ms"];
+    assert_eq!(beside("a"), expected);
+    assert_eq!(beside("b")[1], "lines store.go:Put --peer a/1 --time ..8ms");
 }
 
 #[test]
@@ -139,5 +157,5 @@ fn a_wrong_read_offers_to_follow_the_write_that_it_lacks() {
         {"ts":1,"task":1,"kind":"op.return","client":1,"outcome":"ok"}
         {"ts":2,"task":1,"kind":"op.call","client":1,"model":"kv","op":"get","key":"k"}
         {"ts":3,"task":1,"kind":"op.return","client":1,"outcome":"ok","result":""}"#;
-    assert_eq!(questions(events).last().unwrap(), "follow -- -v 1");
+    assert_eq!(questions(events).last().unwrap(), "follow --time ..1ms -- -v 1");
 }

@@ -1,0 +1,3 @@
+package shelf
+
+const step = 1
