@@ -14,8 +14,8 @@ use peerscope_detect::detect::finding::TEST_FAILED;
 use peerscope_detect::detect::registry;
 use peerscope_detect::facts::trace::failures::is_failed_assertion;
 use peerscope_format::filter::PANIC_TOPIC;
-use peerscope_format::vocabulary::Kind;
-use peerscope_report::report::FindingNote;
+use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_report::report::{FindingNote, template};
 use peerscope_trace::model::{Event, EventId, Trace};
 
 use super::clocks::{self, Clocks, Decisions};
@@ -118,8 +118,9 @@ pub fn has_reordered_test(trace: &Trace) -> bool {
 /// prevent that, because the peer may already be blocked in its send.
 pub fn fails_on_killed_peer(trace: &Trace) -> bool {
     let sender = || {
-        let failure = trace.events_of(&[Kind::Log]).find(is_failure)?;
-        course::assumes_instant_kill(failure.field("msg")?).then_some(())?;
+        let mut reports = trace.events_of(&[Kind::Log, Kind::TestEnd]);
+        let (failure, message) = reports.find_map(|event| Some((event, failure_message(event)?)))?;
+        course::assumes_instant_kill(&message).then_some(())?;
         let earlier = std::iter::successors(Some(failure.id()), |id| trace.previous_in_line(*id));
         let received = earlier.map(|id| trace.event(id)).find(|it| it.kind() == Some(Kind::ChanReceived))?;
         let channel = received.field::<u64>("chan");
@@ -131,6 +132,15 @@ pub fn fails_on_killed_peer(trace: &Trace) -> bool {
             let mut stops = trace.events_of(&[Kind::PeerStop]).take_while(|stop| stop.id() < failure);
             stops.any(|stop| stop.peer() == Some(peer) && stop.incarnation() == incarnation)
         })
+}
+
+/// The text of a failed assertion, a panic or a failed test. After `log.Fatalf`, only the test's end says that it failed.
+fn failure_message(event: Event<'_>) -> Option<String> {
+    match event.body() {
+        Body::Log(log) if is_failure(&event) => Some(template::render(log.msg.unwrap_or_default(), log.args)),
+        Body::TestEnd(end) if end.verdict == Some("fail") => Some(end.why.unwrap_or_default().to_owned()),
+        _ => None,
+    }
 }
 
 /// Whether there is a [`doubt`], when nothing is known beyond the trace.

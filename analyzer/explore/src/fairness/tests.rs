@@ -215,16 +215,27 @@ fn with_margins_a_delay_is_like_a_pause_unless_it_makes_a_check_stale() {
 
 #[test]
 fn an_entry_from_a_killed_peer_is_the_testers_race() {
-    let steps = |incarnation: u32| {
+    let steps = |incarnation: u32, report: &str| {
         let send = format!(r#""kind":"chan.send","task":2,"peer":0,"inc":{incarnation},"chan":1"#);
+        let failure = format!(r#""task":3,"level":"error",{report}"#);
         let steps = [
             (1, r#""kind":"peer.stop","task":1,"peer":0,"inc":0"#),
             (2, &send),
             (3, r#""kind":"chan.received","task":3,"chan":1,"seq":1"#),
-            (4, r#""kind":"log","task":3,"topic":"test","level":"error","msg":"server 0 apply out of order 32""#),
+            (4, &failure),
         ];
         trace(r#""language":"go","lab":true"#, &steps)
     };
-    assert!(fails_on_killed_peer(&steps(0)));
-    assert!(!fails_on_killed_peer(&steps(1)));
+    for report in [
+        r#""kind":"log","topic":"test","msg":"server 0 apply out of order 32""#,
+        r#""kind":"log","topic":"panic","msg":"panicked: {message}","args":{"message":"server 0 apply out of order 32"}"#,
+        r#""kind":"test.end","name":"T","verdict":"fail","why":"apply error: server 0 apply out of order 32""#,
+    ] {
+        assert!(fails_on_killed_peer(&steps(0, report)), "{report}");
+        assert!(!fails_on_killed_peer(&steps(1, report)), "{report}");
+    }
+    assert!(!fails_on_killed_peer(&steps(
+        0,
+        r#""kind":"log","topic":"test","msg":"server 0 has another command at index 32""#
+    )));
 }

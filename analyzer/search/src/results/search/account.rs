@@ -3,10 +3,11 @@
 #[cfg(test)]
 mod tests;
 
+use peerscope_explore::fairness::Doubt;
 use peerscope_report::report::escape::{Escaped, clip};
 
 use super::headline::plural;
-use super::{Summary, Test};
+use super::{Kept, Summary, Test};
 use crate::judge::account::{Account, Weight};
 use crate::judge::search::{self, SearchVerdict};
 use crate::judge::test::TestResult;
@@ -59,6 +60,11 @@ fn enter_test(test: &Test, account: &mut Account) {
     if result == TestResult::Skipped {
         return;
     }
+    // The detectors have checked each run up to that race, and no solution can take the test further.
+    if result == TestResult::Unfinished && test.excused.iter().any(ends_by_testers_race) {
+        account.add(Weight::Lesser, format!("{name}: no run has got past a race in the course's tester"));
+        return;
+    }
     let lacks_verdict = matches!(result, TestResult::Undecided | TestResult::Unfinished);
     // A test whose failures are all old or accepted needs no verdict.
     if lacks_verdict && !test.is_known() {
@@ -81,6 +87,10 @@ fn enter_test(test: &Test, account: &mut Account) {
     if test.lost.too_long > 0 {
         account.add(Weight::Lesser, format!("{} of {name} took too long", plural(test.lost.too_long, "run")));
     }
+}
+
+fn ends_by_testers_race(run: &Kept) -> bool {
+    run.verdict.provocation.doubt == Some(Doubt::KilledPeer.to_string())
 }
 
 /// Returns the parts of the last line that say what was not checked. That line already counts the unfinished tests.
