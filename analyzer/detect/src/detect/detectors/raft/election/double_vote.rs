@@ -6,7 +6,7 @@
 use std::cell::OnceCell;
 
 use peerscope_format::vocabulary::{Body, Kind};
-use peerscope_trace::model::{EventId, PeerId};
+use peerscope_trace::model::{Event, EventId, PeerId};
 use rustc_hash::FxHashMap;
 
 use crate::describe;
@@ -68,46 +68,82 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 /// Determines whether a vote took effect, by being persisted or sent to another peer.
 struct Given<'f, 't> {
     facts: &'f Facts<'t>,
-    /// For each peer: the events that persist state, grant a vote or request votes. Built only if a peer has two votes.
+    /// For each peer: the events that may make a vote known. Built only if a peer has two votes.
     by_peer: OnceCell<FxHashMap<PeerId, Vec<EventId>>>,
 }
 
 impl Given<'_, '_> {
+    fn records_saves(&self, peer: PeerId) -> bool {
+        self.facts.coverage().peer(peer).writes(Kind::Persist)
+    }
+
     fn by_peer(&self) -> &FxHashMap<PeerId, Vec<EventId>> {
         self.by_peer.get_or_init(|| {
             let mut by_peer: FxHashMap<PeerId, Vec<EventId>> = FxHashMap::default();
             let trace = self.facts.trace();
             for event in trace.events_of(&[Kind::Persist, Kind::RpcReply, Kind::RpcSend, Kind::MsgSend]) {
+                let Some(peer) = event.peer() else { continue };
                 let is_informative = match event.body() {
                     Body::RpcReply(body) => body.granted == Some(true),
                     Body::MsgSend(body) => body.granted == Some(true) || body.last_index.is_some(),
                     Body::RpcSend(body) => body.last_index.is_some(),
                     _ => true,
                 };
-                event
-                    .peer()
-                    .filter(|_| is_informative && self.facts.stops().before(event).is_none())
-                    .into_iter()
-                    .for_each(|peer| by_peer.entry(peer).or_default().push(event.id()));
+                // A peer that records no saves may not record what its messages contain either.
+                let may_have_vote = is_informative || !self.records_saves(peer);
+                if may_have_vote && self.facts.stops().before(event).is_none() {
+                    by_peer.entry(peer).or_default().push(event.id());
+                }
             }
             by_peer
         })
     }
 
-    /// Whether a crash erased the vote before it took effect. If a peer records no `persist`, any vote may be durable.
+    /// Whether a crash erased the vote before it took effect.
+    ///
+    /// Without `persist` events, only the messages decide. If the vote was saved, the restart shows it as restored.
     fn is_forgotten(&self, vote: &Ballot) -> bool {
         let trace = self.facts.trace();
-        if self.facts.stops().before(trace.event(vote.event)).is_some() {
+        let cast = trace.event(vote.event);
+        if self.facts.stops().before(cast).is_some() {
             return true;
         }
-        if vote.restored || !self.facts.coverage().peer(vote.voter).writes(Kind::Persist) {
+        if vote.restored || self.facts.losses().are_in(cast.source()) {
             return false;
         }
         let all = self.by_peer().get(&vote.voter).map_or(&[][..], |all| all);
-        let life = trace.event(vote.event).incarnation();
-        let mut later = all[all.partition_point(|event| *event <= vote.event)..].iter();
-        !later.any(|event| trace.event(*event).incarnation() == life && trace.event(*event).term() >= Some(vote.term))
-            && !self.facts.losses().are_in(trace.event(vote.event).source())
+        let later = all[all.partition_point(|event| *event <= vote.event)..].iter().map(|event| trace.event(*event));
+        let mut later = later.filter(|event| event.incarnation() == cast.incarnation());
+        if self.records_saves(vote.voter) {
+            return !later.any(|event| event.term() >= Some(vote.term));
+        }
+        let carrier = if vote.candidate == vote.voter { Kind::RpcSend } else { Kind::RpcReply };
+        // The voter itself may never have needed that kind of message, so another peer can show that it is recorded.
+        let coverage = self.facts.coverage();
+        let records_messages = !all.is_empty() && (coverage.writes(carrier) || coverage.writes(Kind::MsgSend));
+        records_messages && (later.next().is_none() || self.stays_under_lock(cast))
+    }
+
+    /// Whether the peer stops while the task that voted still holds its lock, and has passed nothing on. What other
+    /// tasks send in that time is older than the vote.
+    fn stays_under_lock(&self, cast: Event<'_>) -> bool {
+        const WAYS_OUT: [Kind; 8] = [
+            Kind::LockRelease,
+            Kind::CondWait,
+            Kind::TaskSpawn,
+            Kind::ChanSend,
+            Kind::ChanSent,
+            Kind::RpcSend,
+            Kind::RpcReply,
+            Kind::MsgSend,
+        ];
+        let trace = self.facts.trace();
+        let Some(line) = cast.line() else { return false };
+        let Some(stop) = self.facts.stops().of(cast) else { return false };
+        let holds_lock = self.facts.holds().held_by_line_at(line, cast.id()).next().is_some();
+        let rest = std::iter::successors(Some(cast.id()), |at| trace.next_in_line(*at));
+        let mut kinds = rest.take_while(|at| *at < stop.event).filter_map(|at| trace.event(at).kind());
+        holds_lock && !kinds.any(|kind| WAYS_OUT.contains(&kind))
     }
 }
 
@@ -275,6 +311,34 @@ mod tests {
                 {{"ts":2,"peer":2,"term":3,"kind":"msg.send","msg":1,"to":0,"method":"{method}","granted":{first}}}
                 {{"ts":3,"peer":2,"term":3,"kind":"msg.send","msg":2,"to":0,"method":"{method}","granted":{second}}}
                 {{"ts":4,"peer":2,"term":3,"kind":"vote","for":1}}
+
+                {verdict}
+                "#
+            ));
+        }
+    }
+
+    #[test]
+    fn a_vote_that_no_message_has_followed_binds_nobody() {
+        let double = "error double-vote: peer 1 votes for itself and for peer 2 in term 2, across a restart
+              vote peer 1 votes for itself in term 2
+              vote peer 1 votes for peer 2 in term 2";
+        let unlock = r#"{"ts":4,"peer":1,"inc":0,"task":1,"kind":"lock.release","lock":1}"#;
+        let send = r#"{"ts":5,"peer":1,"inc":0,"task":2,"kind":"rpc.send","rpc":2,"method":"POST /raft"}"#;
+        let both = format!("{unlock}\n{send}");
+        for (before_crash, verdict) in [(unlock, "clean double-vote"), (send, "clean double-vote"), (&both, double)] {
+            check_ended(&format!(
+                r#"
+                {{"ts":0,"peer":0,"inc":0,"task":5,"term":1,"kind":"vote","for":0}}
+                {{"ts":0,"peer":0,"inc":0,"task":5,"term":1,"kind":"rpc.send","rpc":1,"method":"POST /raft"}}
+                {{"ts":1,"peer":1,"inc":0,"task":2,"term":1,"kind":"rpc.recv","rpc":1,"method":"POST /raft"}}
+                {{"ts":1,"peer":1,"inc":0,"task":2,"term":1,"kind":"rpc.reply","rpc":1,"method":"POST /raft"}}
+                {{"ts":2,"peer":1,"inc":0,"task":1,"kind":"lock.acquire","lock":1}}
+                {{"ts":3,"peer":1,"inc":0,"task":1,"term":2,"kind":"vote","for":1}}
+                {before_crash}
+                {{"ts":6,"peer":1,"inc":0,"task":4,"kind":"peer.stop","how":"killed"}}
+                {{"ts":7,"peer":1,"inc":1,"task":3,"kind":"peer.start","how":"restarted"}}
+                {{"ts":8,"peer":1,"inc":1,"task":3,"term":2,"kind":"vote","for":2}}
 
                 {verdict}
                 "#
