@@ -1,9 +1,10 @@
 //! Removes findings (reported bugs) from a Go run that the programmer cannot act on.
 //!
-//! These are warnings about the course's test harness, Raft findings on a peer that the test has already killed, and
-//! waits for a task that panicked, or for a lock that it or a failed test still held. Left in the report, they would distract from the
-//! real bug.
+//! These are warnings about the course's test harness, Raft findings on a peer that the test has already killed or
+//! after the test has assigned a peer's state, and waits for a task that panicked, or for a lock that it or a failed
+//! test still held. Left in the report, they would distract from the real bug.
 
+use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{EventId, Source};
 use rustc_hash::FxHashSet;
 
@@ -39,6 +40,8 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
     let waits = waits_for_failed_helpers(facts);
     let is_lab = course::is_lab(trace);
     let is_course = |event| is_lab && trace.event(event).src().is_some_and(course::is_tester_file);
+    // A state that the test has made up follows from no step of Raft. The runtime has recorded a gap there.
+    let assignments: Vec<_> = trace.events_with_field(&[Kind::Log], "assigned_by_test").collect();
     raised.retain(|Raised { detector, finding }| {
         let event = trace.event(finding.key_event());
         if *detector == TEST_FAILED || !trace.source(event.source()).is_rewritten() {
@@ -49,7 +52,10 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
             return !(event.field::<u64>("status").is_some() && is_course(finding.key_event()));
         }
         if family(detector).starts_with("raft") {
-            return !facts.stops().before(event).is_some_and(|stop| stop.by_force);
+            let is_killed = facts.stops().before(event).is_some_and(|stop| stop.by_force);
+            let last = finding.witnesses.iter().map(|it| it.event).fold(event.id(), EventId::max);
+            let is_made_up = assignments.iter().any(|it| it.test() == event.test() && it.id() <= last);
+            return !is_killed && !is_made_up;
         }
         if finding.witnesses.iter().any(|witness| waits.contains(&witness.event)) {
             return false;

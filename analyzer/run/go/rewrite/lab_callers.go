@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"go/ast"
 	"go/types"
-	"regexp"
 	"sort"
 	"strings"
 )
@@ -348,20 +347,3 @@ func (m *stateMapping) markPredicates() {
 		})
 	}
 }
-
-// verdictStep returns the runtime's constant for an assignment such as `reply.Success = false`, and otherwise "".
-func (m *stateMapping) verdictStep(fn *labFunc, reply int, assign *ast.AssignStmt) string {
-	for i, target := range assign.Lhs {
-		field, ok := target.(*ast.SelectorExpr)
-		if !ok || m.parameterOf(fn, field.X) != reply || !verdictName.MatchString(field.Sel.Name) {
-			continue
-		}
-		if len(assign.Rhs) == len(assign.Lhs) && types.ExprString(assign.Rhs[i]) == "false" {
-			return "_ps.Refuses"
-		}
-		return "_ps.Accepts"
-	}
-	return ""
-}
-
-var verdictName = regexp.MustCompile(`(?i)grant|succ|^(ok|voted?|accepted)$`)

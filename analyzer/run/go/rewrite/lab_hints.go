@@ -20,7 +20,7 @@ func (m *stateMapping) markHints() {
 		eachNode(fn.Body, func(node ast.Node, in ast.Stmt) {
 			for _, target := range m.targets(node) {
 				field, ok := target.(*ast.SelectorExpr)
-				if ok && sources[m.p.Info.Uses[field.Sel]] && m.parameterOf(fn, field.X) == reply {
+				if ok && sources[m.p.Info.Uses[field.Sel]] && m.isReply(fn, reply, field.X) {
 					fn.file.Insert(in.Pos(), fmt.Sprintf("_ps.SetsHint(%s, %q);", fn.file.Site(node.Pos()), field.Sel.Name))
 				}
 			}

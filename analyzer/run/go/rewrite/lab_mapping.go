@@ -41,6 +41,7 @@ type stateMapping struct {
 	keys       map[string]*binding
 	problems   []string
 	predicates objectSet // the boolean functions that handlers call
+	statuses   objectSet // the fields that replies have in place of a flag
 }
 
 func (m *stateMapping) method(name string) *labFunc { return findFunc(m.p, m.raft.Name(), name) }
@@ -399,7 +400,7 @@ func (m *stateMapping) inferProgress(fields []*binding) {
 }
 
 func newMapping(p *Package, raft *types.TypeName) *stateMapping {
-	m := &stateMapping{p: p, raft: raft, bodies: map[types.Object]*labFunc{}, pointers: map[types.Object]ast.Expr{}, keys: map[string]*binding{}, predicates: objectSet{}}
+	m := &stateMapping{p: p, raft: raft, bodies: map[types.Object]*labFunc{}, pointers: map[types.Object]ast.Expr{}, keys: map[string]*binding{}, predicates: objectSet{}, statuses: objectSet{}}
 	for _, fn := range labFuncs(p) {
 		m.bodies[p.Info.Defs[fn.Name]] = fn
 	}

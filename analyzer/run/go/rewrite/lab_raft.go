@@ -91,8 +91,11 @@ func instrumentRaft(p *Package, constructor *labFunc) {
 		m.keys["log"], m.keys["log_end"] = nil, nil
 	}
 	m.instrumentMake(constructor)
+	m.declareVerdicts()
 	for _, fn := range labFuncs(p) {
-		if !fn.isTester() && fn.owner() != "Persister" {
+		if fn.isTester() {
+			m.instrumentTest(fn)
+		} else if fn.owner() != "Persister" {
 			instrumentAPI(fn)
 			m.markReplies(fn)
 			m.instrumentBody(fn)
@@ -285,26 +288,109 @@ func (m *stateMapping) written(node ast.Node) string {
 	return m.parts(isWritten)
 }
 
+// insertAfter makes a call follow node, which is in the statement `in`.
+func insertAfter(f *File, node ast.Node, in ast.Stmt, call string) {
+	switch stmt := in.(type) {
+	case *ast.ReturnStmt, *ast.DeferStmt:
+		f.Insert(in.Pos(), "defer "+call+";")
+	case *ast.IfStmt:
+		insertInBranches(f, node, stmt, call)
+	case *ast.ForStmt:
+		f.Insert(stmt.Body.Lbrace+1, call+";")
+		if stmt.Cond != nil {
+			f.Insert(in.End(), ";"+call)
+		}
+	case *ast.AssignStmt, *ast.IncDecStmt, *ast.ExprStmt:
+		f.Insert(in.End(), ";"+call)
+	default:
+		f.Insert(in.Pos(), call+";")
+	}
+}
+
+// insertInBranches makes a call follow a node in the head of an `if`, or of one of its `else if`s.
+func insertInBranches(f *File, node ast.Node, branch *ast.IfStmt, call string) {
+	for node.Pos() > branch.Body.End() {
+		branch = branch.Else.(*ast.IfStmt)
+	}
+	// A call in the head, such as CompareAndSwap, may write only if the condition holds. An assignment always does.
+	_, isCall := node.(*ast.CallExpr)
+	for {
+		f.Insert(branch.Body.Lbrace+1, call+";")
+		if isCall {
+			return
+		}
+		switch rest := branch.Else.(type) {
+		case *ast.IfStmt:
+			branch = rest
+		case *ast.BlockStmt:
+			f.Insert(rest.Lbrace+1, call+";")
+			return
+		default:
+			f.Insert(branch.Body.Rbrace, "} else {"+call)
+			return
+		}
+	}
+}
+
+// instrumentTest records the assignments with which a test puts a peer into some state.
+func (m *stateMapping) instrumentTest(fn *labFunc) {
+	eachNode(fn.Body, func(node ast.Node, in ast.Stmt) {
+		// A test may pass the address of a field only to read it. What a head declares is out of scope at the hook.
+		if node != in || !isSimpleStmt(in) {
+			return
+		}
+		if statement, ok := in.(*ast.ExprStmt); ok {
+			if node = statement.X; !atomicWrite.MatchString(calledName(m.p, node)) {
+				return
+			}
+		}
+		mask, owners := m.written(node), map[string]bool{}
+		for _, target := range m.targets(node) {
+			if raft := m.raftOf(target); raft != "" && mask != "0" && !owners[raft] {
+				owners[raft] = true
+				insertAfter(fn.file, node, in, fmt.Sprintf("_ps.TestWroteState(%s, %s, %s)", fn.file.Site(node.Pos()), raft, mask))
+			}
+		}
+	})
+}
+
+var atomicWrite = regexp.MustCompile(`\.(Store|Add|Swap)`)
+
+// raftOf returns the code for the pointer to the Raft that target is a part of, if that can be evaluated again.
+func (m *stateMapping) raftOf(target ast.Expr) string {
+	var owner ast.Expr
+	switch e := target.(type) {
+	case *ast.SelectorExpr:
+		owner = e.X
+	case *ast.IndexExpr:
+		owner = e.X
+	default:
+		return ""
+	}
+	t := m.p.Info.TypeOf(owner)
+	if !m.isRaft(t) {
+		return m.raftOf(owner)
+	}
+	// A call or a receive must not run twice.
+	isRepeatable := pointee(t) != t
+	ast.Inspect(owner, func(node ast.Node) bool {
+		switch node.(type) {
+		case *ast.CallExpr, *ast.UnaryExpr:
+			isRepeatable = false
+		}
+		return true
+	})
+	if !isRepeatable {
+		return ""
+	}
+	return types.ExprString(owner)
+}
+
 func (m *stateMapping) instrumentBody(fn *labFunc) {
 	f := fn.file
 	eachNode(fn.Body, func(node ast.Node, in ast.Stmt) {
 		after := func(hook, args string) {
-			call := fmt.Sprintf("_ps.%s(%s, %s)", hook, f.Site(node.Pos()), args)
-			switch stmt := in.(type) {
-			case *ast.ReturnStmt, *ast.DeferStmt:
-				f.Insert(in.Pos(), "defer "+call+";")
-			case *ast.IfStmt:
-				f.Insert(stmt.Body.Lbrace+1, call+";")
-			case *ast.ForStmt:
-				f.Insert(stmt.Body.Lbrace+1, call+";")
-				if stmt.Cond != nil {
-					f.Insert(in.End(), ";"+call)
-				}
-			case *ast.AssignStmt, *ast.IncDecStmt, *ast.ExprStmt:
-				f.Insert(in.End(), ";"+call)
-			default:
-				f.Insert(in.Pos(), call+";")
-			}
+			insertAfter(f, node, in, fmt.Sprintf("_ps.%s(%s, %s)", hook, f.Site(node.Pos()), args))
 		}
 		if mask := m.written(node); mask != "0" {
 			after("WroteState", mask)

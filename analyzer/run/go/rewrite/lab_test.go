@@ -120,6 +120,14 @@ func buildLab(t *testing.T, f *fixture) (string, func(args string) []traceEvent)
 	}
 }
 
+func copyLab(t *testing.T) string {
+	dir := filepath.Join(t.TempDir(), "lab")
+	if err := exec.Command("cp", "-r", "testdata/lab", dir).Run(); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 // runEditedLab runs TestSteps after the given replacements in raft.go.
 func runEditedLab(t *testing.T, replacements ...string) []traceEvent {
 	events, _ := runLab(t, replacements...)
@@ -128,10 +136,7 @@ func runEditedLab(t *testing.T, replacements ...string) []traceEvent {
 
 // runLab is runEditedLab, and also returns a function that finds a line of the edited file.
 func runLab(t *testing.T, replacements ...string) ([]traceEvent, func(text string) string) {
-	dir := filepath.Join(t.TempDir(), "lab")
-	if err := exec.Command("cp", "-r", "testdata/lab", dir).Run(); err != nil {
-		t.Fatal(err)
-	}
+	dir := copyLab(t)
 	source, _ := os.ReadFile(dir + "/raft/raft.go")
 	os.WriteFile(dir+"/raft/raft.go", []byte(strings.NewReplacer(replacements...).Replace(string(source))), 0o644)
 	f := newFixture(t, dir)

@@ -57,6 +57,7 @@ type labServer struct {
 	isNumbered       bool     // that id is its number
 	overwritten      castVote // the latest vote that a request for pre-votes has overwritten
 	sizes            serverSizes
+	hadSaved         bool // its Persister was not empty when it stopped
 	hasNeverVoted    bool // the field for the vote still has its zero value
 }
 
@@ -98,7 +99,7 @@ type labTask struct {
 	service            *serviceTask
 	encoder            encoderTask
 	storeArguments     [2]interface{}
-	replyWasPassed     bool // reply came through a channel
+	replyWasPassed     bool // reply came from another goroutine
 	heldAtReply        int  // the number of locks held when reply arrived
 	replierMatch       int  // the matchIndex of the sender of reply, at the latest assignment
 }
@@ -264,6 +265,7 @@ func (s *labServer) stopAs(g *G, how string) {
 	s.inc++
 	if s.peer != nil {
 		scope, s.peer.stopped = s.peer.scope, true
+		s.hadSaved = hasSavedState(s.peer.disk)
 	} else {
 		os.Setenv(s.envName(), strconv.Itoa(s.inc))
 	}
@@ -486,10 +488,16 @@ func BootPeer(site *Site, clientEnds interface{}, group, me int, disk interface{
 		return visit(g, p, site)
 	}
 	net.regroup(ends)
-	if s := net.target(ends.Index(me)); s != nil {
-		return visit(g, net.server(s.group, me).boot(g, site, ends, disk), site)
+	name := strconv.Itoa(group)
+	if self := net.target(ends.Index(me)); self != nil {
+		name = self.group
 	}
-	return visit(g, net.server(strconv.Itoa(group), me).boot(g, site, ends, disk), site)
+	s := net.server(name, me)
+	if s.isReplacedBy(disk, ends) {
+		s.stop(g)
+		net.renewGroup(name)
+	}
+	return visit(g, s.boot(g, site, ends, disk), site)
 }
 
 func (s *labServer) boot(g *G, site *Site, ends reflect.Value, disk interface{}) *labPeer {

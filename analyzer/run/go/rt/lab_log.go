@@ -30,6 +30,8 @@ var (
 	layout logLayout
 	// hasOtherIndexes holds if the index that an entry stores is not its place in the log. It may skip no-op entries.
 	hasOtherIndexes bool
+	// commitStartsNegative holds if a new peer's commitIndex is -1. Its first entry may then have the index 0.
+	commitStartsNegative bool
 )
 
 func (l logLayout) count(flag logLayout) int {
@@ -146,6 +148,9 @@ func (p *labPeer) readBase(length, expected int) (base int) {
 		if _, base, _ = p.state.Entry(0); base == 1 && layout&initialDummy == 0 {
 			return 0
 		}
+		if layout&initialDummy != 0 {
+			base += layout.count(zeroBased)
+		}
 	}
 	if base < 0 {
 		return 0
@@ -211,6 +216,15 @@ func (p *labPeer) extend(position, length int) []interface{} {
 	return added
 }
 
+// hasNegativePlaceholder reports whether the only entry of a new log has the index -1.
+func (p *labPeer) hasNegativePlaceholder() bool {
+	if p.has(PartOffset) {
+		return p.state.Read(PartOffset, 0) == -1
+	}
+	_, index, _ := p.state.Entry(0)
+	return p.Indexed && index == -1
+}
+
 func (p *labPeer) recordInitialLog(g *G, restored bool) {
 	p.state.CopyLog()
 	p.extent = p.readExtent()
@@ -221,8 +235,11 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 		}
 		if length > 1 {
 			p.fail(g, p.site, indexParts, "log", "a new peer's log has "+strconv.Itoa(length)+" entries")
-		} else if length == 0 && p.has(PartCommit) && p.state.Read(PartCommit, 0) == -1 {
-			layout |= zeroBased
+		} else if p.has(PartCommit) && p.state.Read(PartCommit, 0) == -1 {
+			commitStartsNegative = true
+			if length == 0 || p.hasNegativePlaceholder() {
+				layout |= zeroBased
+			}
 		} else if p.has(PartCommit) && p.state.Read(PartCommit, 0) == 1 {
 			layout |= exclusiveCommit
 		}

@@ -164,7 +164,8 @@ func (call *RPC) fields(direction interface{}, message reflect.Value) []interfac
 	if call.other >= 0 {
 		fields = append(fields, direction, &call.other)
 	}
-	return withConstants(call.content(fields, message), message, 0)
+	fields = call.withVerdict(call.content(fields, message), message)
+	return withConstants(fields, message, 0)
 }
 
 func (call *RPC) isVote() bool {

@@ -89,8 +89,9 @@ type raftShadow struct {
 	voteIsOverwritten          bool
 	hasCampaigned              bool // in this term, if the role is inferred
 	pendingChecks              int
-	missedElections            int // requests that it sent as a leader that was not recorded
-	lastApplied                int // the solution's field, at its latest assignment
+	missedElections            int  // requests that it sent as a leader that was not recorded
+	lastApplied                int  // the solution's field, at its latest assignment
+	isMadeUp                   bool // a test has assigned its state
 	logShadow
 }
 
@@ -113,14 +114,20 @@ func labRelease(g *G, _ *Site, _ unsafe.Pointer) {
 	}
 }
 
-func labSpawn(parent, _ *G) {
+func labSpawn(parent, child *G) {
 	if p := labPeerOf(parent); p != nil && p.node != nil && !p.ready {
 		p.startNode(parent)
 	}
 	flushState(parent, false)
-	if t, ok := parent.Lab.(*labTask); ok && t.dirty == 0 {
-		takeReply(parent, nil)
+	t, ok := parent.Lab.(*labTask)
+	if !ok || t.dirty != 0 {
+		return
 	}
+	// A goroutine that has taken no lock since its reply leaves that reply to the new one.
+	if t.reply != nil && !t.replyWasPassed && !t.reply.seen && parent.Held() <= t.heldAtReply {
+		child.Lab = &labTask{reply: t.reply, replyWasPassed: true}
+	}
+	takeReply(parent, nil)
 }
 
 func (p *labPeer) has(part Parts) bool { return p.Mapped&^unverified&part != 0 }
@@ -190,7 +197,7 @@ func WroteState(site *Site, parts Parts) {
 			t.sites[i] = site
 		}
 	}
-	if parts == PartVote && p.vote >= 0 && p.has(PartVote) && p.readVote() < 0 {
+	if parts&PartVote != 0 && p.vote >= 0 && p.has(PartVote) && p.readVote() < 0 {
 		t.clearedAt = site
 	}
 	t.dirty |= parts
@@ -204,6 +211,27 @@ func WroteState(site *Site, parts Parts) {
 	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 && !isGrant && !isInstall && !isTakeover {
 		flushState(g, false)
 	}
+}
+
+// TestWroteState follows a test's assignment to mapped state. Raft's rules assume that the state follows from Raft's
+// steps, so the analyzer does not apply them to the rest of that test.
+func TestWroteState(site *Site, raft interface{}, parts Parts) {
+	v := EnterRaft(site, raft)
+	defer v.Leave()
+	p := v.peer
+	if p == nil || p.state == nil {
+		return
+	}
+	if !p.isMadeUp {
+		p.isMadeUp = true
+		v.g.Emit(site, "log", "msg", "Raft's rules, in the rest of a test that assigns a peer's state itself",
+			"topic", "coverage", "level", "warn", "assigned_by_test", true)
+	}
+	// The log and its offset change in separate statements, and half a snapshot would teach us a wrong layout.
+	if p.ready && p.has(PartLog) && parts&(PartLog|PartOffset) != 0 && p.readBase(p.readExtent().length, 0) != p.base {
+		p.Mapped &^= indexParts
+	}
+	WroteState(site, parts)
 }
 
 // flushState records what the goroutine has assigned. Final means that its critical section or call ends.

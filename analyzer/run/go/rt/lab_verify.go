@@ -25,10 +25,12 @@ var (
 
 // fail stops recording parts of the state, and marks the state of the running peers as unknown.
 func (p *labPeer) fail(g *G, site *Site, parts Parts, key, why string) {
-	if p.stopped {
-		p.Mapped &^= parts // A killed peer may have discarded its state, which says nothing about the mapping.
+	// A killed peer may have discarded its state. Like a state that a test has assigned, that says nothing about the mapping.
+	if p.stopped || p.isMadeUp {
+		p.Mapped &^= parts
+		return
 	}
-	if parts&^unverified == 0 || p.stopped {
+	if parts&^unverified == 0 {
 		return
 	}
 	unverified |= parts
@@ -317,6 +319,10 @@ func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length in
 func (p *labPeer) verifyApply(g *G, site *Site, index int, digest interface{}) bool {
 	if !commitAgrees && layout&exclusiveCommit != 0 && index > p.commit && index == p.rawCommit+1 {
 		p.fail(g, site, indexParts, "commit", "commitIndex starts at 1, but is not an exclusive bound")
+		return false
+	}
+	if commitStartsNegative && layout&zeroBased == 0 && index > p.commit && index == p.rawCommit+1 {
+		p.fail(g, site, indexParts, "commit", "commitIndex starts at -1, and is one less than the index of an ApplyMsg")
 		return false
 	}
 	if commitAgrees = true; *p.agreement() || index <= p.base {

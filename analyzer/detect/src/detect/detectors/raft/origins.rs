@@ -2,7 +2,7 @@
 //!
 //! The Go runtime records those writes as log events.
 
-use peerscope_format::vocabulary::{Kind, Progress, RpcReturn};
+use peerscope_format::vocabulary::{Kind, Progress};
 use peerscope_trace::model::{Event, EventId};
 
 use crate::describe::Words;
@@ -59,8 +59,10 @@ fn copied_hint<'t>(facts: &Facts<'t>, assignment: Event<'_>) -> Option<Event<'t>
     let trace = facts.trace();
     let progress = assignment.typed::<Progress<'_>>()?;
     let earlier = trace.line_events(assignment.line()?).before(assignment.id());
-    let returned = earlier.iter().rev().find_map(|it| trace.event(it).typed::<RpcReturn<'_>>())?;
-    let rpc = facts.rpcs().get(trace.tables().rpcs.get((), returned.rpc?)?);
+    // A task that has not made the call itself shows only that it has used the reply.
+    let is_reply = |event: &Event<'_>| matches!(event.kind(), Some(Kind::RpcReturn | Kind::ReplyUsed));
+    let reply = earlier.iter().rev().map(|it| trace.event(it)).find(is_reply)?;
+    let rpc = facts.rpcs().get(trace.tables().rpcs.get((), reply.field("rpc")?)?);
     let hint = last_write(facts, "useless_hint", progress.next?.0, *rpc.replies.first()?)?;
     let is_in_reply = last_input(facts, hint.id())?.id() == *rpc.recvs.first()?;
     (is_in_reply && hint.peer() == trace.peer_of(assignment, progress.of?)).then_some(hint)
