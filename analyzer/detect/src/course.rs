@@ -47,6 +47,11 @@ fn parts(src: &str) -> impl Iterator<Item = &str> {
     path.map_or(src, |(path, _)| path).rsplit(['/', '\\'])
 }
 
+/// Whether `title` is that of a scenario that has failed because its driver saw a peer break a rule of Raft.
+pub fn is_broken_rule(title: &str) -> bool {
+    title.split_once("` failed: ").is_some_and(|(_, message)| Check::of(message).is_some())
+}
+
 /// Whether `src`, a `path` or a `path:line` in a lab, belongs to the tester and not to the solution.
 ///
 /// Other programs have files with these names too, so check [`is_lab`] first.

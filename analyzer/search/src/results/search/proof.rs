@@ -31,9 +31,10 @@ impl Proof {
         // A lab's tester also reports failed checks by a panic.
         let is_in_tester = is_lab && line.is_some_and(course::is_tester_file);
         let is_panic = detector == Some(TASK_PANICKED) && !is_in_tester;
+        let is_rule = verdict.is_proved() || is_lab && verdict.message().is_some_and(course::is_broken_rule);
         let is_hang = verdict.provocation.endless_wait.is_some();
         let has_cause = verdict.deciding.as_ref().is_some_and(|choice| !is_lab || !is_vague_in_lab(choice));
-        if verdict.is_proved() || is_panic || is_hang || has_cause { Proof::Proved } else { Proof::Unexplained }
+        if is_rule || is_panic || is_hang || has_cause { Proof::Proved } else { Proof::Unexplained }
     }
 }
 
@@ -72,6 +73,17 @@ mod tests {
             assert_eq!(Proof::of(&verdict(detector, line), true), expected, "{detector} at {line}");
         }
         assert_eq!(Proof::of(&verdict("task-panicked", "config.go:3"), false), Proved);
+    }
+
+    #[test]
+    fn a_rule_that_the_driver_checks_is_proved() {
+        let proof = |message: &str| {
+            let mut verdict = verdict("test-failed", "raft.go:3");
+            verdict.failure.as_mut().unwrap().1 = format!("test `TestPeerscopeScenario` failed: {message}");
+            Proof::of(&verdict, true)
+        };
+        assert_eq!(proof("peer 0 restarts with a snapshot up to index 9, and its first write erases it"), Proved);
+        assert_eq!(proof("peer 1 delivers a snapshot for index 1 that no service has taken"), Unexplained);
     }
 
     #[test]
