@@ -182,3 +182,14 @@ fn the_commands_of_an_open_bug_outlive_its_search() {
     project.expect("peerscope why 1", 0, "Number: last \\+ 2");
     project.expect("peerscope why 2", 2, "no bug 2");
 }
+
+/// Each node runs its own copy of the initializer.
+#[test]
+#[ignore = "slow; .ci/long runs it"]
+fn a_closure_in_a_variable_is_recorded_on_every_node() {
+    let project = Project::new(folder("stalled_chain"));
+    project.write("far.go", "package a\n\nvar isFar = func(gap int) bool {\n\treturn gap > 3\n}\n");
+    project.expect("sed -i 's/number > expected+3/isFar(number - expected)/' chain.go", 0, "");
+    project.expect("peerscope search -j 1 --seed 1 --for 60min -n 4 -o runs -- $TESTS", 1, "");
+    project.expect("peerscope print 1 far.go:4 --peer 2 --last 1", 0, "peer 2 +gap=\\d+$");
+}
