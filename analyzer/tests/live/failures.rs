@@ -19,6 +19,7 @@ pub(crate) fn play(program: &str) {
     let _ = std::thread::spawn(move || serve(&program)).join();
 }
 
+#[expect(clippy::disallowed_methods, reason = "these programs end without saying how")]
 fn serve(program: &str) -> ! {
     let balance = Mutex::named("balance", 0);
     let check = |broken: bool| {
