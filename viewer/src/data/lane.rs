@@ -242,12 +242,18 @@ impl Track {
     #[inline]
     pub fn times(&self, times: Times<'_>, index: usize) -> (i64, i64) {
         let begin = times.at(self.begins[index]);
-        let end = if self.ends.are_same() { begin } else { self.end_time(times, index) };
+        let end = if self.ends.are_same() {
+            begin
+        } else if times.has_endings() {
+            self.end_with_process(times, index)
+        } else {
+            times.end(self.end(index))
+        };
         (begin, end.max(begin))
     }
 
-    #[inline]
-    fn end_time(&self, times: Times<'_>, index: usize) -> i64 {
+    #[cold]
+    fn end_with_process(&self, times: Times<'_>, index: usize) -> i64 {
         match self.look(index) {
             // Only this state outlasts the process that has recorded it.
             Look::Down => times.end(self.end(index)),

@@ -127,12 +127,14 @@ pub struct Times<'t> {
     places: Option<&'t Places>,
     /// A cache of [`Times::at`] for every event. Usually empty.
     table: &'t [i64],
+    /// Whether any process has ended during the run. Most traces have none, and their blocks need no lookup.
+    has_endings: bool,
 }
 
 impl<'t> Times<'t> {
     /// Creates the real-time mapping for `trace`. `end` is the latest time of any event, in ns.
     pub fn new(trace: &'t Trace, end: i64) -> Self {
-        Times { trace, end, places: None, table: &[] }
+        Times { trace, end, places: None, table: &[], has_endings: !trace.endings().is_empty() }
     }
 
     /// Switches to the axis of `places`, or to real time for `None`. `end` is the trace's end on that axis.
@@ -177,12 +179,17 @@ impl<'t> Times<'t> {
     }
 
     /// As [`Times::end`], for something that began at `begin`. It cannot outlast its process.
-    #[inline]
     pub(crate) fn end_of(&self, begin: EventId, end: Option<EventId>) -> i64 {
         match self.trace.endings().cutting(self.trace, begin, end) {
             Some(ending) => self.of_ending(ending),
             None => self.end(end),
         }
+    }
+
+    /// Whether [`Times::end_of`] can differ from [`Times::end`].
+    #[inline]
+    pub(crate) fn has_endings(&self) -> bool {
+        self.has_endings
     }
 
     /// The position at which a process was last seen.

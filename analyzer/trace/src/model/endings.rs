@@ -107,6 +107,11 @@ impl Endings {
         endings
     }
 
+    /// Whether no process has ended while the run went on.
+    pub fn is_empty(&self) -> bool {
+        self.first.is_none()
+    }
+
     /// The end of the process that wrote `source`, if the run went on after it.
     pub fn of(&self, source: SourceId) -> Option<Ending> {
         *self.by_source.get(source.index())?

@@ -27,8 +27,8 @@ pub(crate) struct Stream {
     pub(crate) method: Option<String>,
     /// The sender's term; 0 if it is unknown.
     pub(crate) term: u64,
-    /// In order, and at least [`MIN_MESSAGES`].
-    pub(crate) sends: Vec<EventId>,
+    /// The position of each on the axis. They are in order, and at least [`MIN_MESSAGES`].
+    pub(crate) sends: Vec<i64>,
     /// From the first send to the last, on the axis.
     pub(crate) span: Span,
     /// The same in clock time.
@@ -196,7 +196,7 @@ fn drafts<'a>(key: &Key<'_>, beats: &'a [Beat], times: Times<'_>) -> Vec<Draft<'
             to: key.to,
             method: key.method.map(str::to_owned),
             term: first.term,
-            sends: beats.iter().map(|beat| beat.send).collect(),
+            sends: beats.iter().map(|beat| times.at(beat.send)).collect(),
             span: Span::new(times.at(first.send), times.at(last.send)),
             time: Span::new(first.at, last.at),
             period,

@@ -53,18 +53,17 @@ pub(super) fn words(painter: &Painter, picture: &Picture, bands: &[Band<'_>], la
         let fill = colors(picture, band, palette).1;
         let mut room = area(band).shrink2(vec2(MARGIN, 1.0));
         let (labels, end) = labels(band.stream);
-        let labels = Vec::from_iter(labels.into_iter().map(lay_out));
         if band.stops {
             let end = lay_out(end);
             let left = room.right() - end.size().x;
             // The sender matters more.
-            let shortest = labels.last().map_or(0.0, |label| label.size().x);
+            let shortest = labels.last().map_or(0.0, |label| lay_out(label.clone()).size().x);
             if room.left() + shortest + MARGIN <= left {
                 write(painter, picture, room.with_min_x(left), end, fill, palette);
                 room.max.x = left - MARGIN;
             }
         }
-        if let Some(label) = labels.into_iter().find(|label| label.size().x <= room.width()) {
+        if let Some(label) = labels.into_iter().map(lay_out).find(|label| label.size().x <= room.width()) {
             write(painter, picture, room, label, fill, palette);
         }
     }

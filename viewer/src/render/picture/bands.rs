@@ -10,6 +10,10 @@ const MAX_SPACING: f32 = 40.0;
 /// The least width of a band, and the least mean distance at which its messages get a tick each, in points.
 const NARROWEST: f32 = 2.0;
 const TICKED: f32 = 4.0;
+/// A slot with more streams than this in view is crowded. Each of its bands then also covers the streams that end
+/// within this many points of its start.
+const CROWDED: usize = 100;
+const MERGED: f32 = 48.0;
 /// The space above a band, in points.
 const MARGIN: f32 = 1.0;
 
@@ -56,26 +60,30 @@ pub(super) fn place<'a>(view: &View<'_>, scene: &'a Scene) -> Vec<Band<'a>> {
 fn place_slot<'a>(view: &View<'_>, slot: &'a [Stream], (top, bottom): (f32, f32), bands: &mut Vec<Band<'a>>) {
     let scale = view.viewport.scale;
     let (min, max) = scale.edges();
-    let mut later = &slot[slot.partition_point(|stream| stream.span.end < scale.visible.begin)..];
-    while let Some((stream, rest)) = later.split_first()
-        && stream.span.begin <= scale.visible.end
-    {
+    let later = &slot[slot.partition_point(|stream| stream.span.end < scale.visible.begin)..];
+    let mut visible = &later[..later.partition_point(|stream| stream.span.begin <= scale.visible.end)];
+    let reach = if visible.len() > CROWDED { MERGED } else { NARROWEST };
+    while let Some((stream, rest)) = visible.split_first() {
         let left = scale.x(stream.span.begin).clamp(min, max);
-        let right = scale.x(stream.span.end).clamp(min, max).max(left + NARROWEST);
-        let stops = scale.visible.contains(stream.span.end) && stream.has_stopped_by(view.scene.time.end);
-        bands.push(Band { stream, rect: [left, top, right, bottom], ticks: ticks(view, stream, right - left), stops });
         // Skipping the streams under this band bounds the work by the width of the strip.
-        let covered = scale.at(right);
-        later = &rest[rest.partition_point(|next| next.span.end <= covered)..];
+        let until = scale.at(left + reach);
+        let (covered, rest) = rest.split_at(rest.partition_point(|next| next.span.end <= until));
+        let last = covered.last().unwrap_or(stream);
+        let right = scale.x(last.span.end).clamp(min, max).max(left + NARROWEST);
+        let has_stopped = scale.visible.contains(stream.span.end) && stream.has_stopped_by(view.scene.time.end);
+        let is_alone = covered.is_empty();
+        let ticks = if is_alone { ticks(view, stream) } else { Vec::new() };
+        bands.push(Band { stream, rect: [left, top, right, bottom], ticks, stops: is_alone && has_stopped });
+        visible = rest;
     }
 }
 
-fn ticks(view: &View<'_>, stream: &Stream, width: f32) -> Vec<f32> {
+fn ticks(view: &View<'_>, stream: &Stream) -> Vec<f32> {
     let scale = view.viewport.scale;
-    let later = &stream.sends[stream.sends.partition_point(|send| view.times.at(*send) < scale.visible.begin)..];
-    let visible = &later[..later.partition_point(|send| view.times.at(*send) <= scale.visible.end)];
-    if visible.len() as f32 * TICKED > width {
+    if stream.span.length() / (stream.sends.len() as i64) < scale.ns(TICKED) {
         return Vec::new();
     }
-    visible.iter().map(|send| scale.x(view.times.at(*send))).collect()
+    let later = &stream.sends[stream.sends.partition_point(|send| *send < scale.visible.begin)..];
+    let visible = &later[..later.partition_point(|send| *send <= scale.visible.end)];
+    visible.iter().map(|send| scale.x(*send)).collect()
 }

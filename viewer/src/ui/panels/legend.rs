@@ -243,7 +243,7 @@ fn stream(failed: usize) -> Stream {
         to: PeerId(1),
         method: None,
         term: 2,
-        sends: vec![EventId(0)],
+        sends: vec![0],
         span: Span::new(0, 1),
         time: Span::new(0, 1),
         period: 1,

@@ -93,6 +93,16 @@ fn a_band_lies_on_top_of_its_receiver_and_covers_no_row() {
 }
 
 #[test]
+fn crowded_streams_share_bands_until_the_user_zooms_in() {
+    // 120 bursts of 20 messages, with 60 ms of silence after each.
+    let times = (0..120).flat_map(|burst| (0..20).map(move |ms| 80 * burst + ms));
+    let fixture = run(times.flat_map(|ms| message(ms, 0, 1, "Ping")).collect());
+    assert_eq!(whole(&fixture).1.len(), 20);
+    let half = Span { begin: 0, end: 4_790 * MS };
+    assert_eq!(frame(&fixture, half, Emphasis::default()).1.len(), 60);
+}
+
+#[test]
 fn sends_without_a_receipt_are_a_band_of_their_own() {
     let unheard = (4_050..6_001).step_by(50).map(|ms| send(ms, 0, 1, "Ping"));
     let fixture = run(pings(1_000..4_001).into_iter().chain(unheard).collect());
