@@ -26,7 +26,8 @@ type codeInC struct {
 	// relative path of C may be meant for a node, and must not change the files of the test's package.
 	empty int
 	// isCalledOutside is set by a call that has worked in that directory.
-	isCalledOutside bool
+	isCalledOutside       bool
+	areClientsInitialized bool
 	// usesFiles is also set if that cannot be observed.
 	usesFiles bool
 	// Finalizers must not close the databases of a crashed node: SQLite would remove the journal of the restarted one.
@@ -75,7 +76,10 @@ func (w *world) aroundC(isBefore bool) {
 	if !c.usesFiles {
 		w.noteFilesOfC(hasRun)
 	}
-	if node := runtime.PeerscopeOwnNode(); node == nil || node.Directory == 0 {
+	node := runtime.PeerscopeOwnNode()
+	// The clients first repeat the initializers of each package, whether or not they use its C code.
+	isInClient := node != nil && node.Directory == 0 && c.areClientsInitialized
+	if node == nil || isInClient {
 		c.isCalledOutside = true
 	}
 }

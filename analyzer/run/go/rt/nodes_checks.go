@@ -129,6 +129,7 @@ func (w *world) warmUp() {
 
 func (w *world) initializeClients() {
 	initialize()
+	w.c.areClientsInitialized = true
 	close(w.areInitialized)
 }
 
