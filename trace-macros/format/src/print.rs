@@ -33,13 +33,14 @@ const DEFAULT_TOPIC: &str = "log";
 /// The name of the value with which a line states its own term.
 pub const TERM_FIELD: &str = "term";
 
-/// Returns the term that the value of a [`TERM_FIELD`] states. A newtype is recorded as text, such as `Term(7)` or `T7`.
+/// Returns the term that the value of a [`TERM_FIELD`] states. A newtype is recorded as text, such as `Term(7)`,
+/// `Term { value: 7 }` or `T7`.
 pub fn term_of(value: ValueRef<'_>) -> Option<u64> {
     match value {
         ValueRef::U64(term) => Some(term),
         ValueRef::Text(text) => {
-            let is_of_name = |character: char| character.is_alphabetic() || "_ ()".contains(character);
-            text.trim_start_matches(is_of_name).trim_end_matches(')').parse().ok()
+            let is_of_name = |character: char| character.is_alphabetic() || "_ (){:".contains(character);
+            text.trim_start_matches(is_of_name).trim_end_matches([')', '}', ' ']).parse().ok()
         }
         _ => None,
     }

@@ -142,6 +142,8 @@ fn a_line_is_listed_under_its_own_term() {
         {"ts":1,"peer":0,"term":1,"kind":"log","msg":"early","args":{"term":2}}
         {"ts":2,"peer":0,"term":2,"kind":"log","msg":"plain"}
         {"ts":3,"peer":0,"term":2,"kind":"log","msg":"next","args":{"term":"Term(3)"}}
+        {"ts":4,"peer":0,"term":2,"kind":"log","msg":"struct","args":{"term":"Term { value: 3 }"}}
+        {"ts":5,"peer":0,"term":2,"kind":"log","msg":"pair","args":{"term":"Id { term: 3, node: 1 }"}}
         "#,
     );
     let listed = |term| {
@@ -149,6 +151,6 @@ fn a_line_is_listed_under_its_own_term() {
         assert_eq!(misses(&trace, &options), [""; 0]);
         options.events(&trace).map(describe).collect::<Vec<_>>()
     };
-    assert_eq!(listed(2), ["early", "plain"]);
-    assert_eq!(listed(3), ["next"]);
+    assert_eq!(listed(2), ["early", "plain", "pair"]);
+    assert_eq!(listed(3), ["next", "struct"]);
 }
