@@ -158,6 +158,7 @@ fn json_keys_are_documented() {
         "simulation/earlier.rs",
         "simulation/recipe.rs",
         "executions/files.rs",
+        "snapshot/digests.rs",
     ];
     let source: String = files(&SERIALIZING, "rs")
         .iter()
