@@ -12,6 +12,8 @@ const MAX_PREFIXES: usize = 8;
 
 const SYSLOG_TIME: &str = r"[A-Z][a-z]{2} [ 0-9]?[0-9] [0-9:.]{8,15}";
 const TIME: &str = r"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]{8,18}(?:Z|[+-][0-9:]{4,5})";
+/// What follows the time of a CI system or a container runtime.
+const STREAM: &str = r"(?: std(?:out|err) F)?(?: |$)";
 
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
@@ -41,9 +43,14 @@ fn first(line: &str) -> Option<(Kind, &str, &str)> {
             return Some(found);
         }
     }
-    if has_iso_time || line.starts_with("[2") || line.starts_with("[1") || line.contains('\t') {
-        // `gh run view --log` adds the job and the step.
-        let ci = start!(r"(?:[^\t]+\t[^\t]+\t)?(?:\[{TIME}\]|{TIME})(?: std(?:out|err) F)?(?: |$)");
+    let has_tab = line.contains('\t');
+    if has_iso_time || line.starts_with("[2") || line.starts_with("[1") || has_tab {
+        // `gh run view --log` adds the job and the step. The pattern for those scans the whole line.
+        let ci = if has_tab {
+            start!(r"(?:[^\t]+\t[^\t]+\t)?(?:\[{TIME}\]|{TIME}){STREAM}")
+        } else {
+            start!(r"(?:\[{TIME}\]|{TIME}){STREAM}")
+        };
         if let Some(found) = split(Kind::Ci, ci) {
             return Some(found);
         }

@@ -27,7 +27,7 @@ pub(crate) fn after_message(message: &str, fields: &Fields) -> String {
         if !line.is_empty() {
             line.push(' ');
         }
-        line.push_str(&format!("{name}={}", text(value)));
+        line.extend([name, "=", &text(value)]);
     }
     line
 }
@@ -40,13 +40,21 @@ pub(crate) fn is_named(name: &str, plain: &str) -> bool {
 
 /// The first of the fields `names`, in any spelling, that is a string or a number.
 pub(super) fn find<'a>(fields: &'a Fields, names: &[&str]) -> Option<&'a Value> {
+    find_in(&[fields], names)
+}
+
+/// Like [`find`], from the first of `places` that has that field. It runs often for each line, so it makes one pass.
+fn find_in<'a>(places: &[&'a Fields], names: &[&str]) -> Option<&'a Value> {
     let is_usable = |name: &str, value: &Value| {
         // The h2 crate, and so every gRPC program, has spans with `peer=Client` or `peer=Server`.
         let is_side = name == "peer" && (value == "Client" || value == "Server");
         !is_side && (value.is_string() || value.is_number())
     };
-    let named = |plain| fields.iter().find(|(name, value)| is_named(name, plain) && is_usable(name, value));
-    names.iter().find_map(|plain| named(plain)).map(|(_, value)| value)
+    let ranked = places.iter().copied().flatten().filter_map(|(name, value)| {
+        let rank = names.iter().position(|plain| is_named(name, plain))?;
+        is_usable(name, value).then_some((rank, value))
+    });
+    ranked.min_by_key(|(rank, _)| *rank).map(|(_, value)| value)
 }
 
 /// The fields that tell the peer that logged a line from others with its id.
@@ -58,8 +66,7 @@ pub(super) fn scope(record: &Record<'_>) -> Fields {
 pub(super) fn scope_in(places: &[&Fields]) -> Fields {
     let mut scope = Fields::new();
     for &(field, names) in SCOPE {
-        let value = names.iter().find_map(|name| places.iter().find_map(|fields| find(fields, &[name])));
-        set_default(&mut scope, field, value.cloned());
+        set_default(&mut scope, field, find_in(places, names).cloned());
     }
     scope
 }

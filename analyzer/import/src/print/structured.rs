@@ -4,7 +4,9 @@
 //! time, the level and the message.
 
 use peerscope_format::vocabulary::Kind;
+use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::Value;
+use serde_json::map::Entry;
 
 use super::fields::{self, text};
 use super::{Fields, Record, parser};
@@ -127,24 +129,31 @@ fn is_trace_event(object: &Fields) -> bool {
 
 /// Parses a JSON object. A map of `serde_json` would keep only the last of two fields with the same name.
 pub(super) fn object(line: &str) -> Option<Fields> {
-    let mut rest = line.strip_prefix('{')?;
-    let mut object = Fields::new();
-    loop {
-        let (Value::String(name), after_name) = json_value(rest)? else { return None };
-        let (value, after_value) = json_value(after_name.strip_prefix(':')?)?;
-        add(&mut object, name, value);
-        match after_value.strip_prefix(',') {
-            Some(more) => rest = more,
-            None => return (after_value.trim_end() == "}").then_some(object),
-        }
+    if !line.starts_with('{') {
+        return None;
     }
+    let mut reader = serde_json::Deserializer::from_str(line.trim_end());
+    let object = reader.deserialize_map(AllFields).ok()?;
+    reader.end().ok()?;
+    (!object.is_empty()).then_some(object)
 }
 
-/// Splits off the JSON value at the start of `text`.
-fn json_value(text: &str) -> Option<(Value, &str)> {
-    let mut values = serde_json::Deserializer::from_str(text).into_iter();
-    let value = values.next()?.ok()?;
-    Some((value, text[values.byte_offset()..].trim_start()))
+struct AllFields;
+
+impl<'de> Visitor<'de> for AllFields {
+    type Value = Fields;
+
+    fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Fields, A::Error> {
+        let mut object = Fields::new();
+        while let Some((name, value)) = entries.next_entry()? {
+            add(&mut object, name, value);
+        }
+        Ok(object)
+    }
 }
 
 /// Parses a line that has nothing but `key=value` pairs. A value with a space is in double quotes.
@@ -177,11 +186,15 @@ pub(super) fn token(text: &str, ends: impl Fn(char) -> bool) -> Option<(&str, &s
 }
 
 /// Loggers write their own fields before those of the call, so the first of a name is the logger's, and keeps it.
-fn add(fields: &mut Fields, mut name: String, value: Value) {
-    if fields.get(&name).is_some_and(|first| *first != value) {
-        name.push_str("_2");
+fn add(fields: &mut Fields, name: String, value: Value) {
+    match fields.entry(name) {
+        Entry::Vacant(entry) => _ = entry.insert(value),
+        Entry::Occupied(first) if *first.get() == value => {}
+        Entry::Occupied(first) => {
+            let name = format!("{}_2", first.key());
+            fields.insert(name, value);
+        }
     }
-    fields.insert(name, value);
 }
 
 /// Removes the first of the fields `names` that `read` understands.

@@ -45,7 +45,8 @@ fn subject(line: &Line<'_>) -> Option<Subject> {
     };
     // CockroachDB runs one group per range, and Hyperledger Fabric one per channel.
     let range = pattern!(r"[\[,](r[0-9]+)/").captures(&line.text).map(|found| found.extract::<1>().1[0]);
-    Some((range.or(line.field("channel")).unwrap_or_default().to_owned(), id.to_owned()))
+    let cluster = range.or(line.field("channel")).filter(|name| !name.is_empty());
+    Some((cluster.map(str::to_owned), id.to_owned()))
 }
 
 #[derive(Default)]

@@ -43,7 +43,7 @@ impl Trace {
         let role = record["role"].as_str()?.strip_prefix("State")?.to_lowercase();
         out.begin_line("", time, false);
         let state = self.states.entry(id.into()).or_default();
-        let peer = self.peers.get((String::new(), id.into()), time);
+        let peer = self.peers.get((None, id.into()), time);
         if name == "InitState" || state.is_loading && name == "ApplyConfChange" {
             *state = State { is_loading: true, ..State::default() };
             return Some(());

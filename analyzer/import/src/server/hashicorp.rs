@@ -36,7 +36,7 @@ fn is_unique(address: &str) -> bool {
 fn subject(line: &Line<'_>) -> Option<Subject> {
     role(line)?;
     let address = pattern!(r"Node at ([^ ]+) \[").captures(&line.text)?.extract::<1>().1[0];
-    is_unique(address).then(|| (String::new(), address.to_owned()))
+    is_unique(address).then(|| (None, address.to_owned()))
 }
 
 /// The role that a line enters.

@@ -15,8 +15,8 @@ use crate::print::unread::Unread;
 use crate::print::{self, Fields, Record, set_default};
 use crate::time::Stamp;
 
-/// A cluster, which is empty if the log names none, and a peer of it.
-pub(super) type Subject = (String, String);
+/// A cluster, if the log names one, and a peer of it.
+pub(super) type Subject = (Option<String>, String);
 
 /// The peers of one file, by cluster and id.
 #[derive(Default)]
@@ -64,13 +64,8 @@ impl Peers {
     }
 
     /// The peer with this id, whose latest record has this `time`.
-    pub(super) fn get(&mut self, (cluster, id): Subject, time: Option<Stamp>) -> &mut Peer {
-        let new = |(cluster, id): &Subject| Peer { cluster: cluster.clone(), id: id.clone(), ..Peer::default() };
-        let peer = self.peers.entry((cluster, id)).or_insert_with_key(new);
-        let time = time.map(Stamp::rank);
-        peer.is_backdated = time.is_some() && time < peer.time;
-        peer.time = peer.time.max(time);
-        peer
+    pub(super) fn get(&mut self, subject: Subject, time: Option<Stamp>) -> &mut Peer {
+        find_or_add(&mut self.peers, subject, time)
     }
 
     /// The peer that has written `line`, which the caller turns into events.
@@ -80,12 +75,12 @@ impl Peers {
             self.subjects.entry(record.writer.clone()).or_default().insert(subject.clone());
         }
         self.unread.count(record, true, record.time.is_some(), out);
+        let peer = find_or_add(&mut self.peers, subject, record.time);
+        peer.level = record.level;
         let mut event = Fields::new();
-        self.get(subject.clone(), None).add_scope(&mut event);
+        peer.add_scope(&mut event);
         record.add_header(&mut event);
         self.records.begin(record, &event);
-        let peer = self.get(subject, record.time);
-        peer.level = record.level;
         peer
     }
 
@@ -122,7 +117,7 @@ impl Peers {
     /// The only peer that the writer of `record` has named. A server with groups has lines that belong to none.
     fn only_subject(&self, record: &Record<'_>) -> Option<Subject> {
         let subjects = self.subjects.get(&record.writer).filter(|subjects| subjects.len() == 1)?;
-        subjects.first().filter(|(cluster, _)| cluster.is_empty()).cloned()
+        subjects.first().filter(|(cluster, _)| cluster.is_none()).cloned()
     }
 
     pub(super) fn finish(&mut self, out: &mut Output) {
@@ -132,6 +127,19 @@ impl Peers {
             out.gap("the log contains no Raft role change; include an election, logged at level info");
         }
     }
+}
+
+fn find_or_add(peers: &mut BTreeMap<Subject, Peer>, subject: Subject, time: Option<Stamp>) -> &mut Peer {
+    let new = |(cluster, id): &Subject| Peer {
+        cluster: cluster.clone().unwrap_or_default(),
+        id: id.clone(),
+        ..Peer::default()
+    };
+    let peer = peers.entry(subject).or_insert_with_key(new);
+    let time = time.map(Stamp::rank);
+    peer.is_backdated = time.is_some() && time < peer.time;
+    peer.time = peer.time.max(time);
+    peer
 }
 
 /// Collects the `subjects` at the start of the file, so that the lines before the first of them have their peer too.

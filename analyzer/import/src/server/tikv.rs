@@ -21,17 +21,18 @@ fn recognizes(head: &str) -> bool {
 #[derive(Default)]
 struct Tikv(Peers);
 
-/// The region, which is empty outside TiKV, and the peer.
+/// The region, which only TiKV has, and the peer.
 fn subject(line: &Line<'_>) -> Option<Subject> {
     if let Some(found) = pattern!(r"\[region ([0-9]+)\] ([0-9]+) ").captures(&line.text) {
-        return Some((found[1].to_owned(), found[2].to_owned()));
+        return Some((Some(found[1].to_owned()), found[2].to_owned()));
     }
     // In TiKV's own formats, only a truncated line lacks the region.
     let text = &line.text;
     if text.contains("[raft_id=") && !pattern!(r"\[region_id=[0-9]+\]").is_match(text) || text.starts_with('{') {
         return None;
     }
-    Some((line.field("region_id").unwrap_or_default().to_owned(), line.field("raft_id")?.to_owned()))
+    let region = line.field("region_id").filter(|id| !id.is_empty());
+    Some((region.map(str::to_owned), line.field("raft_id")?.to_owned()))
 }
 
 impl Parser for Tikv {
