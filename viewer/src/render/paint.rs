@@ -35,29 +35,31 @@ use crate::time::timescale::Tick;
 /// Paints the blocks, arrows, hatches, markers and grid lines of `picture`. `labels` returns a block's labels, longest
 /// first, and is called only for blocks that are wide enough.
 pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &dyn Fn(&Placed) -> Vec<String>) {
-    picture_with(painter, picture, palette, labels, Messages::UNNAMED, &|| ());
+    picture_with(painter, picture, palette, labels, Extras::NONE, &|| ());
 }
 
-/// What is drawn of the messages, besides the arrows and bundles of a picture.
+/// What is drawn besides the contents of a picture, whose public fields cannot grow.
 #[derive(Clone, Copy)]
-pub(crate) struct Messages<'a> {
+pub(crate) struct Extras<'a> {
     pub(crate) names: &'a captions::Names<'a>,
     pub(crate) bands: &'a [Band<'a>],
     pub(crate) band_labels: &'a bands::Labels<'a>,
+    pub(crate) endings: &'a shades::Endings<'a>,
 }
 
-impl Messages<'_> {
-    pub(crate) const UNNAMED: Self = Messages { names: &|_| None, bands: &[], band_labels: &|_| Default::default() };
+impl Extras<'_> {
+    pub(crate) const NONE: Self =
+        Extras { names: &|_| None, bands: &[], band_labels: &|_| Default::default(), endings: &|_| None };
 }
 
-/// The same with the bands and names of `messages`. It calls `paint_marks` just before the labels are painted, so that those marks
+/// The same with `extras`. It calls `paint_marks` just before the labels are painted, so that those marks
 /// cover none.
 pub(crate) fn picture_with(
     painter: &Painter,
     picture: &Picture,
     palette: Palette,
     labels: &dyn Fn(&Placed) -> Vec<String>,
-    messages: Messages<'_>,
+    extras: Extras<'_>,
     paint_marks: &dyn Fn(),
 ) {
     let sane;
@@ -70,7 +72,7 @@ pub(crate) fn picture_with(
     ground(painter, picture, palette);
     arrows::haze(painter, picture, palette);
     bundles::lines(painter, picture, palette);
-    bands::paint(painter, picture, messages.bands, palette);
+    bands::paint(painter, picture, extras.bands, palette);
     blocks::paint(painter, picture, palette);
     missing(painter, picture, palette);
     focus::dim(painter, picture, palette);
@@ -79,16 +81,16 @@ pub(crate) fn picture_with(
     ties::paint(painter, picture, palette);
     bundles::ends(painter, picture, palette);
     let mut taken = arrows::paint(painter, picture, palette);
-    taken.extend(messages.bands.iter().map(bands::area));
-    taken.extend(picture.shades.iter().filter(|shade| shade.ending.is_some()).map(shades::area));
-    captions::paint(painter, picture, palette, messages.names, taken);
-    shades::names(painter, picture, palette);
+    taken.extend(extras.bands.iter().map(bands::area));
+    taken.extend(picture.shades.iter().filter(|shade| (extras.endings)(shade).is_some()).map(shades::area));
+    captions::paint(painter, picture, palette, extras.names, taken);
+    shades::names(painter, picture, extras.endings, palette);
     past::way(painter, picture, palette);
     focus::paint(painter, picture, palette);
     paint_marks();
     labels::paint(painter, picture, palette, labels);
-    bands::words(painter, picture, messages.bands, messages.band_labels, palette);
-    bundles::words(painter, picture, messages.bands, palette);
+    bands::words(painter, picture, extras.bands, extras.band_labels, palette);
+    bundles::words(painter, picture, extras.bands, palette);
     breaks::paint(painter, &picture.breaks, palette);
     axis::end(painter, picture.end, palette);
     markers::paint(painter, &picture.markers, palette);

@@ -38,7 +38,7 @@ use crate::data::scene::Stream;
 use crate::data::words;
 use crate::render::colors::Palette;
 use crate::render::paint;
-use crate::render::picture::{Arrow, Band, Emphasis, Kept, Picture, Placed, Viewport};
+use crate::render::picture::{Arrow, Band, Emphasis, Kept, Picture, Placed, Shade, Viewport};
 use crate::time::timescale::TimeScale;
 
 /// Heights of overview and axis, width of the scroll bar, in points.
@@ -220,8 +220,9 @@ impl Timeline<'_> {
             };
             let trace = facts.trace();
             let band_labels = |stream: &Stream| (words::stream_labels(trace, stream), words::stream_end(trace, stream));
-            let messages = paint::Messages { names: &names, bands, band_labels: &band_labels };
-            paint::picture_with(&painter, picture, self.palette, &labels, messages, &|| {
+            let endings = |shade: &Shade| if trace.endings().is_empty() { None } else { shade.ending(scene) };
+            let extras = paint::Extras { names: &names, bands, band_labels: &band_labels, endings: &endings };
+            paint::picture_with(&painter, picture, self.palette, &labels, extras, &|| {
                 selection::paint(self, &painter, picture);
                 found::on_lanes(self, &painter);
             });

@@ -3,12 +3,16 @@
 
 use eframe::egui::{FontId, Painter, Rangef, Rect, pos2, vec2};
 use peerscope_detect::facts::OutageKind;
+use peerscope_trace::model::Ending;
 
 use super::blocks::rect_of;
 use super::canvas::Canvas;
 use super::labels;
 use crate::render::colors::Palette;
 use crate::render::picture::{Picture, Shade};
+
+/// Returns the end of the process that began an outage, if one did.
+pub(crate) type Endings<'a> = dyn Fn(&Shade) -> Option<Ending> + 'a;
 
 /// The height of the bar, the length of its dashes and gaps, and the narrowest shade with a name, in points.
 const BAR: f32 = 2.0;
@@ -33,12 +37,14 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
 }
 
 /// Names each outage, if there is room: in the gap that it leaves in the role band, or else above or below the band.
-pub(super) fn names(painter: &Painter, picture: &Picture, palette: Palette) {
+pub(super) fn names(painter: &Painter, picture: &Picture, endings: &Endings<'_>, palette: Palette) {
     for shade in picture.shades.iter().filter(|shade| shade.count == 1 && area(shade).width() >= NAMED) {
         let room = area(shade).shrink2(vec2(3.0, BAR));
-        let size = if shade.ending.is_some() { 12.0 } else { 10.0 };
+        let ending = endings(shade);
+        let size = if ending.is_some() { 12.0 } else { 10.0 };
         let layout = |name: String| painter.layout_no_wrap(name, FontId::proportional(size), palette.text());
-        let Some(text) = wordings(shade).into_iter().map(layout).find(|text| text.size().x <= room.width()) else {
+        let Some(text) = wordings(shade, ending).into_iter().map(layout).find(|text| text.size().x <= room.width())
+        else {
             continue;
         };
         let column = room.with_max_x(room.left() + text.size().x);
@@ -47,7 +53,7 @@ pub(super) fn names(painter: &Painter, picture: &Picture, palette: Palette) {
         let mut tops = vec![room.top()];
         if let Some(band) = taken.first() {
             tops.push(band.bottom() + 1.0);
-        } else if shade.ending.is_some() {
+        } else if ending.is_some() {
             tops.insert(0, room.center().y - text.size().y / 2.0);
         }
         let is_free = |rect: &Rect| room.contains_rect(*rect) && !taken.iter().any(|block| block.intersects(*rect));
@@ -59,9 +65,9 @@ pub(super) fn names(painter: &Painter, picture: &Picture, palette: Palette) {
 }
 
 /// The names of an outage, the longest first.
-fn wordings(shade: &Shade) -> Vec<String> {
+fn wordings(shade: &Shade, ending: Option<Ending>) -> Vec<String> {
     let name = shade.kind.name();
-    match shade.ending {
+    match ending {
         Some(ending) if ending.is_exact => vec![format!("{name}: its process {}", ending.in_words()), name.to_owned()],
         Some(ending) => {
             vec![

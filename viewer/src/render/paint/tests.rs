@@ -407,14 +407,7 @@ fn text_on_bands_has_enough_contrast_when_dimmed_shaded_and_crossed() {
     let others = [Down, Alive, WaitsForLock, WaitsForReply, Held, HeldContended, HeldByTwo, Queue, Phase, Fault];
     let shade = |right, coverage| {
         let rect = [0.0, 18.0, right, 64.0];
-        vec![Shade {
-            kind: OutageKind::Disconnected,
-            events: (EventId(0), None),
-            ending: None,
-            count: 1,
-            coverage,
-            rect,
-        }]
+        vec![Shade { kind: OutageKind::Disconnected, events: (EventId(0), None), count: 1, coverage, rect }]
     };
     for (look, term) in roles.chain(others.map(|look| (look, 0))) {
         // The narrow shade ends under the label. The wide ones have a label of their own.
@@ -479,8 +472,8 @@ fn a_call_has_its_name_only_where_that_covers_nothing() {
         let shown = Picture { arrows, ..of_blocks(blocks) };
         let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(400.0, 200.0));
         let mut output = Context::default().run_ui(RawInput::default(), |ui| {
-            let messages = Messages { names: &|_| Some("RequestVote".into()), ..Messages::UNNAMED };
-            picture_with(&ui.painter_at(rect), &shown, dark(), &no_labels, messages, &|| ());
+            let extras = Extras { names: &|_| Some("RequestVote".into()), ..Extras::NONE };
+            picture_with(&ui.painter_at(rect), &shown, dark(), &no_labels, extras, &|| ());
         });
         output.textures_delta.clear();
         output.shapes.iter().filter(|it| matches!(it.shape, Shape::Text(_))).count()

@@ -9,6 +9,7 @@ use super::share::Source;
 use super::{Picture, Row, View};
 use crate::data::fold::{Grain, Piece};
 use crate::data::lane::Subject;
+use crate::data::scene::Scene;
 use crate::render::layout::RowOf;
 
 /// Outages narrower than this many points are merged.
@@ -23,14 +24,24 @@ pub struct Shade {
     pub kind: OutageKind,
     /// The events that began and ended the longest outage.
     pub events: (EventId, Option<EventId>),
-    /// The end of the process that began the longest outage, if one did.
-    pub(crate) ending: Option<Ending>,
     /// The number of outages.
     pub count: u32,
     /// The share of the width that they cover, from 0 to 1.
     pub coverage: f32,
     /// Edges in points: left, top, right, bottom.
     pub rect: [f32; 4],
+}
+
+impl Shade {
+    /// The end of the process that began the longest outage, if one did.
+    pub(crate) fn ending(&self, scene: &Scene) -> Option<Ending> {
+        let (begin, end) = self.events;
+        scene.outages.values().find_map(|outages| {
+            let later = &outages.all[outages.all.partition_point(|outage| outage.begin < begin)..];
+            let mut begun_then = later.iter().take_while(|outage| outage.begin == begin);
+            begun_then.find(|outage| outage.kind == self.kind && outage.end == end)?.ending
+        })
+    }
 }
 
 impl Picture {
@@ -76,7 +87,6 @@ pub(super) fn place(view: &View<'_>, rows: &[Row], kept: &mut Folded<Piece>) -> 
             Shade {
                 kind: longest.kind,
                 events: (longest.begin, longest.end),
-                ending: longest.ending,
                 count: piece.count,
                 coverage: (piece.busy as f32 / length as f32).clamp(0.0, 1.0),
                 rect: [left, top, right.max(left + 1.0), bottom],

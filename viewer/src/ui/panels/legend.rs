@@ -158,8 +158,8 @@ fn entry(ui: &mut Ui, sample: Sample, words: &str, palette: Palette) {
     let streams = if sample == Steady { vec![stream(0), stream(1)] } else { Vec::new() };
     let halves = [rect.with_max_x(rect.center().x), rect.with_min_x(rect.center().x)];
     let bands = Vec::from_iter(streams.iter().zip(halves).map(|(stream, half)| band(stream, half.shrink(3.0))));
-    let messages = paint::Messages { bands: &bands, ..paint::Messages::UNNAMED };
-    paint::picture_with(&ui.painter_at(rect), &picture(sample, rect), palette, &label, messages, &|| ());
+    let extras = paint::Extras { bands: &bands, ..paint::Extras::NONE };
+    paint::picture_with(&ui.painter_at(rect), &picture(sample, rect), palette, &label, extras, &|| ());
     ui.label(RichText::new(words).size(12.0));
 }
 
@@ -175,8 +175,7 @@ fn picture(sample: Sample, rect: Rect) -> Picture {
         }
         Shaded(kind) => {
             let rect = [middle, rect.top(), rect.right() - 3.0, rect.bottom()];
-            let shade =
-                pictures::Shade { kind, events: (EventId(0), None), ending: None, count: 1, coverage: 1.0, rect };
+            let shade = pictures::Shade { kind, events: (EventId(0), None), count: 1, coverage: 1.0, rect };
             Picture { blocks: block(Look::Follower), shades: vec![shade], ..Picture::default() }
         }
         Folded(look) => {

@@ -63,13 +63,14 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, bands: &[Band<'_>
 /// Why the peer is shaded, and for how long.
 fn outage(timeline: &Timeline<'_>, shade: &Shade) -> String {
     let (times, (begin, end)) = (timeline.loaded.scene.clock_times(timeline.loaded.run.trace()), shade.events);
-    let begin = shade.ending.map_or_else(|| times.at(begin), |ending| times.of_ending(ending));
-    let at_most = if shade.ending.is_some_and(|ending| !ending.is_exact) { "at most " } else { "" };
+    let ending = shade.ending(&timeline.loaded.scene);
+    let begin = ending.map_or_else(|| times.at(begin), |ending| times.of_ending(ending));
+    let at_most = if ending.is_some_and(|ending| !ending.is_exact) { "at most " } else { "" };
     let mut length = match end {
         Some(end) => format!("for {at_most}{}", words::duration(times.at(end).saturating_sub(begin))),
         None => "until the trace ends".to_owned(),
     };
-    if let Some(ending) = shade.ending {
+    if let Some(ending) = ending {
         length += &format!(". Its process {}", ending.in_words());
         length += if ending.is_exact { "" } else { ", and did not record its end" };
     }

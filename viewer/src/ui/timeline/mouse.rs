@@ -113,7 +113,8 @@ fn event_at(timeline: &Timeline<'_>, picture: &Picture, at: Pos2) -> Option<(Eve
         return Some((line.tie.from, None));
     }
     let Some(block) = picture.block_at(at.x, at.y) else {
-        return picture.shade_at(at.x, at.y).map(|shade| (shade.ending.map_or(shade.events.0, |it| it.last), None));
+        let shade = picture.shade_at(at.x, at.y)?;
+        return Some((shade.ending(&timeline.loaded.scene).map_or(shade.events.0, |ending| ending.last), None));
     };
     let lane = timeline.loaded.scene.lanes.get(block.lane as usize)?;
     let track = lane.tracks.get(usize::from(block.track))?;
