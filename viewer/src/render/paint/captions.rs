@@ -1,5 +1,7 @@
 //! Writes the name of each call or message beside its arrow, where that covers nothing.
 
+use std::cell::LazyCell;
+
 use eframe::egui::{Align2, FontId, Painter, Pos2, Rect, pos2, vec2};
 
 use super::blocks::rect_of;
@@ -31,6 +33,9 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, name
     candidates.retain(|index| has_name(&picture.arrows[*index]) && !is_dimmed(*index));
     // The messages of the selected finding come first.
     candidates.sort_by_key(|index| !picture.focus.arrows.contains(index));
+    // Each place is compared with all blocks, so their rectangles are computed once.
+    let blocks =
+        LazyCell::new(|| Vec::from_iter(picture.blocks.iter().filter(|it| it.look != Look::Alive).map(rect_of)));
     for index in candidates.into_iter().take(MOST_CANDIDATES) {
         let arrow = &picture.arrows[index];
         let Some(name) = names(arrow) else { continue };
@@ -39,7 +44,8 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, name
         let is_free = |rect: &Rect| {
             painter.clip_rect().contains_rect(*rect)
                 && !taken.iter().any(|other| other.intersects(*rect))
-                && !covers_anything(picture, *rect)
+                && !covers_a_mark(picture, *rect)
+                && !blocks.iter().any(|block| block.intersects(*rect))
         };
         if let Some(rect) = places(arrow, galley.size().x, galley.size().y).find(is_free) {
             painter.galley(rect.min.round(), galley, color);
@@ -75,13 +81,12 @@ fn places(arrow: &Arrow, width: f32, height: f32) -> impl Iterator<Item = Rect> 
     })
 }
 
-/// Whether a name in `rect` would cover an arrow, a marker or a block. The blocks are the most, and so come last.
-fn covers_anything(picture: &Picture, rect: Rect) -> bool {
+/// Whether a name in `rect` would cover an arrow or a marker.
+fn covers_a_mark(picture: &Picture, rect: Rect) -> bool {
     let near = rect.expand(DISC);
     picture.arrows.iter().any(|arrow| crosses(ends(arrow), rect))
         || picture.bundles.iter().any(|it| crosses((pos2(it.x, it.y.0), pos2(it.x, it.y.1)), rect.expand(GAP)))
         || picture.markers.iter().any(|marker| near.contains(pos2(marker.disc.0, marker.disc.1)))
-        || picture.blocks.iter().any(|block| block.look != Look::Alive && rect_of(block).intersects(rect))
 }
 
 /// Whether the line passes through `rect`: their bounds overlap, and `rect` has corners on both sides of it.
