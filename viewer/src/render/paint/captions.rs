@@ -7,7 +7,7 @@ use eframe::egui::{Align2, FontId, Painter, Pos2, Rect, pos2, vec2};
 use super::blocks::rect_of;
 use crate::data::lane::Look;
 use crate::render::colors::Palette;
-use crate::render::picture::{Arrow, DISC, Picture};
+use crate::render::picture::{Arrow, DISC, Picture, Placed};
 
 /// Returns the name of an arrow's message, if it has one.
 pub(crate) type Names<'a> = dyn Fn(&Arrow) -> Option<String> + 'a;
@@ -22,6 +22,25 @@ const GAP: f32 = 4.0;
 const SHORTEST: f32 = 24.0;
 /// The positions to try, as fractions of the arrow. The outer ones avoid a peer that the arrow passes.
 const ALONG: [f32; 3] = [0.5, 0.25, 0.75];
+/// How many blocks a [`Group`] has.
+const GROUP: usize = 32;
+
+/// Neighboring blocks and their bounds, so that a name is compared only with the blocks near it.
+struct Group<'a> {
+    blocks: &'a [Placed],
+    bounds: Rect,
+}
+
+impl<'a> Group<'a> {
+    fn new(blocks: &'a [Placed]) -> Self {
+        Group { blocks, bounds: blocks.iter().map(rect_of).fold(Rect::NOTHING, Rect::union) }
+    }
+
+    fn is_under(&self, rect: Rect) -> bool {
+        let is_hit = |block: &Placed| block.look != Look::Alive && rect_of(block).intersects(rect);
+        self.bounds.intersects(rect) && self.blocks.iter().any(is_hit)
+    }
+}
 
 /// Paints the names. `taken` has the labels that are already painted.
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, names: &Names<'_>, mut taken: Vec<Rect>) {
@@ -33,9 +52,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, name
     candidates.retain(|index| has_name(&picture.arrows[*index]) && !is_dimmed(*index));
     // The messages of the selected finding come first.
     candidates.sort_by_key(|index| !picture.focus.arrows.contains(index));
-    // Each place is compared with all blocks, so their rectangles are computed once.
-    let blocks =
-        LazyCell::new(|| Vec::from_iter(picture.blocks.iter().filter(|it| it.look != Look::Alive).map(rect_of)));
+    let groups = LazyCell::new(|| Vec::from_iter(picture.blocks.chunks(GROUP).map(Group::new)));
     for index in candidates.into_iter().take(MOST_CANDIDATES) {
         let arrow = &picture.arrows[index];
         let Some(name) = names(arrow) else { continue };
@@ -45,7 +62,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, name
             painter.clip_rect().contains_rect(*rect)
                 && !taken.iter().any(|other| other.intersects(*rect))
                 && !covers_a_mark(picture, *rect)
-                && !blocks.iter().any(|block| block.intersects(*rect))
+                && !groups.iter().any(|group| group.is_under(*rect))
         };
         if let Some(rect) = places(arrow, galley.size().x, galley.size().y).find(is_free) {
             painter.galley(rect.min.round(), galley, color);
