@@ -2,7 +2,7 @@
 //!
 //! A pin has the latest change of one part of the state, such as the role. The events that explain the change, such as
 //! the votes and the write to disk, have been overwritten. The vocabulary has words for that: a start is `attached`,
-//! and any other event is `restored`. No detector then takes the event for a deed that needs a cause.
+//! and any other event is `restored`. No detector then takes the event for an operation that needs a cause.
 
 use std::collections::HashMap;
 
