@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 
-use peerscope_report::report::log::by_column;
+use peerscope_report::report::log::{by_column, filed_term};
 use peerscope_report::words::filter::hints;
 use peerscope_trace::model::{EventId, PeerId, TestId, Trace};
 
@@ -113,8 +113,7 @@ impl Filtered {
             let is_in_log = is_in_test && !(class.is_plumbing && query.is_empty());
             Tally { class, names, is_on, is_in_log, is_matched: false, hits: 0 }
         }));
-        let is_in_term =
-            |event| filter.term.is_none_or(|term| trace.event(event).term().is_some_and(|it| it.0 == term));
+        let is_in_term = |event| filter.term.is_none_or(|term| filed_term(trace.event(event)) == Some(term));
         for event in hits {
             let tally = &mut tallies[classes.of(*event)];
             tally.is_matched = true;

@@ -78,6 +78,16 @@ fn what_did_peer_2_print_in_term_3() {
 }
 
 #[test]
+fn a_line_is_listed_under_the_term_that_it_states() {
+    let own = r#""msg":"steps down","args":{"term":"Term { value: 3 }"}"#;
+    let mut viewer = Viewer::laptop(&RUN.replace(r#""msg":"steps down""#, own));
+    viewer.tab("Log");
+    viewer.click("in any term");
+    viewer.click("in term 3");
+    assert!(viewer.rows().iter().any(|row| row.contains("steps down")), "{:?}", viewer.rows());
+}
+
+#[test]
 fn a_term_without_printed_lines_lists_no_other_events() {
     let mut viewer = Viewer::laptop(&RUN.replace(r#""kind":"log","msg":"steps down""#, r#""kind":"task.end""#));
     viewer.tab("Log");

@@ -149,7 +149,8 @@ fn time_width(trace: &Trace) -> usize {
 
 /// The term under which `event` is listed. A line's own value `term` wins over the term of its peer, which a declared
 /// state updates only after a step. Detectors and rules keep the latter, because the value may be that of a message.
-fn filed_term(event: Event<'_>) -> Option<u64> {
+#[doc(hidden, alias = "internal")]
+pub fn filed_term(event: Event<'_>) -> Option<u64> {
     let own = || {
         let source = event.trace().source(event.source());
         // An importer has chosen the term already, and a Go program is recorded with its exact term.

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Align2, Color32, FontId, Galley, Id, Label, Painter, Panel, Pos2, Rect, Ui, pos2, vec2};
 use peerscope_detect::facts::Facts;
-use peerscope_report::report::log::describe_with_name;
+use peerscope_report::report::log::{describe_with_name, filed_term};
 use peerscope_report::words::field::topic;
 use peerscope_trace::model::{Dense, EventId, PeerId};
 use peerscope_trace::vocabulary::Kind;
@@ -251,7 +251,7 @@ impl Page<'_> {
         let response = row.ground(ui, id, area, &label, commands);
         let time = events::time(facts, row.loaded.scene.clock_times(trace), row.event);
         let topic = if matches!(event.kind(), None | Some(Kind::Log)) { topic(event) } else { "" };
-        let term = event.term().map(|term| term.to_string()).unwrap_or_default();
+        let term = filed_term(event).map(|term| term.to_string()).unwrap_or_default();
         self.margin(ui, area, &time, &term, &names::name(topic));
         if let Some(peer) = event.peer() {
             self.name(ui, area, &peer_name(trace, Some(peer)), self.palette.peer(peer.index()));
