@@ -26,6 +26,8 @@ pub struct Follow {
     order: Vec<PathBuf>,
     /// The files that turned out not to be traces, or belong to an earlier run. They are ignored.
     refused: BTreeSet<PathBuf>,
+    /// When the earliest of the first files began, by the monotonic clock in ns. Times count from there.
+    origin: Option<u64>,
     names: Names,
 }
 
@@ -61,7 +63,7 @@ impl Follow {
             let own = run_of_file(&path);
             refused.extend(files_at(&path).into_iter().filter(|file| !own.contains(file)));
         }
-        Follow { path, files: Vec::new(), order: Vec::new(), refused, names: Names::default() }
+        Follow { path, files: Vec::new(), order: Vec::new(), refused, origin: None, names: Names::default() }
     }
 
     /// Returns the events committed since the previous call, merged into one trace. `now` is the machine's monotonic
@@ -84,25 +86,26 @@ impl Follow {
         for path in files {
             self.begin(path)?;
         }
-        let mut images = Vec::new();
-        // Times count from the start of the file that came first.
-        let origin = self.files.first().and_then(|first| first.tail.header().monotonic_start());
-        for (path, followed) in self.order.iter().zip(&mut self.files) {
+        for (path, followed) in self.order.iter().zip(&mut self.files).filter(|(_, file)| !file.has_ended) {
             // Check this before reading, so that the last events of a writer that exits are not missed.
-            let runs = followed.tail.is_being_written();
+            followed.has_ended = !followed.tail.is_being_written();
             let failed = |error: ReadError| Error { path: path.clone(), detail: format!("cannot be read: {error}") };
-            if !followed.has_ended {
-                followed.tail.look().map_err(failed)?;
-            }
-            followed.has_ended = !runs;
+            followed.tail.look().map_err(failed)?;
+        }
+        // A file's start is known only once it has been read.
+        if self.origin.is_none() {
+            self.origin = self.files.iter().filter_map(|file| file.tail.header().monotonic_start()).min();
+        }
+        let mut images = Vec::new();
+        for (path, followed) in self.order.iter().zip(&mut self.files) {
             let elapsed = now.and_then(|now| followed.tail.header().elapsed_ns(now));
             let until = match elapsed {
-                Some(elapsed) if runs => elapsed.saturating_sub(HELD_BACK_NS),
+                Some(elapsed) if !followed.has_ended => elapsed.saturating_sub(HELD_BACK_NS),
                 _ => u64::MAX,
             };
             let image = followed.tail.take(until);
             let start = followed.tail.header().monotonic_start();
-            let begin_ns = origin.zip(start).map_or(0, |(origin, start)| start.saturating_sub(origin));
+            let begin_ns = self.origin.zip(start).map_or(0, |(origin, start)| start.saturating_sub(origin));
             images.push(Unread::new(path.display().to_string(), image, Vec::new(), begin_ns));
         }
         let mut trace = super::gathered(Scan::of_a_part(), images.into_iter()).trace;

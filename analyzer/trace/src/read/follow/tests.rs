@@ -162,6 +162,19 @@ fn a_file_may_come_later_and_an_invalid_one_is_reported() {
 }
 
 #[test]
+fn processes_are_in_the_order_of_their_starts_whatever_their_ids() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (name, start, message) in [("32767.pscope", 1000, "first"), ("301.pscope", 9000, "second")] {
+        let header = format!(r#"{{"peerscope":1,"unit":"ns","meta":{{"monotonic_start":{start}}}}}"#);
+        let text = format!("{header}\n{{\"ts\":5,\"task\":1,\"kind\":\"log\",\"msg\":\"{message}\"}}\n");
+        let (image, _) = peerscope_format::json::read(&mut text.as_bytes()).expect("a trace");
+        image.write_to(&mut File::create(folder.path().join(name)).expect("a file")).expect("the write succeeds");
+    }
+    let trace = Follow::new(folder.path()).next(None).expect("a trace");
+    assert_eq!(messages(&trace), [(5, "first".to_owned()), (8005, "second".to_owned())]);
+}
+
+#[test]
 fn damage_loses_only_the_unreadable_part() {
     let image = lab(3_000);
     let mut growing = Growing::new(&image);
