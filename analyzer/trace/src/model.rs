@@ -165,6 +165,13 @@ impl Trace {
         self.scopes.get(self.columns.scope(id))
     }
 
+    /// The same as `self.event(id).ts()`, without reading the event's scope and shape unless its clock is corrected.
+    #[inline]
+    #[doc(hidden, alias = "internal")]
+    pub fn ts(&self, id: EventId) -> u64 {
+        if self.is_corrected { self.event(id).ts() } else { self.columns.ts(id) }
+    }
+
     /// All events in the trace's order.
     #[inline]
     pub fn events(&self) -> Events<'_> {

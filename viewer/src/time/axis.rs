@@ -153,7 +153,7 @@ impl<'t> Times<'t> {
         if let Some(at) = self.table.get(event.0 as usize) {
             return *at;
         }
-        let real = || ns(self.trace.event(event).ts());
+        let real = || ns(self.trace.ts(event));
         self.places.map_or_else(real, |places| places.of(event, real))
     }
 
