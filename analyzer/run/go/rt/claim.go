@@ -7,6 +7,7 @@ package rt
 
 import (
 	"encoding/binary"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -16,7 +17,10 @@ import (
 	"time"
 )
 
-const traceSuffix = ".pscope"
+const (
+	traceSuffix = ".pscope"
+	traceMagic  = "\x89PScope\n"
+)
 
 // claim opens and locks an empty file at path, or beside it. The lock shows readers that the process is alive. The run
 // is the value of PEERSCOPE_RUN.
@@ -39,6 +43,10 @@ func (f *traceFile) claim(path, run string) (err error) {
 		// Another process has renamed the old trace while this one waited for the lock.
 		syscall.Close(f.fd)
 		return f.claim(path, run)
+	}
+	if !f.isTrace() {
+		syscall.Close(f.fd)
+		return errors.New("refusing to overwrite a file that is not a trace")
 	}
 	if run != "" && f.isOfRun(run) {
 		return f.claimSibling()
@@ -143,6 +151,12 @@ func isAnyModifiedSince(paths []string, start time.Time) bool {
 		}
 	}
 	return false
+}
+
+func (f *traceFile) isTrace() bool {
+	begin := make([]byte, len(traceMagic))
+	_, err := syscall.Pread(f.fd, begin, 0)
+	return err == nil && string(begin) == traceMagic
 }
 
 // isOfRun reports whether the open file is a trace of run, which is among the first definitions of a trace.

@@ -35,6 +35,20 @@ func TestARecorderKeepsTheTracesOfItsOwnRunOnly(t *testing.T) {
 	}
 }
 
+func TestAFileThatIsNoTraceIsKept(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "notes.txt")
+	if err := os.WriteFile(path, []byte("my notes"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var file traceFile
+	if err := file.create(path, ""); err == nil || !strings.Contains(err.Error(), "not a trace") {
+		t.Fatalf("expected a refusal, got %v", err)
+	}
+	if text, _ := os.ReadFile(path); string(text) != "my notes" {
+		t.Fatalf("the file now has %q", text)
+	}
+}
+
 func TestProcessesThatShareAPathKeepEachOthersTraces(t *testing.T) {
 	for _, c := range []struct {
 		name       string

@@ -114,7 +114,7 @@ func encodeFileHead() []byte {
 	head := make([]byte, fileHead)
 	body := encoder{bytes: head[bodyOffset:censusOffset]}
 	body.value(fields)
-	copy(head, "\x89PScope\n")
+	copy(head, traceMagic)
 	littleEndian.PutUint32(head[8:], 3)
 	littleEndian.PutUint32(head[12:], chunkSize)
 	littleEndian.PutUint32(head[16:], uint32(body.n))
