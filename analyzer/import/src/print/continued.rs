@@ -52,7 +52,17 @@ impl Records {
 
     /// Begins a record with `line`, which has become `event`.
     pub(crate) fn begin(&mut self, line: &Record<'_>, event: &Fields) {
-        let inherited = INHERITED.map(|name| event.get(name).cloned());
+        self.begin_with(line, INHERITED.map(|name| event.get(name).cloned()));
+    }
+
+    /// The same for a line whose events have this peer, cluster and incarnation.
+    pub(crate) fn begin_of_peer(&mut self, line: &Record<'_>, [peer, cluster, incarnation]: [Option<Value>; 3]) {
+        let level = line.level.map(Value::from);
+        let topic = line.own_topic().map(Value::from);
+        self.begin_with(line, [peer, cluster, incarnation, level, topic]);
+    }
+
+    fn begin_with(&mut self, line: &Record<'_>, inherited: [Option<Value>; INHERITED.len()]) {
         let first = First { indent: line.indent.len(), inherited, has_time: line.time.is_some() };
         self.0.insert(line.writer.clone(), first);
     }

@@ -177,8 +177,12 @@ impl<'a> Record<'a> {
     /// Gives `event` the level, the topic and the location of the line, unless it has its own.
     pub(crate) fn add_header(&self, event: &mut Fields) {
         set_default(event, "level", self.level);
-        // The analyzer reports the topic `panic` as a panic.
-        set_default(event, "topic", self.topic.as_deref().filter(|&topic| topic != "panic"));
+        set_default(event, "topic", self.own_topic());
         set_default(event, "src", self.src.as_deref());
+    }
+
+    /// The topic, unless it is `panic`, which the analyzer would report as a panic.
+    pub(super) fn own_topic(&self) -> Option<&str> {
+        self.topic.as_deref().filter(|&topic| topic != "panic")
     }
 }

@@ -96,13 +96,16 @@ fn has_shape_of_tracing(object: &Fields) -> bool {
         || has("target", Value::is_string)
         || has("spans", Value::is_array)
         || has("span", Value::is_object);
+    if !has_own_names {
+        return false;
+    }
     let has_message = MESSAGE.iter().any(|&name| object.contains_key(name));
     let is_message_nested = !has_message && has("fields", |fields| fields.get("message").is_some());
     // zerolog, zap and logrus write the level in small letters, and slog calls the message `msg`.
     let has_other_level = has("level", |level| text(level).contains(char::is_lowercase));
     let has_other_message = has_message && !object.contains_key("message");
     let has_other_time = object.contains_key("time") && !object.contains_key("timestamp");
-    is_message_nested || has_own_names && !(has_other_level || has_other_message || has_other_time)
+    is_message_nested || !(has_other_level || has_other_message || has_other_time)
 }
 
 /// Whether a line is the JSON record of a logger, even if it has a field `kind` as the events of a trace do.

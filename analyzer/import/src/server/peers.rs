@@ -77,10 +77,7 @@ impl Peers {
         self.unread.count(record, true, record.time.is_some(), out);
         let peer = find_or_add(&mut self.peers, subject, record.time);
         peer.level = record.level;
-        let mut event = Fields::new();
-        peer.add_scope(&mut event);
-        record.add_header(&mut event);
-        self.records.begin(record, &event);
+        self.records.begin_of_peer(record, peer.scope());
         peer
     }
 
@@ -192,15 +189,22 @@ impl Peer {
         out.event(event);
     }
 
+    /// Its id, cluster and incarnation, where an event needs them.
+    fn scope(&self) -> [Option<Value>; 3] {
+        let cluster = match self.generation {
+            0 if self.cluster.is_empty() => None,
+            0 => Some(self.cluster.as_str().into()),
+            generation => Some(format!("{}#{}", self.cluster, generation + 1).into()),
+        };
+        let incarnation = (self.incarnation > 0).then(|| self.incarnation.into());
+        [Some(self.id.as_str().into()), cluster, incarnation]
+    }
+
     fn add_scope(&self, event: &mut Fields) {
-        event.insert("peer".into(), self.id.as_str().into());
-        if self.incarnation > 0 {
-            event.insert("inc".into(), self.incarnation.into());
-        }
-        if self.generation > 0 {
-            event.insert("cluster".into(), format!("{}#{}", self.cluster, self.generation + 1).into());
-        } else if !self.cluster.is_empty() {
-            event.insert("cluster".into(), self.cluster.as_str().into());
+        for (name, value) in std::iter::zip(["peer", "cluster", "inc"], self.scope()) {
+            if let Some(value) = value {
+                event.insert(name.into(), value);
+            }
         }
     }
 
