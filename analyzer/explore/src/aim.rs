@@ -6,6 +6,7 @@
 //! every version, so the recipes that made the old version fail can be tried on the new one.
 
 mod forced;
+mod reordering;
 mod seen;
 pub mod test_timers;
 mod waits;
@@ -26,6 +27,7 @@ use super::source::{self, Anchor, Sources};
 use super::steering::Random;
 use super::test_code::is_test_code;
 
+pub use self::reordering::reordering;
 pub use self::seen::Seen;
 pub use self::waits::AddedWait;
 

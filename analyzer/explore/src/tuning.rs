@@ -259,6 +259,14 @@ pub mod confirm {
     pub const PAUSES_SHARE: f64 = 0.1;
     pub const PAUSES_PER_LINE: usize = 50;
     pub const LONGEST_PAUSED_RUN: Duration = Duration::from_secs(2);
+    /// The share of the limit for runs that reorder tasks near the flaky failures that seem gone, and their number.
+    pub const REORDERED_SHARE: f64 = 0.25;
+    pub const REORDERED_RUNS: usize = 1000;
+    /// A failure is rare if finding it takes this many runs. Its test then gets this many times as many general runs.
+    pub const RARE_RUNS: u64 = 10;
+    pub const REMAINDER_FACTOR: u64 = 10;
+    /// The share of the time that is left for those runs. The rest is for the steps that need another build.
+    pub const REMAINDER_SHARE: f64 = 0.8;
     /// The share of the limit for shrinking one failure.
     pub const SHRINK_SHARE: f64 = 0.125;
 

@@ -82,7 +82,8 @@ fn all_tools() -> Vec<Tool> {
             "confirm_fix",
             true,
             "Check whether a change fixes the failure, by searching the old and the new version in the same way. The first \
-             line starts with `fixed`, `still fails`, `fails differently` or `not shown`. No file of the project is changed.",
+             line starts with `fixed`, `still fails`, `fails differently` or `not shown`. After `fixed`, it also names any bug \
+             that still fails or is not known. No file of the project is changed.",
         ),
         tool::<ReadPage>("read_page", false, "Read another page of the last answer, if that had several."),
     ]

@@ -2,7 +2,7 @@
 //!
 //! 1. `recurrence` replays the known failures in the new version. If all recur, that is the answer.
 //! 2. `old` measures how often directed runs repeat each of the other failures in the old version.
-//! 3. `new` gives the new version the same directed runs, and general ones.
+//! 3. `new` gives the new version the same directed runs, and general ones. `remainder` adds runs for a flaky failure.
 //!
 //! If the new version then has another failure, `ease` looks for that in the old one. All steps share one limit of time.
 
@@ -16,8 +16,10 @@ mod pauses;
 mod plain_memory;
 mod progress;
 mod recurrence;
+mod remainder;
 mod whole;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -46,7 +48,7 @@ use super::series::Series;
 use super::suite::{self, Suite};
 
 pub use self::known::Known;
-pub(crate) use self::observations::Races;
+pub(crate) use self::observations::{OldTests, Races};
 pub use self::progress::Progress;
 pub(crate) use self::recurrence::Recurred;
 
@@ -87,8 +89,6 @@ pub struct Evidence {
     pub(crate) unmeasured: Vec<(u32, String)>,
     /// Whether the program is the same in both versions.
     pub(crate) has_same_program: bool,
-    /// Whether the old program has passed with the new tests.
-    pub(crate) passes_with_new_tests: bool,
     /// How many runs the general search of the new version had.
     pub(crate) suite_runs: u64,
     /// Whether the time was over during the one run of all its tests. One of them may hang.
@@ -143,9 +143,9 @@ impl Evidence {
 
     /// Whether the change to the tests is what has removed a failure, if that is gone.
     pub(crate) fn is_about_tests(&self, known: &Known) -> bool {
-        let program_still_has_it = self.has_same_program || known.observed.fails_with_old_tests;
+        let program_still_has_it = self.has_same_program || known.fails_with_old_tests();
         let has_edited_assertion = known.observed.edited_assertion.is_some();
-        let new_tests_suffice = self.passes_with_new_tests && !known.may_be_in_program();
+        let new_tests_suffice = known.is_missed_by_new_tests && !known.may_be_in_program();
         program_still_has_it || has_edited_assertion || new_tests_suffice
     }
 }
@@ -178,11 +178,38 @@ struct GeneralSearch<'a> {
 }
 
 /// The results of a search of several tests.
+#[derive(Default)]
 struct Searched {
     failures: Vec<(Done, Examination)>,
     runs: u64,
+    /// Those runs by the name of their test.
+    by_test: BTreeMap<String, TestRuns>,
     /// The tests that have not finished a run.
     unfinished: Vec<TestId>,
+}
+
+impl Searched {
+    fn runs_of(&self, test: Option<&str>) -> TestRuns {
+        let Some(name) = test else { return TestRuns::default() };
+        // A subtest has no entry of its own if it has run with its parent.
+        let parent = name.split('/').next().unwrap_or(name);
+        self.by_test.get(name).or(self.by_test.get(parent)).copied().unwrap_or_default()
+    }
+}
+
+/// The runs of one test in a general search.
+#[derive(Clone, Copy, Default)]
+struct TestRuns {
+    runs: u64,
+    /// Whether every seed gives the same run, so that more would show nothing.
+    is_deterministic: bool,
+}
+
+impl TestRuns {
+    fn add(&mut self, more: TestRuns) {
+        self.runs += more.runs;
+        self.is_deterministic |= more.is_deterministic;
+    }
 }
 
 /// Finds the lines of a `failure` in the version of `session`, to which `change` has led, so that runs can be directed at
@@ -283,7 +310,36 @@ impl Comparison {
         let failures = suite.take_failures();
         let tests = &suite.state().tests;
         let unfinished = tests.iter().filter(|test| test.result() == TestResult::Unfinished && test.is_listed(tests));
-        Ok(Searched { failures, runs, unfinished: unfinished.map(|test| test.id.clone()).collect() })
+        let unfinished = unfinished.map(|test| test.id.clone()).collect();
+
+        // A name can be that of several entries, such as namesakes in two packages. The one with the fewest runs counts.
+        let mut by_test = BTreeMap::<String, TestRuns>::new();
+        for test in tests {
+            let Some(name) = &test.id.name else { continue };
+            if by_test.get(name).is_none_or(|other| test.runs() < other.runs) {
+                by_test.insert(name.clone(), TestRuns { runs: test.runs(), is_deterministic: !test.has_choices });
+            }
+        }
+        Ok(Searched { failures, runs, by_test, unfinished })
+    }
+
+    /// Gives these `tests` the short general search that looks for what a change has broken.
+    fn search_tests_briefly(&self, target: &dyn Target, tests: Vec<TestId>) -> Result<Searched, Error> {
+        let search = GeneralSearch {
+            tests,
+            name: "suite",
+            seed: self.seed,
+            end: target.now() + self.time.mul_f64(tuning::GENERAL_SHARE),
+            runs_per_test: tuning::GENERAL_RUNS,
+            until_failure: false,
+        };
+        self.search(target, search)
+    }
+
+    /// The same for all tests of `target`. Returns the first run of each failure.
+    pub(crate) fn search_briefly(&self, target: &dyn Target) -> Result<Vec<Done>, Error> {
+        let searched = self.search_tests_briefly(target, target.tests()?)?;
+        Ok(searched.failures.into_iter().map(|(done, _)| done).collect())
     }
 
     /// Estimates how much more time would show that one of the `known` failures is gone, for the one that needs least.

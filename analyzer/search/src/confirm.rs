@@ -1,6 +1,7 @@
 //! Takes `confirm` through its steps, and builds each version only when a step needs it.
 
 pub mod build;
+mod old_tests;
 mod old_version;
 mod open;
 mod thorough;
@@ -22,7 +23,7 @@ use self::open::Listed;
 use super::results::fix::{Answer, NewFailure};
 use crate::bugs::{self, List};
 use crate::campaign::Done;
-use crate::compare::{Comparison, FailedRuns, Progress};
+use crate::compare::{Comparison, FailedRuns, Known, Progress};
 use crate::judge::fix::{self, Status};
 use crate::saved::{self, Saved};
 use crate::versions::{Files, Versions};
@@ -129,6 +130,10 @@ impl<'s> Steps<'s> {
         let change = versions.change(&forms[0], &root);
         if !self.answer.evidence.known.is_empty() && self.may_go_on() {
             self.examine_new(&change)?;
+            self.try_old_tests(&forms[0])?;
+            if setup.is_thorough {
+                self.look_for_data_races(&change)?;
+            }
         }
         self.look_in_old(forms, &change)?;
 
@@ -154,18 +159,21 @@ impl<'s> Steps<'s> {
         Ok(())
     }
 
-    /// Builds the new version with all its tests, and tries the measured failures there. `--thorough` adds its checks.
+    /// Builds the new version with all its tests, and tries the measured failures there.
     fn examine_new(&mut self, change: &Change) -> Result<(), Error> {
         let new = self.build_new(DocTests::Run)?;
         let target = new.launcher.target();
         let evidence = &mut self.answer.evidence;
         let failures = self.comparison.timed(target, |comparison| comparison.examine_new(target, change, evidence))?;
-        self.add_failures(new, failures)?;
-        if self.setup.is_thorough {
-            self.try_old_tests(change)?;
-            self.look_for_data_races(change)?;
-        }
-        Ok(())
+        self.add_failures(new, failures)
+    }
+
+    /// Returns the positions of those failures that are gone and wanted, unless the user has interrupted.
+    fn gone(&self, is_wanted: impl Fn(&Known) -> bool) -> Vec<usize> {
+        let evidence = &self.answer.evidence;
+        let is_due =
+            |known: &Known| is_wanted(known) && fix::status(known, evidence) == Status::Gone && !was_any_interrupted();
+        (0..evidence.known.len()).filter(|index| is_due(&evidence.known[*index])).collect()
     }
 
     /// Returns the place in the cache that keeps the runs of these two versions, so that a repeated `confirm` continues there.
@@ -187,7 +195,7 @@ impl<'s> Steps<'s> {
     /// Adds what the change may cost or hide, and what only `--thorough` would check.
     fn add_facts(&mut self, change: &Change) {
         let Answer { evidence, costs, may_be_data_race, .. } = &mut self.answer;
-        for cost in fix::gone(evidence).flat_map(|known| known.costs(change)) {
+        for cost in fix::gone(evidence).flat_map(Known::costs) {
             if !costs.contains(&cost) {
                 costs.push(cost);
             }
@@ -212,9 +220,10 @@ impl<'s> Steps<'s> {
             return Ok(());
         };
         let has_limit_of_runs = self.comparison.most_runs != usize::MAX;
-        let known = &self.answer.evidence.known;
+        // The next call counts the kept runs as those of the first form.
+        let known = Vec::from_iter(self.answer.evidence.known.iter().filter(|known| !known.is_missed_by_new_tests));
         if let Some(progress) = progress {
-            progress.keep(known)?;
+            progress.keep(&known)?;
         }
         // Repeating the command helps only if this call has added runs. Each call begins with replays, and if those have taken
         // all its time, they would do so again.

@@ -43,6 +43,8 @@ pub struct Saved {
     pub(crate) examination: Option<Examination>,
     /// The directed runs of an earlier comparison of the same two versions.
     pub(crate) counted: Option<Counted>,
+    /// How many runs a search has needed for it on average, or 0 if that is not known.
+    pub(crate) runs_to_find: u64,
 }
 
 #[derive(Clone, Copy, Default, Deserialize, Serialize)]
@@ -69,12 +71,19 @@ pub(crate) struct Examination {
     is_race_in_program: bool,
     /// The number of independent runs of its test if all of them had it, or else 0.
     pub(crate) certain_runs: u64,
+    /// How many runs of its test the search has had for each that showed it. Earlier releases did not store this.
+    #[serde(default)]
+    pub(crate) runs_to_find: u64,
 }
 
 impl Examination {
     pub(crate) fn new(deciding: Option<twin::Cause>, certain_runs: u64) -> Examination {
         let is_race_in_program = deciding.as_ref().is_some_and(|it| it.is_race_in_program);
-        Examination { deciding, is_race_in_program, certain_runs }
+        Examination { deciding, is_race_in_program, certain_runs, runs_to_find: 0 }
+    }
+
+    pub(crate) fn found_in(self, runs_to_find: u64) -> Examination {
+        Examination { runs_to_find, ..self }
     }
 
     /// Forgets how often it has failed, because that depends on the command and its environment.
@@ -91,7 +100,7 @@ impl Examination {
 
 impl Saved {
     pub fn new(name: String, schedule: Schedule, origin: Option<Schedule>) -> Saved {
-        Saved { name, schedule, origin, bug: None, examination: None, counted: None }
+        Saved { name, schedule, origin, bug: None, examination: None, counted: None, runs_to_find: 0 }
     }
 
     /// Whether both have one number in the list of bugs, or one schedule.

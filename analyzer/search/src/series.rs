@@ -247,7 +247,7 @@ impl<'t> Series<'t> {
 
     /// Passes on the `result` of a run. If the simulator has refused it and this series sets such runs aside, counts it
     /// and returns `None`.
-    fn unless_set_aside(&self, result: Result<Done, Error>) -> Result<Option<Done>, Error> {
+    pub(crate) fn unless_set_aside(&self, result: Result<Done, Error>) -> Result<Option<Done>, Error> {
         match result {
             Err(Error::Refused(why)) if self.sets_aside => {
                 self.ledger().set_aside.merge(SetAside { runs: 1, first: Some(why) });

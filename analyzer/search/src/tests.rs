@@ -2,6 +2,7 @@
 
 mod causes;
 mod real_time;
+mod remainder;
 mod rust_lab;
 mod scenarios;
 

@@ -198,10 +198,16 @@ impl Versions {
         mixed
     }
 
-    /// Returns the new program with the old tests, or `None` unless both have changed.
+    /// Returns the new program with the old tests and their data, or `None` unless both have changed.
     pub(crate) fn new_with_old_tests(&self) -> Option<Files> {
         let mut mixed = self.new.clone();
-        for (path, content) in mixed.iter_mut().filter(|(path, _)| is_source(path)) {
+        for (path, content) in &mut mixed {
+            if !is_source(path) {
+                if !is_other_program_file(path) {
+                    content.clone_from(&self.old[path]);
+                }
+                continue;
+            }
             let before = text(&self.old[path]);
             let after = text(content);
             // The arguments are swapped, so that the program comes from the new file and the tests from the old one.
@@ -215,12 +221,22 @@ impl Versions {
         have_both_changed.then_some(mixed)
     }
 
+    /// Whether the code of the tests differs between the versions.
+    pub(crate) fn edits_tests(&self) -> bool {
+        self.change(&self.old, &self.root).edits_tests()
+    }
+
     /// The change from `old` to the new version, with names that are relative to `source_root` in the working tree.
     pub fn change(&self, old: &Files, source_root: &Path) -> Change {
+        self.change_between(old, &self.new, source_root)
+    }
+
+    /// The same for the change to the `new` files, which are a mixture of both versions.
+    pub(crate) fn change_between(&self, old: &Files, new: &Files, source_root: &Path) -> Change {
         let mut change = Change::default();
         change.has_other_program_files = old.keys().any(|path| is_other_program_file(path));
         for (path, before) in old.iter().filter(|(path, _)| is_source(path)) {
-            change.add(relative(source_root, &self.root.join(path)), text(before), text(&self.new[path]));
+            change.add(relative(source_root, &self.root.join(path)), text(before), text(&new[path]));
         }
         change
     }

@@ -19,12 +19,14 @@ use super::args::{self, ReportFormat};
 use super::{Failure, output, progress};
 
 const HELP: &str = "\
-It takes three steps. It replays the open bugs in the new version. It measures how often each of the others happens in the \
-old version. It then gives the new version the same runs, and a short search. Without an open bug, it first searches the old \
-version for a quarter of the time. Your files, index and stash are not changed.
+It takes three steps. It replays the open bugs in the new version. It measures how often each of the others happens in \
+the old version. It then gives the new version the same runs, and a search that is longer if the failure is rare. If \
+you have changed both the program and its tests, the old tests also run with the new program. Without an open bug, it \
+first searches the old version for a quarter of the time. Your files, index and stash are not changed.
 
-The first line of the report is the answer: `fixed`, `fixed in the test`, `still fails`, `fails differently` or \
-`not shown`. Each bug then has a line: gone, still there, or not known.
+The first line of the report is the answer: `fixed`, `fixed in the test`, `still fails`, `fails differently` or `not \
+shown`. If one bug is gone and another remains, it says both. Each bug then has a line: gone, still there, or not \
+known.
 
 Examples:
   peerscope confirm -- go test -run Figure8
@@ -54,7 +56,7 @@ pub(super) struct Args {
     /// Stop after this long, not counting the builds [default: when there is an answer, or after 60s]
     #[arg(long = "for", value_name = "TIME", value_parser = args::duration)]
     budget: Option<Duration>,
-    /// Also build with Go's race detector, and run the old tests with the new program
+    /// Also build with Go's race detector, to look for data races
     #[arg(long)]
     thorough: bool,
     /// Also end each step of the comparison after N runs

@@ -18,7 +18,7 @@ fn bugs_keep_their_numbers_until_they_are_closed() {
 
     let both = "^still fails: \n^  1. still there\n^  2. still there\nnot runs fail";
     project.expect(&format!("sed -i 's/n + 2/2 + n/' sums.go && {confirm}"), 1, both);
-    let one = "^still fails: .*\\(bug 2\\)\\nfixed: .*\\(bug 1\\)\n^  1. gone: .*old: 30 of 30 runs\n^  2. still there";
+    let one = "^fixed: .*\\(bug 1\\); still fails: .*\\(bug 2\\)$\n^  1. gone: .*old: 30 of 30 runs\n^  2. still there";
     project.expect(&format!("sed -i 's/2 + n/2 * n/' sums.go && {confirm}"), 1, one);
 
     project.expect("sed -i '1i // The lines move.' sums_test.go", 0, "");

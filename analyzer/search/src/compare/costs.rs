@@ -12,7 +12,8 @@ const MAX_WARNINGS: usize = 5;
 
 impl Known {
     /// Describes what the change may cost or hide, even if the runs show a fix. Each text is a `but:` line of the answer.
-    pub(crate) fn costs(&self, change: &Change) -> Vec<String> {
+    pub(crate) fn costs(&self) -> Vec<String> {
+        let change = &self.change;
         let mut costs = self.unobserved_code(change);
         costs.extend(self.left_in_program(change));
         costs.extend(self.edited_test(change));
@@ -49,10 +50,10 @@ impl Known {
     /// Describes what may remain of this failure in the program, if only the change to the tests has removed it.
     fn left_in_program(&self, change: &Change) -> Vec<String> {
         let mut costs = Vec::new();
-        if self.observed.fails_with_old_tests {
+        if self.fails_with_old_tests() {
             costs.push("the old test still fails with the new program".into());
         }
-        let is_fixed_by_tests = change.has_same_program() || self.observed.fails_with_old_tests;
+        let is_fixed_by_tests = change.has_same_program() || self.fails_with_old_tests();
         if is_fixed_by_tests && self.deciding.is_none() {
             costs.push("the cause of the old failure is unknown, so the program may still have it".into());
         }

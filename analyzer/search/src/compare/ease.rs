@@ -141,7 +141,7 @@ impl Comparison {
 
         // The lines of the schedule may be new, while the same failure has other ways to happen.
         let search = GeneralSearch {
-            tests: tests_to_search(series, aim)?,
+            tests: if series.has_shown(aim) { Vec::new() } else { tests_of(aim, target)? },
             name: &format!("{name}-search"),
             seed: self.seed,
             end: target.now() + time_for_each,
@@ -192,18 +192,14 @@ impl Comparison {
     }
 }
 
-/// Returns the test of the known failure `aim`, for a general search. Returns none if the failure names no test, or if
-/// `series` has already shown it.
-fn tests_to_search(series: &Series<'_>, aim: &Aim) -> Result<Vec<TestId>, Error> {
-    let mut tests = series.target.tests()?;
+/// Returns the test of the known failure `aim`, for a general search. Returns none if the failure names no test.
+pub(super) fn tests_of(aim: &Aim, target: &dyn Target) -> Result<Vec<TestId>, Error> {
+    let mut tests = target.tests()?;
     let Some(name) = aim.test() else { return Ok(Vec::new()) };
-    if series.has_shown(aim) {
-        return Ok(Vec::new());
-    }
     // A target lists no subtests, so the parent is looked up and then narrowed to the subtest.
     let parent = name.split('/').next();
     tests.retain(|test| test.name.as_deref() == parent);
-    tests.retain(|test| identity::is_in_package_of(aim.failure.as_ref(), test, series.target));
+    tests.retain(|test| identity::is_in_package_of(aim.failure.as_ref(), test, target));
     for test in &mut tests {
         test.name = Some(name.to_owned());
     }

@@ -12,7 +12,7 @@ use peerscope_run::Error;
 use peerscope_run::session::Session;
 use regex::Regex;
 
-use super::observations::Observations;
+use super::observations::{Observations, OldTests};
 use crate::campaign::Done;
 use crate::causes;
 use crate::identity::Owner;
@@ -27,6 +27,12 @@ pub struct Known {
     pub saved: Schedule,
     /// The plan that found it.
     pub(super) origin: Schedule,
+    /// The change from the form of the old version in which it is measured, to the new version.
+    pub(crate) change: Change,
+    /// Whether that form has the old tests, because the old program does not have it with the new ones.
+    pub(crate) is_missed_by_new_tests: bool,
+    /// How many runs a search has needed for it on average, or 0 if that is not known.
+    pub(super) runs_to_find: u64,
     pub cause: String,
     pub provocation: Provocation,
     pub(crate) deciding: Option<twin::Cause>,
@@ -110,6 +116,9 @@ impl Known {
         Ok(Some(Known {
             saved,
             origin: done.origin(session),
+            change: Change::default(),
+            is_missed_by_new_tests: false,
+            runs_to_find: 0,
             cause: done.verdict.cause(),
             provocation: done.verdict.provocation.clone(),
             is_in_program: is_bug_of_program(done, deciding.as_ref(), session),
@@ -150,6 +159,11 @@ impl Known {
     fn is_in_other_package(&self, other: &Schedule) -> bool {
         let both = self.saved.failure().zip(other.failure());
         both.is_some_and(|(own, other)| Owner::of(own).is_in_other_package(&Owner::of(other)))
+    }
+
+    /// Whether the new program still has it with the old tests.
+    pub(crate) fn fails_with_old_tests(&self) -> bool {
+        self.observed.old_tests == OldTests::Fail
     }
 
     pub(crate) fn is_in_lab(&self) -> bool {
@@ -214,17 +228,17 @@ impl Known {
         self.old.gone_in(&self.new).unwrap_or((self.old.same, self.new.same))
     }
 
-    /// Returns the line of its assertion, if `change` edits that.
-    pub(super) fn edited_assertion(&self, change: &Change) -> Option<String> {
-        self.saved.failure()?.at.clone().filter(|at| change.edits_assertion(at))
+    /// Returns the line of its assertion, if the change edits that.
+    fn edited_assertion(&self) -> Option<String> {
+        self.saved.failure()?.at.clone().filter(|at| self.change.edits_assertion(at))
     }
 
     /// Notes which of its code the change edits, or the runs of the new version have not `seen`.
-    pub(super) fn observe_code(&mut self, aim: &Aim, change: &Change, seen: &Seen) {
-        let edited = self.edited_assertion(change);
+    pub(super) fn observe_code(&mut self, aim: &Aim, seen: &Seen) {
+        let edited = self.edited_assertion();
         // A new assertion would be a call, so look for an added line with one. `_ = got` only keeps Go's compiler quiet.
         let gains_call =
-            |at: &String| change.edits_around(at).iter().any(|line| line.starts_with('+') && line.contains('('));
+            |at: &String| self.change.edits_around(at).iter().any(|line| line.starts_with('+') && line.contains('('));
         self.observed.removes_assertion = edited.as_ref().is_some_and(|at| !gains_call(at));
         self.observed.edited_assertion = edited;
         self.observed.unreached_function = aim.not_reached(seen).map(str::to_owned);

@@ -12,7 +12,7 @@ use peerscope_run::supervisor::End;
 use peerscope_run::target::{Target, TestId};
 
 use super::whole::run_suite;
-use super::{Comparison, Evidence, FailedRuns, GeneralSearch, Known, recurrence, share};
+use super::{Comparison, Evidence, FailedRuns, Known, Searched, recurrence, share};
 use crate::campaign::Done;
 use crate::saved::Saved;
 use crate::series::{Series, Tally, Try, shows};
@@ -63,8 +63,9 @@ impl Comparison {
         runs.outlast_added_waits(evidence)?;
 
         // 2. Look for what the change has broken.
+        let mut searched = Searched::default();
         if runs.is_answer_open(evidence) {
-            runs.search_all_tests(evidence)?;
+            searched = runs.search_all_tests(evidence)?;
         }
 
         // 3. If the directed runs were too few, they get the rest of the time.
@@ -72,7 +73,14 @@ impl Comparison {
             runs.direct(&mut evidence.known, end, Goal::Sufficient)?;
         }
 
-        runs.add_observations(change, evidence);
+        // 4. Look for a rarer form of each flaky failure that seems gone.
+        if runs.is_answer_open(evidence) {
+            runs.reorder(&mut evidence.known)?;
+        }
+        self.search_for_remainders(&runs.series, &runs.aims, &searched, evidence, end)?;
+        runs.note_recurrences(&mut evidence.known);
+
+        runs.add_observations(evidence);
         Ok(runs.take_failures())
     }
 }
@@ -90,7 +98,7 @@ impl<'a> Runs<'a> {
         let mut aims = Vec::new();
         let mut symptoms = Vec::new();
         for known in &evidence.known {
-            let mut aim = comparison.aim(known, target.session(), change);
+            let mut aim = comparison.aim(known, target.session(), &known.change);
             // With the waits of the old version, the runs can tell which ones the change has added.
             if let Some(old_waits) = &evidence.old_waits {
                 let has_passed = known.old.any.failed < known.old.any.runs;
@@ -130,10 +138,11 @@ impl<'a> Runs<'a> {
 
     /// Adds to `evidence` what the runs have shown besides their counts: the code that they reach, the saved failures
     /// that have recurred, and the runs that do not count.
-    fn add_observations(&self, change: &Change, evidence: &mut Evidence) {
+    fn add_observations(&self, evidence: &mut Evidence) {
         let series = &self.series;
         for (known, aim) in evidence.known.iter_mut().zip(&self.aims) {
-            known.observe_code(aim, change, series.provoker.search().seen());
+            known.observe_code(aim, series.provoker.search().seen());
+            known.observed.hangs_elsewhere = !known.is_unconditional() && self.has_hang_like(aim);
         }
         if evidence.known.iter().any(|known| !known.saved.is_simulated) {
             evidence.notes.push("this test cannot be simulated, so its runs were in real time and not directed".into());
@@ -170,6 +179,16 @@ impl<'a> Runs<'a> {
             done.verdict.may_have(failure) && findings.any(|finding| aim.is_same(Some(finding.detector), finding.src()))
         };
         self.series.ledger().failures.iter().any(has_finding)
+    }
+
+    /// Whether the failure of `aim` is a hang, and its test has hung in a run, at any line.
+    ///
+    /// One lost wakeup leaves several tasks stuck. Which of their lines a report names depends on the run.
+    fn has_hang_like(&self, aim: &Aim) -> bool {
+        let is_hang = |detector: Option<&str>| matches!(detector, Some("stuck-task" | "channel-without-partner"));
+        let Some(failure) = &aim.failure else { return false };
+        let has_hung = |done: &Done| is_hang(done.verdict.finding().0) && done.verdict.owner.test == failure.test;
+        is_hang(failure.detector.as_deref()) && self.series.ledger().failures.iter().any(has_hung)
     }
 
     /// Marks each known failure that a run of the new version has had so far.
@@ -278,8 +297,23 @@ impl<'a> Runs<'a> {
         Ok(())
     }
 
+    /// Reorders tasks near each flaky failure that seems gone. A lab has too many lines for that, and its runs are too slow.
+    fn reorder(&self, all: &mut [Known]) -> Result<(), Error> {
+        let mut aims = Vec::new();
+        for (known, aim) in all.iter().zip(&self.aims) {
+            if known.may_have_remainder() && aim.is_simulated && !self.is_lab {
+                aims.push(aim);
+            }
+        }
+        self.comparison.reorder(&self.series, &aims)?;
+        self.note_recurrences(all);
+        Ok(())
+    }
+
     /// Looks for anything that the change has broken. The tests of a lab take too long to wait for all.
-    fn search_all_tests(&self, evidence: &mut Evidence) -> Result<(), Error> {
+    ///
+    /// Returns the runs of that search. Its failures are in the series.
+    fn search_all_tests(&self, evidence: &mut Evidence) -> Result<Searched, Error> {
         let Runs { comparison, series, .. } = self;
         let new = series.target;
         let mut tests = new.tests()?;
@@ -300,17 +334,10 @@ impl<'a> Runs<'a> {
         }
 
         // 2. Search the tests briefly.
-        let search = GeneralSearch {
-            tests,
-            name: "suite",
-            seed: comparison.seed,
-            end: new.now() + comparison.time.mul_f64(tuning::GENERAL_SHARE),
-            runs_per_test: tuning::GENERAL_RUNS,
-            until_failure: false,
-        };
         let observer = new.session().options.observer;
-        let searched = observer.phase("searching the new version", || comparison.search(new, search))?;
-        for (done, _) in searched.failures {
+        let mut searched =
+            observer.phase("searching the new version", || comparison.search_tests_briefly(new, tests))?;
+        for (done, _) in searched.failures.drain(..) {
             series.add(done);
         }
         evidence.suite_runs = searched.runs;
@@ -318,7 +345,7 @@ impl<'a> Runs<'a> {
             evidence.notes.extend(note_on_unfinished(&searched.unfinished));
         }
         self.note_recurrences(&mut evidence.known);
-        Ok(())
+        Ok(searched)
     }
 }
 

@@ -1,5 +1,7 @@
 //! The facts from which the judge derives its doubts about a fix.
 
+use super::remainder::Remainder;
+
 /// What a comparison has seen of one failure, besides its counts of runs.
 #[derive(Default)]
 pub(crate) struct Observations {
@@ -13,11 +15,25 @@ pub(crate) struct Observations {
     pub(crate) unreached_line: Option<String>,
     /// The gap of the new version's runs, if they lack the events of its rule or a kind of fault.
     pub(crate) unchecked: Option<String>,
-    /// Whether the new program has it with the old tests.
-    pub(crate) fails_with_old_tests: bool,
+    pub(crate) old_tests: OldTests,
     /// Whether it is a failed assertion or a panic that a run of the new version has too, beside another root cause.
     pub(crate) fails_beside_other_cause: bool,
+    /// Whether it is a hang, and its test still hangs at another line.
+    pub(crate) hangs_elsewhere: bool,
+    pub(crate) remainder: Option<Remainder>,
     pub races: Races,
+}
+
+/// Whether the new program has a failure with the old tests.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum OldTests {
+    /// The question does not arise, for example because the tests are the same.
+    #[default]
+    NotDue,
+    /// They do not build with it, or have had too few runs.
+    Unchecked,
+    Pass,
+    Fail,
 }
 
 /// What Go's race detector says about the new version.

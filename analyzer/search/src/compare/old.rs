@@ -62,6 +62,9 @@ impl Comparison {
 
         // 3. Keep what the later steps need.
         number_bugs(&mut evidence.known, saved, old.session());
+        for known in &mut evidence.known {
+            known.change = change.clone();
+        }
         take_results(&series, &mut evidence)?;
         Ok(evidence)
     }
@@ -221,7 +224,10 @@ impl Comparison {
             runs_per_test: tuning::MOST_OLD_RUNS,
             until_failure: true,
         };
-        let searched = self.search(old, search)?;
+        let mut searched = self.search(old, search)?;
+        for (done, examination) in &mut searched.failures {
+            examination.runs_to_find += surveyed.runs_of(done.verdict.owner.test.as_deref()).runs;
+        }
         Ok(Searched { runs: surveyed.runs + searched.runs, ..searched })
     }
 
@@ -253,6 +259,7 @@ impl Comparison {
 fn as_saved(done: &Done, examination: Examination, session: &Session) -> Result<Option<Saved>, Error> {
     let Some(schedule) = done.to_saved(session)? else { return Ok(None) };
     let mut saved = Saved::new(String::new(), schedule, Some(done.origin(session)));
+    saved.runs_to_find = examination.runs_to_find;
     // If the search had no time to find the cause, the repetition examines the failure again. A lab needs no cause.
     let lacks_cause = done.verdict.provocation.lacked_time && done.verdict.deciding.is_none() && !done.outcome.is_lab;
     if !lacks_cause {
@@ -267,6 +274,7 @@ fn as_saved(done: &Done, examination: Examination, session: &Session) -> Result<
 fn as_known(done: &Done, saved: &Saved, aim: &Aim, session: &Session) -> Result<Option<Known>, Error> {
     let Some(mut known) = Known::new(done, saved.examination.as_ref(), session)? else { return Ok(None) };
     known.bug = saved.bug;
+    known.runs_to_find = saved.runs_to_find;
     // If all runs of a search have had the failure, they stand for the directed runs of the old version.
     if let Some(examination) = &saved.examination
         && examination.certain_runs >= CERTAIN_RUNS

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use peerscope_explore::aim::Aim;
-use peerscope_explore::change::Change;
 use peerscope_explore::tuning::confirm as tuning;
 use peerscope_format::vocabulary::Kind;
 use peerscope_run::outcome::Outcome;
@@ -22,10 +21,10 @@ use crate::series::Try;
 const MOST_RUNS: usize = 100;
 
 impl Comparison {
-    /// Looks for a data race at a line that `change` has added, or at which `known` was reported.
+    /// Looks for a data race at a line that the change has added, or at which `known` was reported.
     /// `new` must be built with the race detector.
-    pub(crate) fn data_race(&self, new: &dyn Target, known: &Known, change: &Change) -> Result<Races, Error> {
-        let aim = self.aim(known, new.session(), change);
+    pub(crate) fn data_race(&self, new: &dyn Target, known: &Known) -> Result<Races, Error> {
+        let aim = self.aim(known, new.session(), &known.change);
         let name = format!("races-{}", cache::key(&known.cause));
         let series = self.series(new, &name, self.provoker(new, &[]).ignoring_others());
         let time_for_each = self.time.mul_f64(tuning::RECHECK_SHARE);

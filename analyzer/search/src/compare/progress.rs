@@ -50,7 +50,8 @@ impl Progress {
         for Failure { schedule, origin, bug, examination, counted } in stored.failures {
             let Ok(schedule) = Schedule::parse(&schedule) else { continue };
             let name = bug.map(|bug| format!("bug {bug}")).unwrap_or_default();
-            let failure = Saved::new(name, schedule, Schedule::parse(&origin).ok());
+            let mut failure = Saved::new(name, schedule, Schedule::parse(&origin).ok());
+            failure.runs_to_find = examination.runs_to_find;
             earlier.push(Saved { bug, examination: Some(examination), counted: Some(counted), ..failure });
         }
         // Each bug is measured by the first of its failures that happens, so those with earlier runs go first.
@@ -58,12 +59,12 @@ impl Progress {
     }
 
     /// Stores the `known` failures with their counts of runs, in place of whatever the file had.
-    pub fn keep(&self, known: &[Known]) -> Result<(), Error> {
-        let failure = |known: &Known| Failure {
+    pub fn keep(&self, known: &[&Known]) -> Result<(), Error> {
+        let failure = |known: &&Known| Failure {
             schedule: known.saved.to_text(),
             origin: known.origin.to_text(),
             bug: known.bug,
-            examination: Examination::new(known.deciding.clone(), 0),
+            examination: Examination::new(known.deciding.clone(), 0).found_in(known.runs_to_find),
             counted: Counted { old: known.old.counts(), new: known.new.counts() },
         };
         let stored = Stored { subject: self.subject.clone(), failures: known.iter().map(failure).collect() };

@@ -51,6 +51,12 @@ pub(super) struct NotBuilt {
     messages: Option<Tail>,
 }
 
+impl NotBuilt {
+    pub(super) fn first_error(&self) -> String {
+        self.messages.as_ref().map_or_else(|| self.error.to_string(), first_error)
+    }
+}
+
 /// A version that is built and ready to run.
 pub struct Version<'v> {
     pub launcher: Launcher,

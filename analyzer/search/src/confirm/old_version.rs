@@ -1,6 +1,7 @@
 //! Builds the old version for step 2 of `confirm`, and decides in which of its forms it is measured.
 //!
-//! The first form may be the old program with the new tests. If that shows nothing clear, the old tests get a turn.
+//! The first form may be the old program with the new tests. If that shows nothing clear, or misses an open bug, the
+//! old tests get a turn.
 
 use std::mem;
 use std::time::Duration;
@@ -33,6 +34,14 @@ struct Examined<'a> {
     evidence: Evidence,
 }
 
+/// How a form of the old version gets its failures.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Finding {
+    /// It is searched if none of the known ones happens.
+    Search,
+    OnlyKnown,
+}
+
 impl OldVersion<'_> {
     /// Returns the position of the form with the old tests, if the first form has the new ones.
     fn position_of_old_tests(&self, versions: &Versions) -> Option<usize> {
@@ -62,19 +71,12 @@ impl Steps<'_> {
         let forms = old.forms;
 
         // 1. Measure the first form that builds.
-        let mut chosen = self.examine_form(&mut old, forms, "")?;
+        let mut chosen = self.examine_form(&mut old, forms, "", Finding::Search)?;
 
         // 2. A commit can change the program too, while its fix is in the tests. Only the old tests show the failure then.
-        let may_try_old_tests = *chosen.form == forms[0] && is_unclear(&chosen.evidence) && !was_any_interrupted();
+        let may_try_old_tests = *chosen.form == forms[0] && !was_any_interrupted();
         if may_try_old_tests && let Some(position) = old.position_of_old_tests(self.versions) {
-            let mut with_old_tests = self.examine_form(&mut old, &forms[position..], "old-tests")?;
-            // The old tests' result is used if the new tests have shown nothing, or if its failure is not one of every run.
-            let passes_with_new_tests = chosen.evidence.known.is_empty();
-            let is_flaky = with_old_tests.evidence.known.first().is_some_and(|known| !known.is_unconditional());
-            if passes_with_new_tests || is_flaky {
-                with_old_tests.evidence.passes_with_new_tests = passes_with_new_tests;
-                chosen = with_old_tests;
-            }
+            chosen = self.add_old_tests(chosen, &mut old, &forms[position..])?;
         }
 
         // 3. Explain why the old tests ran, if they had to. Then add what the replays in the new version have already shown.
@@ -93,12 +95,54 @@ impl Steps<'_> {
         Ok(form)
     }
 
+    /// Measures with the old tests what the new ones have missed in the old program, and returns the result to go on with.
+    ///
+    /// `candidates` are the forms of `old` that have the old tests.
+    fn add_old_tests<'a>(
+        &mut self,
+        mut with_new_tests: Examined<'a>,
+        old: &mut OldVersion<'a>,
+        candidates: &'a [Files],
+    ) -> Result<Examined<'a>, Error> {
+        let measured_bugs = Vec::from_iter(with_new_tests.evidence.known.iter().filter_map(|known| known.bug));
+        let is_missed = |bug: Option<u32>| bug.is_some_and(|number| !measured_bugs.contains(&number));
+
+        // 1. Run the old tests: for any failure if the new ones have shown nothing clear, or else for the missed open bugs.
+        let is_unclear = is_unclear(&with_new_tests.evidence);
+        if !is_unclear {
+            old.pending.retain(|failure| is_missed(failure.bug));
+            if old.pending.is_empty() || !self.may_go_on() {
+                return Ok(with_new_tests);
+            }
+        }
+        let finding = if is_unclear { Finding::Search } else { Finding::OnlyKnown };
+        let mut with_old_tests = self.examine_form(old, candidates, "old-tests", finding)?;
+        let passes_with_new_tests = with_new_tests.evidence.known.is_empty();
+        for known in &mut with_old_tests.evidence.known {
+            known.is_missed_by_new_tests = passes_with_new_tests || is_missed(known.bug);
+        }
+
+        // 2. Their result takes the place of an unclear one if that has no failure, or if theirs is not one of every run.
+        let is_flaky = with_old_tests.evidence.known.first().is_some_and(|known| !known.is_unconditional());
+        if passes_with_new_tests || (is_unclear && is_flaky) {
+            return Ok(with_old_tests);
+        }
+
+        // 3. Otherwise it only adds the missed bugs.
+        let Evidence { known, set_aside: [set_aside, _], .. } = with_old_tests.evidence;
+        let evidence = &mut with_new_tests.evidence;
+        evidence.known.extend(known.into_iter().filter(|known| known.is_missed_by_new_tests));
+        evidence.set_aside[Evidence::OLD].merge(set_aside);
+        Ok(with_new_tests)
+    }
+
     /// Measures the first of the `candidates` that builds, which are forms of `old`. Its runs are in the directory `name`.
     fn examine_form<'a>(
         &mut self,
         old: &mut OldVersion<'a>,
         candidates: &'a [Files],
         name: &str,
+        finding: Finding,
     ) -> Result<Examined<'a>, Error> {
         let Steps { setup, versions, .. } = *self;
         let (built, form) = setup.build(versions, "old", candidates, DocTests::Skip)?;
@@ -112,7 +156,7 @@ impl Steps<'_> {
         let has_second_try = has_new_tests && saved.iter().any(|failure| failure.bug.is_some());
         // The search for a first failure is skipped in that case, and also if a known one has recurred in the new version.
         let has_recurrence = !self.answer.evidence.recurred.is_empty();
-        let search_time = if has_recurrence || has_second_try {
+        let search_time = if has_recurrence || has_second_try || finding == Finding::OnlyKnown {
             Duration::ZERO
         } else {
             // If the old tests may get a search too, the two share its time.

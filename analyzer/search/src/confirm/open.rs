@@ -42,6 +42,10 @@ impl<'l> Listed<'l> {
         if new.session().is_go() {
             failures.retain(|(saved, _)| is_run(saved, new));
         }
+        // How rare a failure is only decides how long to search, so a count from another revision will do.
+        for (saved, entry) in &mut failures {
+            saved.runs_to_find = entry.examination.as_ref().map_or(0, |examination| examination.runs_to_find);
+        }
         Ok(Listed { list, root, failures })
     }
 

@@ -10,9 +10,8 @@ use peerscope_run::{Error, go};
 use super::Steps;
 use super::build::{DocTests, Setup};
 use crate::bugs::List;
-use crate::compare::{Evidence, Known, Races};
+use crate::compare::{Evidence, Races};
 use crate::judge::doubt::{self, FixDoubt};
-use crate::judge::fix::{self, Status};
 use crate::results::fix::Answer;
 
 impl Steps<'_> {
@@ -57,36 +56,6 @@ impl Steps<'_> {
         Ok(())
     }
 
-    /// Returns the positions of those failures that are gone and wanted, unless the user has interrupted.
-    fn gone(&self, is_wanted: impl Fn(&Known) -> bool) -> Vec<usize> {
-        let evidence = &self.answer.evidence;
-        let is_due =
-            |known: &Known| is_wanted(known) && fix::status(known, evidence) == Status::Gone && !was_any_interrupted();
-        (0..evidence.known.len()).filter(|index| is_due(&evidence.known[*index])).collect()
-    }
-
-    /// Notes for each failure that is gone whether the new program still has it with the old tests.
-    ///
-    /// A new test may simply avoid a race that the program still has, for example by turning on an option.
-    /// This notes nothing unless both the program and the tests have changed, and that mixture builds.
-    pub(crate) fn try_old_tests(&mut self, change: &Change) -> Result<(), Error> {
-        let due = self.gone(|known| known.may_be_in_program() && (change.edits_tests() || known.is_race()));
-        if due.is_empty() {
-            return Ok(());
-        }
-        let Some(files) = self.versions.new_with_old_tests() else { return Ok(()) };
-        let built = self.setup.try_build(self.versions, "old", slice::from_ref(&files), DocTests::Skip)?;
-        let Ok((mixed, _form)) = built else { return Ok(()) };
-        let target = mixed.launcher.target();
-        for index in due {
-            let known = &mut self.answer.evidence.known[index];
-            let has_failure =
-                self.comparison.timed(target, |comparison| comparison.has_failure(target, &known.saved, change))?;
-            known.observed.fails_with_old_tests = has_failure == Some(true);
-        }
-        Ok(())
-    }
-
     /// Notes for each race that is gone whether Go's race detector finds a data race in its place.
     ///
     /// It stops with a note at the first one that cannot be checked. It does nothing if the command cannot take `-race`.
@@ -105,7 +74,7 @@ impl Steps<'_> {
             known.observed.races = match &built {
                 Ok((new, _form)) => {
                     let target = new.launcher.target();
-                    self.comparison.timed(target, |comparison| comparison.data_race(target, known, change))?
+                    self.comparison.timed(target, |comparison| comparison.data_race(target, known))?
                 }
                 Err(_) => Races::Unchecked("`-race` does not build here"),
             };

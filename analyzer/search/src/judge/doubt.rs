@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::compare::{Evidence, Known, Races};
+use crate::compare::{Evidence, Known, OldTests, Races};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FixDoubt<'a> {
@@ -23,6 +23,8 @@ pub enum FixDoubt<'a> {
     Unchecked(&'a str),
     /// The runs place the bug in the program, and only a change to the tests has removed it.
     StillInProgram,
+    /// The new tests cannot show the failure, and the old ones could not be tried on the new program.
+    OldTestsUnchecked,
     /// A run was still going on after this long, when the time was over.
     EndlessRun(Duration),
     /// Far more runs cannot be simulated than in the old version.
@@ -81,9 +83,13 @@ pub fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> 
         return Some(FixDoubt::Unchecked(gap));
     }
     // A change to the tests alone cannot fix a bug that the runs have placed in the program.
-    let program_still_has_it = evidence.has_same_program || seen.fails_with_old_tests;
+    let program_still_has_it = evidence.has_same_program || known.fails_with_old_tests();
     if known.is_in_program && program_still_has_it {
         return Some(FixDoubt::StillInProgram);
+    }
+    // That the new tests pass says nothing about the program, if they pass with the old program too.
+    if known.is_in_program && known.is_missed_by_new_tests && seen.old_tests == OldTests::Unchecked {
+        return Some(FixDoubt::OldTestsUnchecked);
     }
     // An edited assertion speaks against a fix if it is gone, if the bug is in the program, or if the test always failed.
     // Otherwise a flaky test may be right to relax an assertion that assumed too much, and the report only mentions the

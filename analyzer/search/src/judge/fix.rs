@@ -36,7 +36,7 @@ pub fn status<'e>(known: &'e Known, evidence: &Evidence) -> Status<'e> {
     let is_hidden = 2 * known.new.same.runs < known.new.any.runs;
     if known.observed.fails_beside_other_cause {
         Status::NotKnown(FixDoubt::BesideOtherCause)
-    } else if evidence.known.iter().any(is_symptom) {
+    } else if known.observed.hangs_elsewhere || evidence.known.iter().any(is_symptom) {
         Status::NotKnown(FixDoubt::OtherSymptom)
     } else if known.is_gone() {
         Status::Gone

@@ -42,7 +42,7 @@ impl NewFailure {
     }
 }
 
-/// A first line of the report, such as "fixed: data-race at a.go:7".
+/// The first line of the report or a part of it, such as "fixed: data-race at a.go:7".
 pub(super) struct Headline {
     /// Such as "fixed" or "not shown".
     pub(super) result: &'static str,
@@ -140,29 +140,48 @@ impl Answer {
         if is_in_test { "fixed in the test" } else { "fixed" }
     }
 
-    /// Returns the first line of the text report. If a bug is still there and another is gone, a second line says that.
-    pub(super) fn first_lines(&self) -> Vec<Headline> {
-        let Some(failure) = self.failure() else {
-            let is_fixed = matches!(self.verdict(), FixVerdict::Fixed(_));
-            return vec![if is_fixed { self.line_of_gone() } else { self.headline() }];
-        };
-        let Subject { cause, bug } = self.subject(failure);
-        let mut lines = vec![Headline { result: self.headline().result, subject: with_number(cause, bug) }];
-
-        // A change is not called a fix if it has broken something, or if the comparison as a whole is in doubt.
-        let has_broken_nothing = !self.failures.iter().any(NewFailure::is_new);
-        if !self.gone().is_empty() && has_broken_nothing && doubt::of(&self.evidence).is_none() {
-            lines.push(self.line_of_gone());
+    /// Returns the parts of the first line of a report. If a bug is gone, they also name what remains.
+    pub(super) fn first_line(&self) -> Vec<Headline> {
+        let not_known = Vec::from_iter(lines::open_and_not_known(self).iter().map(u32::to_string));
+        let mut parts = Vec::new();
+        if let Some(failure) = self.failure() {
+            let Subject { cause, bug } = self.subject(failure);
+            parts.push(Headline { result: self.headline().result, subject: with_number(cause, bug) });
+        } else if matches!(self.verdict(), FixVerdict::NotShown(_)) {
+            parts.push(self.headline());
+            // Without another open bug, the doubt may concern the very bug of which one symptom is gone.
+            if not_known.is_empty() {
+                return parts;
+            }
         }
-        lines
+        if self.gone().is_empty() {
+            return parts;
+        }
+
+        if self.is_repair() {
+            parts.insert(0, Headline { result: self.words_for_fix(), subject: self.names_of_gone() });
+        } else {
+            parts.push(Headline { result: "gone", subject: self.names_of_gone() });
+        }
+        if !not_known.is_empty() {
+            let noun = if not_known.len() == 1 { "bug" } else { "bugs" };
+            parts.push(Headline { result: "not known", subject: format!("{noun} {}", not_known.join(", ")) });
+        }
+        parts
     }
 
-    /// Returns the line that calls the change a fix, and names all bugs that are gone.
-    fn line_of_gone(&self) -> Headline {
+    /// Whether the change is called a fix of some bug. It is not if it may have broken something, or if the comparison as a
+    /// whole is in doubt.
+    pub(super) fn is_repair(&self) -> bool {
+        let has_broken_nothing = !self.failures.iter().any(NewFailure::is_new);
+        !self.gone().is_empty() && has_broken_nothing && doubt::of(&self.evidence).is_none()
+    }
+
+    /// Names all bugs that are gone.
+    fn names_of_gone(&self) -> String {
         let mut gone = self.gone();
         gone.sort_by_key(|known| (known.bug, &known.cause));
-        let names = Vec::from_iter(gone.iter().map(|known| with_number(&known.cause, known.bug)));
-        Headline { result: self.words_for_fix(), subject: names.join(", and ") }
+        Vec::from_iter(gone.iter().map(|known| with_number(&known.cause, known.bug))).join(", and ")
     }
 
     /// Returns the answer as JSON has it: with one bug, and without its number.

@@ -93,9 +93,8 @@ fn write_search(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
 
 /// Writes the answer of `confirm`, its evidence, and the failures of both versions.
 fn write_fix(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
-    if let Some(Headline { result, subject }) = answer.first_lines().first() {
-        writeln!(out, "# {result}: {}\n", markdown::code(subject))?;
-    }
+    let describe = |Headline { result, subject }: &Headline| format!("{result}: {}", markdown::code(subject));
+    writeln!(out, "# {}\n", Vec::from_iter(answer.first_line().iter().map(describe)).join("; "))?;
     markdown::block(out, "text", |out| {
         text::fix::write_evidence(answer, out)?;
         text::fix::write_old(answer, out)

@@ -132,7 +132,7 @@ impl Sightings {
         let is_in_every_run = self.of(verdict).runs == self.runs;
         let needs_no_choice = deciding.is_none() && provocation.outline.is_none();
         let certain_runs = if is_in_every_run && needs_no_choice { self.runs } else { 0 };
-        Examination::new(deciding.clone(), certain_runs)
+        Examination::new(deciding.clone(), certain_runs).found_in(self.runs_per_failure(verdict) as u64)
     }
 }
 

@@ -78,6 +78,11 @@ pub(crate) fn of(answer: &Answer) -> Vec<Line> {
     lines
 }
 
+/// Returns the numbers of the open bugs about which the runs show nothing.
+pub(super) fn open_and_not_known(answer: &Answer) -> Vec<u32> {
+    of(answer).into_iter().filter(|line| line.state == State::NotKnown).filter_map(|line| line.number).collect()
+}
+
 /// Returns the line of a bug that the new version has shown again.
 fn of_recurred(recurred: &Recurred, answer: &Answer) -> Line {
     let failure = answer.failures.iter().find(|failure| failure.cause == recurred.cause);

@@ -29,6 +29,9 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
             format!("the new tests do not build with the old program ({error}), and the old tests did not fail")
         }
         StillInProgram => "only a change to the test has removed it, but the runs place the bug in the program".into(),
+        OldTestsUnchecked => {
+            "only the old tests show the failure, and they were not checked with the new program".into()
+        }
         OtherSymptom => "it did not recur, but may have the same cause as a failure that did".into(),
         BesideOtherCause => "it still happens, but in runs that have another failure too".into(),
         Hidden => "another failure ends the runs before this one could happen".into(),

@@ -21,10 +21,8 @@ pub(super) enum Length {
 
 /// Writes the answer, its evidence, and the failures of both versions.
 pub(super) fn write(answer: &Answer, length: Length, style: Style, out: &mut dyn Write) -> io::Result<()> {
-    let headlines = answer.first_lines();
-    for Headline { result, subject } in &headlines {
-        writeln!(out, "{result}: {}", Escaped(subject))?;
-    }
+    let describe = |Headline { result, subject }: &Headline| format!("{result}: {}", Escaped(subject));
+    writeln!(out, "{}", Vec::from_iter(answer.first_line().iter().map(describe)).join("; "))?;
     write_evidence(answer, out)?;
 
     // `peerscope bugs` has the details of each failure with a number.
@@ -35,9 +33,8 @@ pub(super) fn write(answer: &Answer, length: Length, style: Style, out: &mut dyn
 
     if let Some(failure) = answer.failure() {
         // The reader is working on the bug that is gone, and has seen the report of this one.
-        let has_fixed_another = headlines.len() > 1;
         if length == Length::Short
-            && has_fixed_another
+            && answer.is_repair()
             && let Some(bug) = failure.bug
         {
             return writeln!(out, "all details of a bug: peerscope bugs {bug}");
@@ -53,10 +50,7 @@ pub(crate) fn write_evidence(answer: &Answer, out: &mut dyn Write) -> io::Result
         writeln!(out, "  {}", Escaped(clip(&line.to_string(), MAX_MESSAGE)))?;
     }
     let verdict = answer.verdict();
-    let further_runs = answer.evidence.suite_runs;
-    if matches!(verdict, FixVerdict::Fixed(_)) && further_runs > 0 {
-        writeln!(out, "  A search of the selected tests found no failure in {}.", plural(further_runs, "further run"))?;
-    }
+    write_searches(answer, out)?;
     if let Some(margins) = answer.margins() {
         writeln!(out, "  {margins}")?;
     }
@@ -75,6 +69,27 @@ pub(crate) fn write_evidence(answer: &Answer, out: &mut dyn Write) -> io::Result
     writeln!(out, "  old version: {}; new version: {}", Escaped(old_name), Escaped(new_name))?;
     for note in &answer.evidence.notes {
         writeln!(out, "  note: {}", Escaped(note))?;
+    }
+    Ok(())
+}
+
+/// Writes how many general runs the new version has passed, and how rare a remainder of each flaky failure could be.
+fn write_searches(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
+    let mut described_runs = 0;
+    for remainder in answer.gone().iter().filter_map(|known| known.observed.remainder.as_ref()) {
+        let Some(one_in) = remainder.rarer_than() else { continue };
+        described_runs += remainder.runs;
+        writeln!(
+            out,
+            "  A search of {} found no failure in {} runs. One that is rarer than 1 in {one_in} such runs could remain.",
+            Escaped(&remainder.test),
+            remainder.runs,
+        )?;
+    }
+    let all_runs = answer.evidence.suite_runs;
+    if matches!(answer.verdict(), FixVerdict::Fixed(_)) && all_runs > described_runs {
+        let further_runs = plural(all_runs - described_runs, "further run");
+        writeln!(out, "  A search of the selected tests found no failure in {further_runs}.")?;
     }
     Ok(())
 }

@@ -1,0 +1,75 @@
+//! What `confirm` tries before it calls a change a fix, and what its first line says.
+
+use crate::project::{Project, folder};
+
+const LIMITS: &str = "-j 1 -n 60 --for 60min --values never";
+const FIX_PRICE: &str = "sed -i 's/items + 3/items * 3/' shop.go";
+const DROP_CHECK: &str = r"sed -i '/^\tcheckStock/d' shop_test.go";
+const STILL_IN_PROGRAM: &str = "^not shown: only a change to the test has removed it";
+
+#[test]
+#[ignore = "needs Go"]
+fn a_weakened_test_is_no_fix_although_the_program_has_changed() {
+    let project = Project::new(folder("weakened"));
+    let confirm = format!("peerscope confirm --seed 1 {LIMITS} -- $TESTS -run LastItem");
+    project.expect(&format!("{FIX_PRICE} && {DROP_CHECK} && {confirm}"), 2, STILL_IN_PROGRAM);
+
+    // The old test passes with a real repair, so the same edit of the test no longer matters.
+    let repair = "sed -i 's/s.left.Add(-1)/s.left.CompareAndSwap(1, 0)/' shop.go";
+    let fixed = "^fixed: \nA search of TestLastItem found no failure in 60 runs. .* rarer than 1 in 20 \nnot old tests";
+    project.expect(&format!("{repair} && {confirm}"), 0, fixed);
+
+    // Now the old tests do not build with the new program, and nothing tests the repair.
+    let rename = "sed -i 's/func Tax/func Duty/' shop.go && sed -i '/^func TestTax/,$d' shop_test.go";
+    let unchecked = "^not shown: only the old tests show the failure\nthey do not build with it .*undefined: Tax";
+    project.expect(&format!("{rename} && {confirm}"), 2, unchecked);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn each_open_bug_is_measured_with_the_test_that_showed_it() {
+    let project = Project::new(folder("weakened"));
+    let run = |command| format!("peerscope {command} {LIMITS} -- $TESTS -run 'LastItem|Price'");
+    project.expect(&run("search --seed 1"), 1, "This is bug 2");
+    let answer = format!(
+        "{STILL_IN_PROGRAM}.*; gone: test-failed at shop_test.go:30 .*; not known: bug [12]$\n\
+         ^  [12]. not known: test-failed at shop_test.go:25 .*old: [1-9]"
+    );
+    project.expect(&format!("{FIX_PRICE} && {DROP_CHECK} && {}", run("confirm")), 2, &answer);
+    project.expect("peerscope bugs", 0, "TestLastItem\nnot TestPrice");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn an_old_test_that_the_change_breaks_is_reported() {
+    let project = Project::new(folder("weakened"));
+    project.expect("sed -i 's|price - 10|price / 10|' shop.go && commit", 0, "");
+    let edit = "sed -i 's|price / 10|price / 5|' shop.go && sed -i 's/!= 5/!= 10/' shop_test.go";
+    project.expect(&format!("peerscope search --seed 1 {LIMITS} -- $TESTS -run 'Price|Tax'"), 1, "This is bug 1");
+    let confirm = format!("{FIX_PRICE} && {edit} && peerscope confirm {LIMITS} -- $TESTS -run 'Price|Tax'");
+    project.expect(&confirm, 0, "^fixed: \nbut: the old TestTax fails with the new program: test-failed");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn the_first_line_names_what_is_gone_and_what_remains() {
+    let project = Project::new(folder("weakened"));
+    project.expect(&format!("peerscope search --seed 1 {LIMITS} -- $TESTS -run 'Price|Tax'"), 1, "This is bug 2");
+    project.expect(&format!("{FIX_PRICE} && git diff >.git/fix.patch && git checkout -q ."), 0, "");
+    let confirm = |more: &str| format!("peerscope confirm {LIMITS} --patch .git/fix.patch {more}");
+    let fixed = r"fixed: `?test-failed at shop_test.go:31 \(bug 1\)`?";
+    let both = format!(r"{fixed}; still fails: `?test-failed at shop_test.go:37 \(bug 2\)`?$");
+
+    project.expect(&confirm("-- $TESTS -run 'Price|Tax'"), 1, &format!("^{both}"));
+    project.expect(&confirm("--format markdown -- $TESTS -run 'Price|Tax'"), 1, &format!("^# {both}"));
+    project.expect(&confirm("--format json -- $TESTS -run 'Price|Tax'"), 1, r#""answer":"still fails""#);
+    project.expect(&confirm("-- $TESTS -run Price"), 0, &format!("^{fixed}; not known: bug 2$"));
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn the_rarer_half_of_a_lost_wakeup_is_found() {
+    let confirm =
+        "sed -i 's|// FIX ||' mailbox.go && peerscope confirm --seed 1 -j 1 -n 300 --for 60min --values never";
+    Project::new(folder("partial_fix")).expect(&format!("{confirm} -- $TESTS"), 1, "^still fails: \nnot ^fixed");
+}
