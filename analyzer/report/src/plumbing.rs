@@ -66,6 +66,11 @@ pub fn is_search_field(event: Event<'_>, name: &str) -> bool {
     matches!(name, "rank" | "salt" | "rule" | "nth" | "own") && (event.is_search_note() || is_injection(event))
 }
 
+/// Whether this field of `event` only serves the check of lock orders, and says nothing about what the task does.
+pub fn is_lock_order_field(event: Event<'_>, name: &str) -> bool {
+    matches!(name, "class" | "synced") && matches!(event.kind(), Some(Kind::LockNew | Kind::LockAcquire))
+}
+
 /// Whether `event` is a preemption, pause or other fault that a search has injected.
 pub(crate) fn is_injection(event: Event<'_>) -> bool {
     event.kind() == Some(Kind::Fault) && event.field::<u64>("rule").is_some()

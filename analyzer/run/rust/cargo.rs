@@ -11,6 +11,7 @@ mod events;
 pub mod executions;
 mod functions;
 mod gaps;
+mod lock_class;
 mod nextest;
 mod output;
 pub mod probe;

@@ -28,7 +28,7 @@ use self::selection::Selection;
 use crate::bugs::{self, Revision};
 use crate::compare::Comparison;
 use crate::judge::account::{Account, Weight};
-use crate::results::search::Summary;
+use crate::results::search::{Summary, inversions};
 use crate::results::{self, Results, text};
 use crate::saved;
 use crate::suite::memory::Memory;
@@ -193,6 +193,7 @@ fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<
             build: &|command| request.build(command),
         };
         gate.mark(&mut summary, &mut built.0)?;
+        inversions::leave_uncounted(&mut summary);
         let _ = fs::remove_dir_all(&gate.comparison.directory);
     }
 

@@ -13,6 +13,7 @@ mod gaps;
 mod go_checks;
 mod links;
 mod live_log;
+mod lock_orders;
 mod nodes;
 mod nodes_process;
 mod platforms;

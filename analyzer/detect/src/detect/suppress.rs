@@ -22,6 +22,11 @@ impl<'t> Allowed<'t> {
         Allowed(trace.events_of(&[Kind::Allow]).filter_map(place).collect())
     }
 
+    /// The lines at which the findings of `detector` are allowed.
+    pub(crate) fn lines_of(&self, detector: &str) -> impl Iterator<Item = &'t str> {
+        self.0.iter().filter(move |(name, _)| *name == detector).map(|(_, src)| *src)
+    }
+
     /// Whether the finding is suppressed, because one of its witnesses is at an allowed line.
     pub fn silences(&self, trace: &Trace, detector: &str, finding: &Finding) -> bool {
         let mut places = finding.witnesses.iter().filter_map(|witness| trace.event(witness.event).src());

@@ -59,8 +59,14 @@ pub const SCHEDULER_ONLY: &str = "scheduler_only";
 pub const UNORDERED_TASKS: &str = "unordered_tasks";
 
 /// The detectors of locks and signals that such a trace can support. Most report hangs.
-const OF_HANGS: &[&str] =
-    &["lock-held-across-await", "deadlock-cycle", "lock-never-released", "lost-wakeup", "self-deadlock"];
+const OF_HANGS: &[&str] = &[
+    "lock-held-across-await",
+    "deadlock-cycle",
+    "lock-never-released",
+    "lock-order-inversion",
+    "lost-wakeup",
+    "self-deadlock",
+];
 
 /// Whether the gap with this text casts doubt on what `detector` finds.
 pub fn distrusts(gap: &str, detector: &Detector) -> bool {

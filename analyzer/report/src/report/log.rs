@@ -315,6 +315,7 @@ pub(crate) fn describe_with(event: Event<'_>, names: bool) -> String {
         let absent = matches!(slot, Slot::Own(place) if own[usize::from(place)].ty != FieldType::Any);
         match value {
             ValueRef::Null if absent => {}
+            _ if crate::plumbing::is_lock_order_field(event, name) => {}
             // It is shown in the column of times.
             _ if name == TIME_OF_DAY && event.time_of_day().is_some() => {}
             ValueRef::Text(value) if value.is_empty() || value.contains(' ') => {

@@ -347,6 +347,9 @@ func (in *instrumenter) method(e *ast.SelectorExpr, selection *types.Selection) 
 		address = ""
 	}
 	site := in.siteOf(e.X)
+	if listed("Mutex RWMutex Foreign", standIn) {
+		site = in.lockSite(e, selection)
+	}
 	suffix := ""
 	if owner == "log.Logger" {
 		site = in.logSite(e.X, name)

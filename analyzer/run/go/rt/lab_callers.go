@@ -73,7 +73,7 @@ func decidedAt(site *Site, kind Relay) *Site {
 	decided = siteVia(chain, src, via)
 	rec.Lock()
 	defer rec.Unlock()
-	decided.Name, decided.handoff = site.Name, site.handoff
+	decided.Name, decided.class, decided.handoff = site.Name, site.class, site.handoff
 	sitesByCallers.put(key, decided)
 	return decided
 }

@@ -166,6 +166,7 @@ type Site struct {
 	stackSize uintptr       // The final stack size of the latest goroutine that started here.
 	handoff   bool          // See Handoff.
 	via       []string      // The lines in the setters and wrappers that this one called, outermost first.
+	class     string        // See LockAt.
 	Src, Name string
 }
 
@@ -177,7 +178,10 @@ var (
 
 // At returns the site whose hash is key. Sites are not variables of the instrumented package,
 // because depending on them would change the order in which its own variables are initialized.
-func At(key uint64, src, name string) *Site {
+func At(key uint64, src, name string) *Site { return LockAt(key, src, name, "") }
+
+// LockAt is At for a call on a mutex. The class names its field or variable, and is recorded if this is its first use.
+func LockAt(key uint64, src, name, class string) *Site {
 	cached := &siteCache[key%uint64(len(siteCache))]
 	if site := *cached; site != nil && site.key == key {
 		return site
@@ -192,6 +196,7 @@ func At(key uint64, src, name string) *Site {
 		}
 		site, spareSites = &spareSites[0], spareSites[1:]
 		site.key, site.shapes, site.Src, site.Name = key, site.inline[:0], src, name
+		site.class = class
 		rec.sites.put(key, site)
 	}
 	return site
@@ -262,6 +267,9 @@ func (s *Site) define(key uint64, k *kind, encoding byte, absent uint64) uint32 
 	}
 	if k.named && s.Name != "" {
 		e.constant("name", s.Name)
+	}
+	if k.named && s.class != "" {
+		e.constant("class", s.class)
 	}
 	if s.Src != "" {
 		e.constant("src", s.Src)

@@ -16,6 +16,7 @@ pub(super) use self::nodes::Nodes;
 use super::event::{Event, warning};
 use super::executions::{Actor, Moment};
 use super::functions;
+use super::lock_class::LockClass;
 use super::output::Panic;
 use super::protocol::{Awaited, Kind, Operation, Origin, Record};
 use super::symbols::Symbols;
@@ -65,6 +66,8 @@ struct Thread {
     wait_event: usize,
     /// The lock that it has released to wait on a condition variable.
     released: Option<u64>,
+    /// The stamp that its latest field `synced` stands for.
+    synced: Option<u64>,
     /// The position of the event of its latest preemption.
     preemption: usize,
     /// The message of a panic after which it has not waited again.
@@ -97,6 +100,8 @@ pub(super) struct Translator<'a> {
     objects: FxHashMap<Object, u64>,
     /// By ID, the number of a lock's acquisitions or of a condition's notifications.
     counts: FxHashMap<u64, u64>,
+    /// By lock.
+    classes: FxHashMap<u64, LockClass>,
     /// By lock and thread. No list is empty.
     holds: BTreeMap<(u64, u32), Vec<Hold>>,
     /// The start of a write of a logger, and of its line.
@@ -167,6 +172,7 @@ impl<'a> Translator<'a> {
             threads,
             objects,
             counts,
+            classes: FxHashMap::default(),
             holds,
             text,
             line,
@@ -327,7 +333,7 @@ impl<'a> Translator<'a> {
                 let Some(child) = self.threads.get(&(a as u32)) else { return };
                 self.emit("task.spawn", [("child", some(child.id)), ("name", child.name.clone().map(Value::from))]);
             }
-            Kind::Acquire => self.acquire(a, b == 1, c == 1),
+            Kind::Acquire => self.acquire(a, b & 1 != 0, b & 2 != 0, c),
             Kind::Block => {
                 self.block(Awaited::from_number(a).unwrap_or_default(), b, Some(c).filter(|it| *it != u64::MAX))
             }
@@ -339,7 +345,7 @@ impl<'a> Translator<'a> {
         }
     }
 
-    fn acquire(&mut self, address: u64, is_shared: bool, has_failed: bool) {
+    fn acquire(&mut self, address: u64, is_shared: bool, has_failed: bool, synced: u64) {
         let is_async = matches!(self.record.origin.operation, Operation::AsyncLock | Operation::AsyncRead);
         let lock = self.object(if is_async { Object::AsyncLock(address) } else { Object::Lock(address) });
         let mode = if is_shared { "shared" } else { "exclusive" };
@@ -359,6 +365,35 @@ impl<'a> Translator<'a> {
             "lock.acquire",
             [("lock", some(lock)), ("mode", mode), ("seq", seq), ("outcome", outcome), ("for", limit)],
         );
+        if !is_async {
+            self.add_evidence_of_order(lock, synced);
+        }
+    }
+
+    /// Adds to the latest acquisition what a check of lock orders needs. Each field is left out while its fact is the same.
+    fn add_evidence_of_order(&mut self, lock: u64, synced: u64) {
+        let has_synced = self.me().synced.replace(synced) != Some(synced);
+        let ago_ns = self.record.stamp.saturating_sub(synced);
+        let class = self.changed_class(lock);
+        let Some(event) = self.events.last_mut() else { return };
+        if has_synced {
+            event.fields.push(("synced", ago_ns.into()));
+        }
+        if let Some(class) = class {
+            event.fields.push(("class", class.into()));
+        }
+    }
+
+    /// The class that the record gives to `lock`, if that had another one.
+    fn changed_class(&mut self, lock: u64) -> Option<&'static str> {
+        let new = self.symbols.lock_class(self.record.origin)?;
+        let old = self.classes.get(&lock).copied();
+        if old.is_some_and(|old| old == new || old.outlasts(new)) {
+            return None;
+        }
+        self.classes.insert(lock, new);
+        let old_name = old.map_or("", |old| old.name);
+        (new.name != old_name).then_some(new.name)
     }
 
     /// The scheduler knows only the thread that holds a blocking lock.

@@ -33,6 +33,14 @@ impl Source {
         self.find(root, src).is_some_and(|(file, line)| file.tests.contains(line))
     }
 
+    /// The code before this place, from the start of the line before it. That has the end of a method's receiver.
+    pub(super) fn before(&mut self, root: &Path, src: &str, column: usize) -> Option<String> {
+        let (file, line) = self.find(root, src)?;
+        let (own, earlier) = file.lines.get(..line)?.split_last()?;
+        let previous = earlier.last().and_then(|previous| previous.split("//").next()).unwrap_or_default();
+        Some(format!("{previous}\n{}", String::from_iter(own.chars().take(column.saturating_sub(1)))))
+    }
+
     /// Whether a call at this place polls a future until it is ready.
     pub(super) fn is_await(&mut self, root: &Path, src: &str, column: usize) -> bool {
         let line = self.find(root, src).and_then(|(file, line)| file.lines.get(line.checked_sub(1)?));

@@ -7,10 +7,12 @@ use std::slice;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use addr2line::Loader;
+use addr2line::gimli::ReaderOffset;
 use peerscope_trace::parallel::lock;
 use rustc_hash::FxHashMap;
 
 use super::functions;
+use super::lock_class::{self, LockClass};
 use super::protocol::{self, Origin, Place};
 use super::source::Source;
 use super::value::intern;
@@ -29,6 +31,10 @@ struct Frame {
     test_src: Option<Arc<str>>,
     /// The path of the outermost function, or of the outermost one that is inlined into the user's.
     function: Option<Arc<str>>,
+    /// The offset of that function's entry in its unit of the debug information.
+    entry: Option<usize>,
+    /// The path of the user's function at `src`.
+    own_function: String,
 }
 
 impl Frame {
@@ -46,6 +52,8 @@ struct Cache {
     /// Their addresses, in the order in which they were read.
     addresses: Vec<u32>,
     has_been_asked: bool,
+    /// By the addresses of a call's [`Origin`].
+    lock_classes: FxHashMap<[u32; 2], Option<LockClass>>,
 }
 
 impl Cache {
@@ -160,6 +168,7 @@ impl Symbols {
                     place: result.place.called_from(place),
                     src: Some(intern(&src)),
                     library_src: None,
+                    own_function: path,
                     ..result
                 };
             }
@@ -168,6 +177,7 @@ impl Symbols {
                 place: result.place.called_from(place),
                 library_src,
                 function: Some(path.into()),
+                entry: frame.dw_die_offset.map(|offset| ReaderOffset::into_u64(offset.0) as usize),
                 ..Frame::default()
             };
         }
@@ -216,6 +226,26 @@ impl Symbols {
         let cache = self.cache();
         let function = |address| cache.frames.get(&address)?.function.clone();
         function(origin.caller).or_else(|| function(origin.callee)).filter(|_| origin.caller != 0)
+    }
+
+    /// What the call at `origin` says about the class of its lock. It says nothing unless it is a lock's own method.
+    pub(super) fn lock_class(&self, origin: Origin) -> Option<LockClass> {
+        let Cache { frames, lock_classes, .. } = &mut *self.cache();
+        *lock_classes.entry([origin.caller, origin.callee]).or_insert_with(|| self.read_lock_class(frames, origin))
+    }
+
+    fn read_lock_class(&self, frames: &FxHashMap<u32, Frame>, origin: Origin) -> Option<LockClass> {
+        let caller = frames.get(&origin.caller)?;
+        let is_inlined = caller.function.is_some();
+        let address = if is_inlined { origin.caller } else { origin.callee };
+        let method = frames.get(&address)?;
+        let (kind, _) = functions::short(method.function.as_deref()?).split_once("::")?;
+        if !matches!(kind, "Mutex" | "RwLock") {
+            return None;
+        }
+        let arguments = lock_class::generic_arguments(&self.binary, u64::from(address) - 1, method.entry?)?;
+        let code = lock(&self.source).before(&self.root, caller.src?, caller.place.column.into())?;
+        Some(LockClass::new(&format!("{kind}{arguments}"), &code, functions::short(&caller.own_function)))
     }
 }
 

@@ -57,6 +57,16 @@ impl Call {
     }
 }
 
+/// Whether a step at `site` may order its thread after another in a way that the records of locks do not show.
+pub(crate) fn may_synchronize(site: &Site) -> bool {
+    match site.place.operation {
+        Operation::Lock | Operation::TryLock | Operation::Read | Operation::TryRead => false,
+        // A drop releases a guard or a reference. Without a line of the user's, `std` is starting or ending the thread.
+        Operation::Plain => site.place.line != 0 && !site.place.is_drop,
+        _ => true,
+    }
+}
+
 #[derive(Clone, Copy)]
 pub(crate) struct Hold {
     pub(crate) thread: ThreadId,

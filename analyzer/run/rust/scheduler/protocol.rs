@@ -214,7 +214,8 @@ numbered! {
         /// Up to 16 bytes of text.
         Name,
         End,
-        /// The lock, 1 if it is shared, and 1 if the attempt failed.
+        /// The lock, and 1 if it is shared plus 2 if the attempt failed. Then the latest stamp when the thread last did
+        /// something that may have synchronized it without a record, or 0.
         Acquire,
         /// The lock, and 1 if it is async.
         Release,

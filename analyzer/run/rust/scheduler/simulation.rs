@@ -70,6 +70,8 @@ pub(crate) struct Thread {
     /// Whether the line that it is about to log is in the trace already.
     pub(crate) has_recorded_line: bool,
     pub(crate) call: Option<Call>,
+    /// The latest stamp at its latest step that [may synchronize](crate::locks::may_synchronize), or at its parent's.
+    pub(crate) synced: u64,
     pub(crate) cloned: Cloned,
     pub(crate) polls: Polls,
     pub(crate) spin: Spin,
@@ -103,6 +105,7 @@ impl Thread {
             names_callers: false,
             has_recorded_line: false,
             call: None,
+            synced: 0,
             cloned: Cloned::default(),
             polls: Polls::default(),
             spin: Spin::default(),
@@ -282,7 +285,8 @@ impl Simulation {
         let hold = Hold { thread: self.running, is_shared: call.is_shared(), site: call.site };
         let stale = if call.has_failed() { Vec::new() } else { self.holds.acquire(lock, hold) };
         stale.iter().for_each(|old| self.detail(old.thread, Origin::default(), Kind::Release, [lock as u64, 0, 0]));
-        let values = [lock as u64, hold.is_shared.into(), call.has_failed().into()];
+        let flags = u64::from(hold.is_shared) | u64::from(call.has_failed()) << 1;
+        let values = [lock as u64, flags, self.me().synced];
         self.detail(self.running, call.site.origin, Kind::Acquire, values);
     }
 

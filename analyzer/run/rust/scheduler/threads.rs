@@ -9,6 +9,7 @@ use core::cmp::Ordering;
 use core::ops::Range;
 
 use crate::baton::{Baton, Turn};
+use crate::locks;
 use crate::plan::Point;
 use crate::protocol::{Awaited, Choice, Hang, Header, Kind, MAX_RECORDS, Operation, Refusal};
 use crate::queue::{NEVER, START_UP, TIMER_SLACK, ThreadId, Timer};
@@ -119,7 +120,15 @@ impl Baton {
         self.record_handler(&site);
         self.pace(&site);
         self.inject(&site, point);
+        self.note_synchronization(&site);
         true
+    }
+
+    /// Notes that the running thread may now know of all records so far, if its step at `site` can synchronize.
+    fn note_synchronization(&mut self, site: &Site) {
+        if locks::may_synchronize(site) {
+            self.me().synced = self.last_stamp();
+        }
     }
 
     /// A step that reads the clock. Returns the time.
@@ -212,6 +221,10 @@ impl Baton {
         if on != Awaited::Futex {
             self.stop_if_killed();
         }
+        if on != Awaited::Time {
+            let site = self.me().site;
+            self.note_synchronization(&site);
+        }
         let me = self.me();
         let has_timed_out = me.has_timed_out;
         me.call.iter_mut().for_each(|call| call.has_timed_out = has_timed_out);
@@ -231,6 +244,7 @@ impl Baton {
             self.refuse(Refusal::TooManyThreads, 0);
         }
         let mut thread = Thread::new(self.me().random.next(), site);
+        thread.synced = self.me().synced;
         let parent = self.running;
         self.owners.spawn(parent);
         if id > self.owners.first_leader() {

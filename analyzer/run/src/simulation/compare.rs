@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use peerscope_detect::facts::Facts;
 use peerscope_format::value::{FromValue, Id, ValueRef};
 use peerscope_format::vocabulary::Kind;
+use peerscope_report::plumbing::is_lock_order_field;
 use peerscope_report::words;
 use peerscope_trace::model::{Event, Trace};
 use peerscope_trace::read;
@@ -176,7 +177,9 @@ fn key<'t>(event: Event<'t>, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>, 
     let is_compared = |name: &str| !matches!(name, "seq" | "why" | "rule" | "caller" | "overtaken_caller" | "listener");
     // The origin of a lost write is a hash of its line.
     let is_place = |name: &str| sameness == Sameness::AfterEdit && matches!(name, "src" | "origin");
-    for (name, _, value) in fields.filter(|(name, ..)| is_compared(name) && !is_place(name)) {
+    // The digests of older schedules were made without these.
+    let is_evidence = |name: &str| is_lock_order_field(event, name);
+    for (name, _, value) in fields.filter(|(name, ..)| is_compared(name) && !is_place(name) && !is_evidence(name)) {
         name.hash(&mut key);
         match (IDS.contains(&name).then(|| Id::from_value(value)).flatten(), value) {
             // Rust's objects are known by their address. Which address is used again depends on the size of the schedule.

@@ -137,6 +137,12 @@ mod tests {
     }
 
     #[test]
+    fn a_digest_from_before_the_fields_for_lock_orders_still_fits() {
+        let run = |fields| trace_from_jsonl(&format!(r#"{{"ts":1,"task":1,"kind":"lock.acquire","lock":1{fields}}}"#));
+        assert_eq!(words(&run(""), &run(r#","class":"a","synced":7"#)), None);
+    }
+
+    #[test]
     fn a_run_of_another_length_differs_and_one_at_other_lines_does_not() {
         assert_eq!(words(&run(9, 0, 1), &run(7, 0, 1)).unwrap(), "the replay ended after 7 of 9 steps");
         assert!(words(&run(7, 0, 1), &run(9, 0, 1)).unwrap().starts_with("the saved run ended after 7 steps"));

@@ -8,6 +8,7 @@ use peerscope_run::cache;
 
 use super::limits::MAX_MESSAGE;
 use super::search::headline::{counts, headline, title};
+use super::search::inversions::{self, Inversion};
 use super::search::{Found, Standing, Summary, Test};
 use super::{Results, text};
 use crate::judge::account::Weight;
@@ -36,6 +37,7 @@ pub(super) fn suite_of(summary: &Summary) -> Suite<'_> {
     }
 
     let mut cases = Vec::from_iter(summary.tests.iter().map(case_of));
+    cases.extend(summary.inversions.iter().filter(|inversion| inversion.counts).map(case_of_inversion));
     for (index, why) in errors.into_iter().enumerate() {
         cases.push(Case {
             package: "peerscope".into(),
@@ -66,6 +68,29 @@ fn case_of(test: &Test) -> Case {
         time: test.spent,
         outcome,
         failures: test.failures.iter().map(|found| failure(test, found)).collect(),
+    }
+}
+
+/// Returns the case of a lock order inversion that fails the search. It belongs to no single test.
+fn case_of_inversion(inversion: &Inversion) -> Case {
+    let mut lines = vec![inversion.title()];
+    lines.extend(inversion.orders.iter().map(|order| format!("{} {}", order.test, inversions::describe(order))));
+    lines.push(inversions::ADVICE.into());
+    let escaped = Vec::from_iter(lines.iter().map(|line| Escaped(clip(line, MAX_MESSAGE)).to_string()));
+    let failure = suite::Failure {
+        rule: Inversion::DETECTOR.into(),
+        headline: escaped[0].clone(),
+        details: escaped.join("\n"),
+        places: inversion.orders.iter().map(|order| order.wanted.src.clone()).collect(),
+        fingerprint: cache::key(inversion.title()),
+        counts: true,
+    };
+    Case {
+        package: "peerscope".into(),
+        name: escaped[0].clone(),
+        time: Default::default(),
+        outcome: Outcome::AlwaysFails,
+        failures: vec![failure],
     }
 }
 

@@ -7,6 +7,7 @@ pub(crate) mod folding;
 pub(crate) mod grouping;
 pub mod headline;
 pub(super) mod impact;
+pub(crate) mod inversions;
 pub(crate) mod keys;
 pub(crate) mod proof;
 pub(super) mod shortfall;
@@ -45,6 +46,7 @@ pub struct Summary {
     /// Whether a lesser gap changes the exit status.
     pub is_strict: bool,
     pub stopped: Vec<Stopped>,
+    pub(crate) inversions: Vec<inversions::Inversion>,
     /// Why some tests could not be searched, such as a package that does not compile.
     pub errors: Vec<String>,
     /// How long the next search must be to give each test more than a few runs in all.
@@ -227,6 +229,7 @@ impl Summary {
         self.tests.extend(next.tests);
         self.gaps.merge(next.gaps);
         self.stopped.extend(next.stopped);
+        self.inversions.extend(next.inversions);
         self.errors.extend(next.errors);
         self.gone.extend(next.gone);
         self.unconcerned += next.unconcerned;

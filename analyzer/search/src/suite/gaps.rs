@@ -34,7 +34,7 @@ pub(super) fn enter_lesser(outcome: &Outcome, account: &mut Account) {
         if is_repeated || is_whole || is_checked_by_other_runs {
             continue;
         }
-        // The user asks for a check of the order of locks only by using the locks of our crate.
+        // The user asks for these checks only by using the locks of our crate.
         let weight = if gap.why == inferred::WHY { Weight::NotAsked } else { Weight::Lesser };
         account.add(weight, &gap.why);
     }

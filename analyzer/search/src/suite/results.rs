@@ -1,5 +1,6 @@
 //! Adds the result of each run to the history of its test. Only the judge may excuse a failure.
 
+mod lock_orders;
 mod stopped;
 
 use peerscope_explore::shares::Ending;
@@ -54,6 +55,7 @@ pub(super) fn learn(
     }
     share.is_exclusive |= done.outcome.has_written;
     enter_gaps(context, state, index, kind, &done);
+    lock_orders::learn(context, state, index, kind, &done);
 
     // In a run of several tests, some have a result even if the run was cut off.
     match kind {

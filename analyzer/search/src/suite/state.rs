@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use peerscope_detect::detect::detectors::joined_orders::JoinedOrders;
 use peerscope_explore::scenario::kinds::{self, FaultKind};
 use peerscope_explore::shares::{Share, Shares, Turn};
+use peerscope_run::target::TestId;
 
 use super::backlog::Backlog;
 use super::gaps::DetectorGaps;
@@ -26,6 +28,7 @@ pub struct State {
     pub gaps: Account,
     pub(super) detectors: DetectorGaps,
     pub(super) rules: RuleGaps,
+    pub(crate) lock_orders: JoinedOrders<TestId>,
     /// The number of runs so far, which names their directories.
     pub(super) begun: usize,
     /// By binary.
@@ -90,6 +93,7 @@ impl State {
             gaps: Account::default(),
             detectors: DetectorGaps::default(),
             rules: RuleGaps::default(),
+            lock_orders: JoinedOrders::default(),
             begun: 0,
             surveys: BTreeMap::new(),
             open: BTreeMap::new(),

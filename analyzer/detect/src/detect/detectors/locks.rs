@@ -2,6 +2,7 @@
 
 pub mod deadlock_cycle;
 pub(crate) mod encounters;
+pub mod joined_orders;
 pub(crate) mod kept_locks;
 pub mod lock_held_across_await;
 pub mod lock_held_across_channel;

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::detect::registry;
 use serde_json::json;
 
 use super::github::{self, Annotation};
@@ -93,6 +94,10 @@ impl Case {
 
 /// Describes a value of [`Failure::rule`] for SARIF.
 fn rule(id: &str) -> sarif::Rule {
+    if let Some(detector) = registry::find(id) {
+        let help = format!("Run `peerscope explain {id}`.");
+        return sarif::Rule { summary: id.into(), description: detector.summary.into(), help, tag: None };
+    }
     let description = match id.split_once('/') {
         Some((_, kind)) => format!("The test fails in some runs. The kind of choice that decides it: {kind}."),
         None => "The test has failed in a search, which found no single choice that decides it.".into(),

@@ -1,6 +1,6 @@
 //! Tests how the scheduler infers calls that acquire a lock, and the lock's holders.
 
-use crate::locks::{Call, Hold, Holds};
+use crate::locks::{Call, Hold, Holds, may_synchronize};
 use crate::protocol::{Operation, Place};
 use crate::queue::ThreadId;
 use crate::stack::Site;
@@ -81,4 +81,14 @@ fn a_release_ends_the_threads_own_hold_or_else_the_oldest() {
     assert_eq!(holds.release(LOCK + 8, 1), None);
     assert_eq!([2, 9, 3, 3].map(|thread| holds.release(LOCK, thread)), [Some(2), Some(1), Some(3), None]);
     assert!(holds.of(LOCK).is_empty() && holds.all().is_empty());
+}
+
+#[test]
+fn any_step_may_synchronize_but_those_of_locks_drops_and_the_start_of_a_thread() {
+    let plain = site(Operation::Plain);
+    assert!([Operation::Plain, Operation::Channel, Operation::Library].iter().all(|it| may_synchronize(&site(*it))));
+    assert!(!may_synchronize(&site(Operation::Lock)));
+    for place in [Place { line: 0, ..plain.place }, Place { is_drop: true, ..plain.place }] {
+        assert!(!may_synchronize(&Site { place, ..plain }), "{place:?}");
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use peerscope_detect::detect::detectors::joined_orders::Acquisition;
 use peerscope_report::report::FindingNote;
 use peerscope_report::report::twin::PASSING;
 use serde_json::{Value, json};
@@ -11,6 +12,7 @@ use crate::judge::test::TestResult;
 use crate::results::search::bug::Bug;
 use crate::results::search::grouping;
 use crate::results::search::headline::headline;
+use crate::results::search::inversions::Inversion;
 use crate::results::search::{Found, Kept, Standing, Stopped, Summary, Test, account};
 use crate::schedules::SCHEDULE;
 
@@ -31,6 +33,7 @@ pub(super) fn of(summary: &Summary) -> Value {
         "stopped": Vec::from_iter(summary.stopped.iter().map(stopped)),
         "causes": Vec::from_iter(listing.entries.iter().map(cause)),
         "folded": Vec::from_iter(listing.folded.iter().map(cause)),
+        "lock_order_inversions": Vec::from_iter(summary.inversions.iter().map(inversion)),
         "not_recurred": Vec::from_iter(summary.missed.iter().map(missed)),
         "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)),
         "not_searched": summary.unconcerned,
@@ -115,6 +118,25 @@ fn test(test: &Test) -> Value {
 
 fn warning(finding: &FindingNote) -> Value {
     json!({ "detector": finding.detector, "src": finding.src(), "title": finding.title })
+}
+
+/// Describes a lock order inversion across tests.
+fn inversion(inversion: &Inversion) -> Value {
+    let acquisition = |it: &Acquisition| json!({ "lock": it.lock, "src": it.src });
+    let orders = inversion.orders.iter().map(|order| {
+        json!({
+            "name": order.test.to_string(),
+            "package": order.test.package,
+            "holds": acquisition(&order.held),
+            "acquires": acquisition(&order.wanted),
+        })
+    });
+    json!({
+        "detector": Inversion::DETECTOR,
+        "title": inversion.title(),
+        "counts": inversion.counts,
+        "orders": Vec::from_iter(orders),
+    })
 }
 
 /// Describes a failure: its run, how to save it, and whether it is known.

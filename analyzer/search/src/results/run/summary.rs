@@ -71,7 +71,7 @@ fn conclusion(results: &RunResults) -> String {
 
 /// Counts the lesser gaps of a run, as the last line of a search does.
 fn count_gaps(results: &RunResults) -> usize {
-    // Only the locks of our crate ask for a check of their order, so its lack for other locks is not counted.
+    // Only the locks of our crate ask for the checks of risky uses, so their lack for other locks is not counted.
     let of_detectors = results.gaps(Verbosity::Normal).iter().filter(|gap| gap.why != inferred::WHY).count();
     let in_real_time = results.outcome.real_time.len();
     let without_events = usize::from(results.outcome.silent.is_some());

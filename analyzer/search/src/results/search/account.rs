@@ -24,7 +24,8 @@ impl Summary {
     /// Returns the exit status of the search.
     pub fn exit(&self) -> Exit {
         let has_new_failure = self.tests.iter().any(|test| !test.is_known() && test.result_for_exit().is_failure());
-        match search::verdict(has_new_failure, self.is_interrupted, &of(self)) {
+        let has_denied_inversion = self.inversions.iter().any(|inversion| inversion.counts);
+        match search::verdict(has_new_failure || has_denied_inversion, self.is_interrupted, &of(self)) {
             SearchVerdict::Failed => Exit::Found,
             SearchVerdict::Interrupted => Exit::INTERRUPTED,
             SearchVerdict::Unchecked => Exit::Unusable,

@@ -13,7 +13,7 @@ use peerscope_run::launcher::detailed::When;
 use peerscope_run::session::Session;
 use peerscope_run::{Error, shell};
 
-use super::{Found, Kept, Standing, Stopped, Summary, Test, shortfall};
+use super::{Found, Kept, Standing, Stopped, Summary, Test, inversions, shortfall};
 use crate::Verdict;
 use crate::campaign::Done;
 use crate::judge::account::{Account, Weight};
@@ -54,6 +54,8 @@ impl Summary {
             source_root: session.source_root().map(PathBuf::from),
             ..Summary::default()
         };
+
+        inversions::enter(&mut summary, &state.lock_orders, session.checks());
 
         // A subtest that has not run by itself is not listed, because its parent covers it.
         let is_listed = Vec::from_iter(state.tests.iter().map(|test| test.is_listed(&state.tests)));

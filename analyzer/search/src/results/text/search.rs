@@ -1,6 +1,7 @@
 //! The text report of a search: the failures, the tests that passed, and then what was not searched well.
 
 mod coverage;
+mod inversions;
 mod total;
 mod uncounted;
 
@@ -45,6 +46,7 @@ pub(crate) fn write(summary: &Summary, style: Style, out: &mut dyn Write) -> io:
     coverage::write_thin(summary, names, out)?;
     coverage::write_stubs(summary, out)?;
     uncounted::write_doubts(summary, names, out)?;
+    inversions::write(summary, names, out)?;
 
     // The search as a whole.
     for gap in summary.gaps.texts() {

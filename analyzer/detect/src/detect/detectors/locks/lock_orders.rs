@@ -10,7 +10,11 @@ use std::collections::BTreeMap;
 use peerscope_trace::model::{Dense, EventId, Grouped, LineId, LockId};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::detect::gaps::inferred;
 use crate::facts::{Facts, Hold, Mode};
+
+/// The name of the detector that reports the cycles.
+pub(crate) const INVERSION: &str = "lock-order-inversion";
 
 /// A lock, with the mode in which it is held or requested.
 type InMode = (LockId, Mode);
@@ -66,13 +70,13 @@ const DEEP: usize = 64;
 const DEEP_BUDGET: usize = 1 << 20;
 
 /// The other holds of the task when it acquires `hold`, innermost first.
-fn outer<'f>(facts: &'f Facts<'_>, hold: Hold) -> impl Iterator<Item = Hold> + 'f {
+pub(super) fn outer<'f>(facts: &'f Facts<'_>, hold: Hold) -> impl Iterator<Item = Hold> + 'f {
     let held = hold.line.into_iter().flat_map(move |line| facts.holds().held_by_line_at(line, hold.acquire));
     held.filter(move |other| other.acquire != hold.acquire)
 }
 
 /// Each hold that begins inside another of the same task, with the innermost lock held at that point.
-fn nested<'f>(facts: &'f Facts<'_>) -> impl Iterator<Item = (Hold, LockId)> + 'f {
+pub(super) fn nested<'f>(facts: &'f Facts<'_>) -> impl Iterator<Item = (Hold, LockId)> + 'f {
     // By line: the latest end of its holds so far, and the end and lock of its last hold.
     let mut lines = vec![(0, 0, LockId::from_index(0)); facts.trace().line_count()];
     facts.holds().all().filter_map(move |hold| {
@@ -115,8 +119,11 @@ impl<'t> LockOrders<'t> {
         let mut edges = FxHashSet::default();
         for (hold, inner) in nested(facts).filter(|(hold, inner)| hold.lock != *inner) {
             edges.insert([inner, hold.lock]);
-            orders.are_async = orders.are_async
-                || is_async(&hold) && !hold.gives_up(trace) && outer(facts, hold).all(|other| other.lock != hold.lock);
+            if !orders.are_async && is_async(&hold) && !hold.gives_up(trace) {
+                let is_reentry = outer(facts, hold).any(|other| other.lock == hold.lock);
+                // The gap of a trace with inferred locks already mentions async tasks.
+                orders.are_async = !is_reentry && !inferred::is_inferred(trace.event(hold.acquire));
+            }
         }
         let is_cyclic = cyclic(trace.locks().len(), &edges);
         if is_cyclic.contains(&true) {
@@ -125,6 +132,20 @@ impl<'t> LockOrders<'t> {
             orders.drop_ends(is_cyclic.len());
         }
         orders
+    }
+
+    /// Takes patterns that come from no single trace. Each has one task, and their locks are below `locks`.
+    pub(super) fn of_patterns(patterns: Vec<Pattern>, locks: usize) -> Self {
+        let mut orders = LockOrders { patterns, ..LockOrders::default() };
+        orders.drop_ends(locks);
+        orders
+    }
+
+    /// As [`LockOrders::cycles`], but a cycle lists the index of each pattern's first task.
+    pub(super) fn cycles_by_task(&self, work: usize) -> (Vec<Vec<usize>>, bool) {
+        let (cycles, is_whole) = self.cycles(work);
+        let task = |place: &usize| self.patterns[*place].requests.keys().next().map(|line| line.index());
+        (cycles.iter().map(|cycle| cycle.iter().filter_map(task).collect()).collect(), is_whole)
     }
 
     fn add_patterns(&mut self, facts: &Facts<'t>, requests: impl Iterator<Item = Hold>, is_cyclic: &[bool]) {

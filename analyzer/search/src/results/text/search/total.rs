@@ -9,6 +9,9 @@ pub(crate) fn total(summary: &Summary) -> String {
     let mut parts = Vec::new();
     parts.extend(count_tests(summary));
     parts.extend(count_scenarios(summary));
+    if !summary.inversions.is_empty() {
+        parts.push(plural(summary.inversions.len() as u64, "lock order inversion"));
+    }
     if !summary.missed.is_empty() {
         parts.push(format!("{} did not recur", plural(summary.missed.len() as u64, "open bug")));
     }
