@@ -167,6 +167,8 @@ fn an_answer_after_an_edit_is_about_the_run_or_begins_with_the_edit() {
     let question = "peerscope print run shelf.go:20 step";
     project.expect(question, 0, "^note: this answer is about the edited code.*: limits.go changed\nstep=0");
     project.expect(&format!("git checkout -q limits.go && {question}"), 0, "step=1\nnot note:");
+    let moved = r"sed -i '1i // a\n// b\n// c' shelf.go && peerscope print run shelf.go:2";
+    project.expect(moved, 2, "shelf.go changed since the run, so lines may have moved: no recorded statement");
 }
 
 #[test]
@@ -181,6 +183,14 @@ fn the_commands_of_an_open_bug_outlive_its_search() {
     project.expect(&format!("test -d {}", after("next: peerscope view ")), 0, "");
     project.expect("peerscope why 1", 0, "Number: last \\+ 2");
     project.expect("peerscope why 2", 2, "no bug 2");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn why_replays_a_bug_whose_values_were_not_recorded() {
+    let project = Project::new(folder("changes"));
+    project.expect("peerscope search --seed 1 -j 1 -n 1 --values never -- $TESTS", 1, "not values from a replay");
+    project.expect("peerscope why 1", 0, "Number: last \\+ 2");
 }
 
 /// Each node runs its own copy of the initializer.

@@ -1,6 +1,6 @@
 //! `peerscope follow`: lists where a run stored, copied and lost one value.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use peerscope_detect::facts::Facts;
 use peerscope_report::executions;
@@ -158,13 +158,7 @@ fn of_recording(run: &Run, recording: executions::Recording) -> Result<Evidence,
 }
 
 fn of_run(run: &Run) -> Result<Evidence, Failure> {
-    let mut recordings = run.current_recordings(&[]).into_iter();
-    let mut recording = recordings.find(|it| it.extent.counts_all && Replay::is_in(&it.directory));
-    let is_go = run.traces().first().is_some_and(|trace| is_of_go(trace));
-    if recording.is_none() && is_go && run.can_replay() {
-        recording = Some(run.record(None)?);
-    }
-    if let Some(recording) = recording {
+    if let Some(recording) = run.with_all_values()? {
         return of_recording(run, recording);
     }
     let reading = input::open(&run.traces())?;
@@ -173,10 +167,6 @@ fn of_run(run: &Run) -> Result<Evidence, Failure> {
     let notes = Vec::from_iter(super::note_on_quotes(&run.recipe).into_iter().chain(run.note_on_test()));
     let source_root = source_root(run);
     Ok(Evidence { trace: reading.trace, problems: reading.problems, recording: None, tests, notes, source_root })
-}
-
-fn is_of_go(trace: &Path) -> bool {
-    peerscope_trace::read::image(trace).is_ok_and(|(image, _)| image.header.meta("language") == Some(&"go".into()))
 }
 
 /// Reads a trace, a log or a folder of them. The folder may have a recording of values.

@@ -237,7 +237,12 @@ fn move_to_statements(run: &Run, probe: &mut Probe, recording: &Recording) -> Re
             let nearest = Vec::from_iter(nearest.into_iter().flatten().map(|(_, (_, site))| site.src.clone()));
             let notes = String::from_iter(recording.table.notes.iter().map(|note| format!("; {note}")));
             let nearest = nearest.join(" or ");
-            return Err(Failure::Usage(format!("no recorded statement begins on line {line}; try {nearest}{notes}")));
+            let edit = match &recording.extent.edited[..] {
+                [] => String::new(),
+                files => format!("{} changed since the run, so lines may have moved: ", names::enumerate(files, 8)),
+            };
+            let problem = format!("no recorded statement begins on line {line}");
+            return Err(Failure::Usage(format!("{edit}{problem}; try {nearest}{notes}")));
         };
         moves.push(format!("line {line} is inside the statement that begins on line {start}, which is shown"));
         *line = start;

@@ -7,6 +7,7 @@ use std::{env, fs};
 
 use peerscope_report::executions::Recording;
 use peerscope_report::executions::files::Extent;
+use peerscope_report::report::values::Replay;
 use peerscope_report::words::names;
 use peerscope_run::launcher::probe::{Original, Probe};
 use peerscope_run::{cache, os, place, private, shell, target};
@@ -44,6 +45,14 @@ impl Run {
         let is_of_run = |extent: &Extent| extent.edited.is_empty() && extent.difference.is_none();
         all.retain(|recording| is_of_run(&recording.extent) && is_current(recording));
         all
+    }
+
+    /// Returns a recording of all statements and values, which is made if needed. Only a Go test can have one.
+    pub(super) fn with_all_values(&self) -> Result<Option<Recording>, Failure> {
+        let mut recordings = self.current_recordings(&[]).into_iter();
+        let recorded = recordings.find(|it| it.extent.counts_all && Replay::is_in(&it.directory));
+        let is_go = self.traces().first().is_some_and(|trace| is_of_go(trace));
+        if recorded.is_none() && is_go && self.can_replay() { self.record(None).map(Some) } else { Ok(recorded) }
     }
 
     /// Replays the run. Without a `probe`, it records all statements and values of a Go test.
@@ -162,6 +171,10 @@ impl Run {
         notes.extend(recording.table.notes.iter().cloned());
         Ok(Opened { recording, trace, tests, notes })
     }
+}
+
+fn is_of_go(trace: &Path) -> bool {
+    peerscope_trace::read::image(trace).is_ok_and(|(image, _)| image.header.meta("language") == Some(&"go".into()))
 }
 
 /// Makes room for one more recording.

@@ -1,6 +1,6 @@
 //! `peerscope why`: answers one question about the detailed replay of a simulated Go test.
 //!
-//! It reads the files that `peerscope test --simulate` left in a run's `values` folder, and runs nothing.
+//! It reads the files that `peerscope test --simulate` left in a run's `values` folder. A failed run without them is replayed.
 
 use std::io::{self, Write};
 use std::ops::Range;
@@ -18,12 +18,14 @@ use peerscope_search::results::Exit;
 use peerscope_trace::model::EventId;
 use peerscope_trace::read::Reading;
 
+use super::recordings::Opened;
+use super::{Common, run};
 use crate::cli::args::{self, Format};
 use crate::cli::{Failure, bugs, input, output};
 
 const HELP: &str = "\
-`peerscope test --simulate` records the values of a failed Go test, and prints the directory. For a test that passes, add \
-`--values always` to it.
+A failed Go test is replayed if its values are not recorded yet. For a test that passes, add `--values always` to \
+`peerscope test --simulate`.
 
 Examples:
   peerscope why 1                                   what led to bug 1
@@ -93,7 +95,15 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let places = first..args.places.saturating_add(first);
     let directory = bugs::resolve(&args.directory)?;
     let recipe = directory.ancestors().take(2).find_map(|folder| Recipe::load(folder).ok()).filter(Recipe::is_own);
-    let notes = Vec::from_iter(recipe.as_ref().and_then(super::note_on_quotes));
+    let mut notes = Vec::from_iter(recipe.as_ref().and_then(super::note_on_quotes));
+    let directory = match find(&directory) {
+        Ok(recorded) => recorded,
+        Err(missing) => {
+            let Some(replay) = replay_failure(&directory)? else { return Err(missing) };
+            notes = replay.notes;
+            replay.recording.directory
+        }
+    };
     let root_of_run = recipe.map(|recipe| recipe.source_root).filter(|root| root.is_dir());
     let root = args.source_root.or(root_of_run).unwrap_or_else(|| ".".into());
     let provenance = provenance(&directory, &question, places.clone(), Some(&root))?;
@@ -111,6 +121,15 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
             if provenance.continues { writeln!(out, "more: use --places {}", places.end + PLACES) } else { Ok(()) }
         }
     })
+}
+
+/// Records the values of the failed Go test in `directory`. Returns `None` if there is no such test to replay.
+fn replay_failure(directory: &Path) -> Result<Option<Opened>, Failure> {
+    let Ok(run) = run::find(&Common { run: directory.into(), test: None, recorded: false }) else { return Ok(None) };
+    if !run.test.has_failed {
+        return Ok(None);
+    }
+    run.with_all_values()?.map(|recording| run.open(recording)).transpose()
 }
 
 fn find(directory: &Path) -> Result<PathBuf, Failure> {
