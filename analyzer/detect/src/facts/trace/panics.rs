@@ -59,9 +59,19 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
     add_passed_on(facts, &mut panics);
     add_last_words(trace, &aftermath, &mut panics);
     let stops = facts.stops();
-    panics.retain(|panic| !stops.before(trace.event(panic.key_event())).is_some_and(|stop| stop.by_force));
+    panics.retain(|panic| {
+        let event = trace.event(panic.key_event());
+        let is_of_killed_peer = stops.before(event).is_some_and(|stop| stop.by_force);
+        // In Go, even that ends the process, with the test and all other peers.
+        !is_of_killed_peer || trace.source(event.source()).is_go()
+    });
     panics.sort_by_key(Panic::key_event);
     panics
+}
+
+/// Whether the event of a panic is that of `log.Fatal` or `os.Exit`, which Go records as a panic with an exit status.
+pub(crate) fn is_exit(panic: Event<'_>) -> bool {
+    panic.field::<u64>("status").is_some()
 }
 
 /// Whether the `how` of a `process.end` means a panic. A Rust program exits with status 101 if its main thread panics,

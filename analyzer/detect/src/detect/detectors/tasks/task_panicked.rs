@@ -2,8 +2,8 @@
 //! that it left without a reply.
 //!
 //! A panic may be intended if another task joined the task and continued, and nothing else was harmed. It is then only
-//! `info`. A panic in a peer that had already been killed is not counted as the program's bug. One that may have been
-//! caught counts if its process then ended abnormally, without having got over it.
+//! `info`. Except in Go, a panic in a peer that had already been killed is not counted as the program's bug. One that may
+//! have been caught counts if its process then ended abnormally, without having got over it.
 
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 use peerscope_trace::model::{Event, EventId, LockId, TaskId};
@@ -15,7 +15,7 @@ use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::trace::panics::{Panic, is_poison_error, survivors};
+use crate::facts::trace::panics::{Panic, is_exit, is_poison_error, survivors};
 use crate::facts::{Facts, Hold, Root};
 
 /// The declaration.
@@ -170,9 +170,7 @@ fn report(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Obje
     let (key_event, who) = (panic.key_event(), words.author(panic.key_event()));
     let message = brief(panic.message);
     let mut parts: Vec<String> = Vec::new();
-    // Go records `log.Fatal` and `os.Exit` in a peer as a panic with an exit status.
-    let is_exit = trace.event(key_event).field::<u64>("status").is_some();
-    let (panicked, panics) = if is_exit { ("exited", "exits") } else { ("panicked", "panics") };
+    let (panicked, panics) = if is_exit(trace.event(key_event)) { ("exited", "exits") } else { ("panicked", "panics") };
     let is_go = trace.source(trace.event(key_event).source()).is_go();
     for (hold, _) in &left.poisoned {
         parts.push(format!("leaves {} poisoned", words.lock(facts, hold.lock, trace.event(key_event).peer())));
@@ -343,6 +341,21 @@ mod tests {
                 "#
             ));
         }
+    }
+
+    #[test]
+    fn in_go_the_panic_of_a_killed_peer_ends_the_process_and_counts() {
+        check_ended(
+            r#"
+            {"peerscope":1,"unit":"ns","meta":{"language":"go"}}
+            {"ts":1,"peer":1,"kind":"peer.start","how":"fresh"}
+            {"ts":2,"peer":1,"kind":"peer.stop","how":"killed"}
+            {"ts":3,"peer":1,"task":2,"kind":"task.end","how":"panic: send on closed channel","src":"raft.go:9"}
+
+            error task-panicked: task 2 of peer 1 panicked: send on closed channel
+              raft.go:9 task 2 of peer 1 panics: send on closed channel
+            "#,
+        );
     }
 
     #[test]

@@ -12,6 +12,7 @@ use crate::describe::Words;
 use crate::describe::raft::progress_text;
 use crate::detect::detectors::raft::origins;
 use crate::detect::finding::{Class, Finding, Nature, Object};
+use crate::facts::trace::panics;
 
 /// Checks the first panic. A panic ends a Go program, and later ones often follow from the first.
 pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
@@ -31,7 +32,8 @@ pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
     let bounds = is_bounds.then(|| distance_below(panic.message));
     let restart = if is_bad_access { last_applied(cx, peer, event, bounds, &earlier) } else { None };
     let mut finding = restart.or_else(|| next_index(cx, peer, event, bounds, &earlier))?;
-    finding.witness(event.id(), format!("{} panics: {}", cx.name(peer), panic.message));
+    let verb = if panics::is_exit(event) { "exits" } else { "panics" };
+    finding.witness(event.id(), format!("{} {verb}: {}", cx.name(peer), panic.message));
     finding.order_witnesses();
     (finding.peers, finding.term, finding.acts) = (vec![peer], event.term(), vec![Object::Progress(peer)]);
     Some(finding)
