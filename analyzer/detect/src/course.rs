@@ -18,10 +18,13 @@ pub use self::timing::{assumes_instant_kill, assumes_timing};
 
 /// The name under which a scenario runs, as if it were a test of the Raft's package.
 pub const SCENARIO_TEST: &str = "TestPeerscopeScenario";
+/// The same for a scenario of the Raft alone, in the package of a service.
+#[doc(hidden, alias = "internal")]
+pub const RAFT_SCENARIO_TEST: &str = "TestPeerscopeRaftScenario";
 
 /// Whether the test with this name executes scenarios. In Rust, the user declares it.
 pub fn is_scenario(test: &str) -> bool {
-    test == SCENARIO_TEST || test.rsplit("::").next() == Some("peerscope_scenario")
+    [SCENARIO_TEST, RAFT_SCENARIO_TEST].contains(&test) || test.rsplit("::").next() == Some("peerscope_scenario")
 }
 
 /// Whether `event` belongs to a scenario, on a lab or on nodes.
@@ -49,7 +52,10 @@ fn parts(src: &str) -> impl Iterator<Item = &str> {
 
 /// Whether `title` is that of a scenario that has failed because its driver saw a peer break a rule of Raft.
 pub fn is_broken_rule(title: &str) -> bool {
-    title.split_once("` failed: ").is_some_and(|(_, message)| Check::of(message).is_some())
+    let Some((test, message)) = title.strip_prefix("test `").and_then(|it| it.split_once("` failed: ")) else {
+        return false;
+    };
+    is_scenario(test) && checks::is_of_safety(message)
 }
 
 /// Whether `src`, a `path` or a `path:line` in a lab, belongs to the tester and not to the solution.

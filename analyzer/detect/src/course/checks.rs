@@ -21,6 +21,14 @@ const FORMATS: [(Check, &str); 5] = [
     (Check::SnapshotOrder, "peer # applies index # after the snapshot of index #"),
 ];
 
+/// How the messages of all the drivers' checks of safety begin. Their other checks are of progress.
+const SAFETY_FORMATS: [&str; 3] = ["peer # ", "Start has returned index # ", "CondInstallSnapshot of peer # "];
+
+/// Whether a driver has failed with `message` because the Raft has given its service something wrong.
+pub(super) fn is_of_safety(message: &str) -> bool {
+    SAFETY_FORMATS.iter().any(|format| has_format(message, format))
+}
+
 impl Check {
     /// The check that has failed with `message`.
     pub(crate) fn of(message: &str) -> Option<Check> {

@@ -18,7 +18,7 @@ const (
 )
 
 var (
-	verdictName = regexp.MustCompile(`(?i)grant|succ|^(ok|voted?|accepted)$`)
+	verdictName = regexp.MustCompile(`(?i)grant|succ|voted$|^(ok|vote|accepted)$`)
 	// A refusal is tested first, because its name may negate that of an acceptance.
 	refusalName    = regexp.MustCompile(`(?i:refus|reject|fail|denied|mismatch|conflict|inconsisten|unsucc)|(^n|N|_n)(ot|OT)([A-Z_])`)
 	acceptanceName = regexp.MustCompile(`(?i:success|succeeded|accepted|granted|^ok|_ok)$|[a-z]O[kK]$`)
@@ -69,8 +69,8 @@ func (m *stateMapping) declareVerdicts() {
 			}
 		}
 		if len(statuses) != 1 {
-			m.problems = append(m.problems, "whether "+name+" accepts a request: its reply has no flag such as `Success`, "+
-				"and no status with a constant such as `Accepted`")
+			m.problems = append(m.problems, "whether "+name+" accepts a request: no field of its reply was recognized as the answer; "+
+				"call it `Success`, or give its type a constant such as `Accepted`")
 			continue
 		}
 		m.statuses[statuses[0]] = true

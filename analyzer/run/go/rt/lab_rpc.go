@@ -54,7 +54,7 @@ var (
 func eventField(name string, t reflect.Type) string {
 	name = strings.ReplaceAll(strings.ToLower(strings.ReplaceAll(name, "_", "")), "idx", "index")
 	switch {
-	case t.Kind() == reflect.Bool && (strings.Contains(name, "grant") || name == "vote" || name == "voted"):
+	case t.Kind() == reflect.Bool && (strings.Contains(name, "grant") || name == "vote" || strings.HasSuffix(name, "voted")):
 		return "granted"
 	case t.Kind() == reflect.Bool && (strings.Contains(name, "succ") || name == "ok" || name == "accepted"):
 		return "success"

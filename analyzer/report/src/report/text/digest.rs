@@ -174,10 +174,7 @@ impl Digest<'_> {
             // The blamed line is quoted at the blamed step, which is never dropped.
             let quoted = Vec::from_iter((0..index).chain([blamed]).filter(|_| index != blamed));
             parts.add(quote, |pen| steps.write_quote(pen, index, &quoted))?;
-            // Only at the blamed step may the bug be in a function that the line calls.
-            if index == blamed || self.room == usize::MAX {
-                parts.add(quote, |pen| steps.write_calls(pen, index, &quoted))?;
-            }
+            parts.add(quote, |pen| steps.write_calls(pen, index, &quoted))?;
         }
         Ok(())
     }

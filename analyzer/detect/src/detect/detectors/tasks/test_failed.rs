@@ -12,6 +12,7 @@ use peerscope_trace::model::{Event, EventId, PeerId, TestId, Trace};
 use peerscope_trace::text::duration;
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::course;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, Witness};
@@ -100,6 +101,10 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
             finding.witness(last, "the test's last recorded step");
         }
         None if is_exit => finding.witness(failure.event, "the process ends"),
+        // A driver names the line that has sent or saved the wrong thing, which ran earlier.
+        None if course::is_broken_rule(&finding.title) && trace.event(failure.event).src().is_some() => {
+            finding.witness(failure.event, "the scenario's check fails, and names this line");
+        }
         None => match &failure.subtest {
             Some(subtest) => finding.witness(failure.event, format!("subtest `{subtest}` fails")),
             None => finding.witness(failure.event, "the test fails"),
@@ -162,7 +167,7 @@ fn last_progress(trace: &Trace, cluster: &[(PeerId, &PeerState<'_>)], failure: E
     let (then, now) = (trace.event(event), trace.event(failure));
     let (then, now) = then.sim().zip(now.sim()).unwrap_or((then.ts(), now.ts()));
     let (ago, who) = (duration::format(now.saturating_sub(then)), Words(trace).actor(event));
-    Some(Witness::new(event, format!("last progress, {ago} before the failure: {who} {what}")))
+    Some(Witness::new(event, format!("last recorded progress, {ago} before the failure: {who} {what}")))
 }
 
 #[cfg(test)]
@@ -195,7 +200,7 @@ mod tests {
             {"ts":5,"kind":"test.end","name":"t","verdict":"fail"}"#,
         );
         let outcome = super::run(&super::Facts::new(&trace, &[]), &Default::default());
-        let progress = outcome.findings[0].witnesses.iter().find(|it| it.text.starts_with("last progress"));
+        let progress = outcome.findings[0].witnesses.iter().find(|it| it.text.starts_with("last recorded progress"));
         assert_eq!(progress.unwrap().event.0, 1);
     }
 
