@@ -6,7 +6,7 @@ use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry;
 
 use super::bug::Bug;
-use super::proof::Proof;
+use super::proof::{Proof, is_vague_in_lab};
 use super::{Found, Test};
 
 pub(crate) struct Listing<'s> {
@@ -77,10 +77,12 @@ fn join_entry<'s>(entries: &mut [Bug<'s>], bug: Bug<'s>) -> Option<Bug<'s>> {
     None
 }
 
-/// Whether each run of `bug` has the finding of `entry` too.
+/// Whether each run of `bug` has the finding or the cause of `entry` too.
 fn includes(entry: &Bug<'_>, bug: &Bug<'_>) -> bool {
     let has_finding_of_entry = |(test, found): &(&Test, &Found)| {
-        entry.failures.iter().any(|(_, earlier)| has_finding_of(test, found, earlier))
+        entry.failures.iter().any(|(_, earlier)| {
+            has_finding_of(test, found, earlier) || test.is_lab && is_late_at_same_line(found, earlier)
+        })
     };
     bug.failures.iter().all(has_finding_of_entry)
 }
@@ -99,6 +101,12 @@ fn has_finding_of(test: &Test, found: &Found, earlier: &Found) -> bool {
     }
     let mut findings = found.results.outcome.reports.iter().flat_map(|report| &report.findings);
     findings.any(|it| it.severity == Severity::Error && Some(it.detector) == detector && it.src() == line)
+}
+
+/// Whether experiments have shown for both failures that a task is late at one line. All tests of a lab run that line.
+fn is_late_at_same_line(one: &Found, other: &Found) -> bool {
+    let [one, other] = [one, other].map(|found| found.run.verdict.deciding.as_ref().filter(|it| !is_vague_in_lab(it)));
+    one.zip(other).is_some_and(|(one, other)| one.src.is_some() && one.src == other.src)
 }
 
 /// Whether this `detector` reports data races or one of the project's own rules. Those do not follow from other findings.

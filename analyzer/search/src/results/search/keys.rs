@@ -14,6 +14,7 @@ use peerscope_run::cache;
 use peerscope_run::target::TestId;
 
 use super::Found;
+use super::proof::is_stall;
 use crate::{Verdict, identity};
 
 /// What is equal for the failures of one bug in one package.
@@ -29,6 +30,8 @@ pub(super) enum Key<'s> {
     RaftLine(&'s str),
     /// One of the project's own rules, with one line of a violation. Either of two lines can be the later one.
     OwnRule(&'s str, Option<&'s str>),
+    /// The detector of a stall. Its line is only where the stall shows, so it joins no other bug.
+    Stall(&'s str),
     /// The Raft delivers snapshots and entries out of order.
     Delivery,
     /// A write is acknowledged before it is committed. Both a client's read and the last check of a scenario can show it.
@@ -130,6 +133,11 @@ fn wrong_read(fix: &str, verdict: &Verdict) -> Option<Key<'static>> {
 
 /// Returns the keys of a failure of `test` that need no report of its run.
 fn of_verdict<'s>(test: &'s TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Vec<Key<'s>> {
+    // A lost write is a cause of its own, whatever it leads to.
+    let is_only_stall = is_stall(verdict) && verdict.lost_write().is_none();
+    if is_only_stall && let (Some(detector), _) = verdict.finding() {
+        return vec![Key::Stall(detector)];
+    }
     let (detector, line) = verdict.finding();
     let mut keys = vec![main_key(test, verdict, sources)];
     if identity::blames_raft(detector, line) {
@@ -256,6 +264,18 @@ pub(crate) fn choice(verdict: &Verdict, sources: Sources<'_>) -> Option<Choice> 
 mod tests {
     use super::{TestId, Verdict, names};
     use crate::causes::Cause;
+
+    #[test]
+    fn a_stall_is_one_bug_in_all_tests_and_joins_no_rule_at_its_line() {
+        let names_of = |test: &str, detector: &str, line: Option<&str>| {
+            let cause = Cause::Found { detector: detector.into(), src: line.map(str::to_owned) };
+            let verdict = Verdict { failure: Some((cause, String::new())), ..Verdict::default() };
+            names(&TestId { binary: Some(0), package: "raft".into(), name: Some(test.into()) }, &verdict, &|_| None)
+        };
+        assert_eq!(names_of("TestA", "leader-churn", None), names_of("TestB", "leader-churn", None));
+        let of_rule = names_of("TestA", "two-leaders-in-term", Some("raft.go:9"));
+        assert!(names_of("TestA", "too-many-requests", Some("raft.go:9")).iter().all(|name| !of_rule.contains(name)));
+    }
 
     #[test]
     fn a_panic_is_one_bug_in_a_scenario_and_in_a_test() {

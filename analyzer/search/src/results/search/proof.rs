@@ -43,10 +43,11 @@ pub(super) fn is_stall(verdict: &Verdict) -> bool {
     detector.and_then(registry::find).is_some_and(|it| it.matches("raft/liveness"))
 }
 
-/// Whether a deciding choice says little about a lab. All its tests draw random values, and any pause changes the later ones.
+/// Whether a deciding choice says little about a lab. All its tests draw random values, and any pause or other order
+/// changes the later ones.
 pub(super) fn is_vague_in_lab(choice: &Cause) -> bool {
     let is_bare_pause = choice.kind == CauseKind::Pause && choice.order.is_none();
-    choice.kind == CauseKind::Random || is_bare_pause
+    matches!(choice.kind, CauseKind::Random | CauseKind::Order) || is_bare_pause
 }
 
 #[cfg(test)]
@@ -83,14 +84,19 @@ mod tests {
             Proof::of(&verdict, true)
         };
         assert_eq!(proof("peer 0 restarts with a snapshot up to index 9, and its first write erases it"), Proved);
-        assert_eq!(proof("peer 1 delivers a snapshot for index 1 that no service has taken"), Unexplained);
+        assert_eq!(proof("peer 1 delivers a snapshot for index 1 that no service has taken"), Proved);
+        assert_eq!(proof("peer 2 applies command 23 at index 18, where command 53 was applied before"), Proved);
+        assert_eq!(proof("failed to reach agreement 30s after the last fault: peer 1 has applied 2 of 3"), Unexplained);
     }
 
     #[test]
-    fn a_random_value_or_a_bare_pause_explains_nothing_in_a_lab() {
-        for (kind, in_lab) in
-            [(CauseKind::Random, Unexplained), (CauseKind::Pause, Unexplained), (CauseKind::MapOrder, Proved)]
-        {
+    fn a_random_value_an_order_or_a_bare_pause_explains_nothing_in_a_lab() {
+        for (kind, in_lab) in [
+            (CauseKind::Random, Unexplained),
+            (CauseKind::Order, Unexplained),
+            (CauseKind::Pause, Unexplained),
+            (CauseKind::MapOrder, Proved),
+        ] {
             let deciding = Some(Cause::new(kind, None, None, String::new(), ""));
             let verdict = Verdict { deciding, ..verdict("test-failed", "raft_test.go:3") };
             assert_eq!(Proof::of(&verdict, true), in_lab);
