@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Trace};
 
 use super::plan::{Effect, Fired, Injection};
-pub use peerscope_detect::course::SCENARIO_TEST as TEST;
+pub use peerscope_detect::course::{RAFT_SCENARIO_TEST as RAFT_TEST, SCENARIO_TEST as TEST};
 
 /// This outlasts an election. A much longer hold would itself break the drivers' deadlines for progress.
 pub(super) const LONGEST_HOLD_NS: u64 = 4_000_000_000;

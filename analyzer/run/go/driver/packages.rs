@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use peerscope_explore::scenario;
 use regex::Regex;
 use serde::Deserialize;
 
@@ -25,6 +26,9 @@ pub struct Package {
     /// Whether it has a Raft or a key/value service that our scenarios can drive.
     #[serde(default)]
     pub scenarios: bool,
+    /// Whether that is a service, whose Raft they can drive too.
+    #[serde(default)]
+    pub raft_scenarios: bool,
     /// The directories of the project's packages that it imports, and that its tests import.
     imports: Option<Vec<PathBuf>>,
     test_imports: Option<Vec<PathBuf>>,
@@ -33,6 +37,11 @@ pub struct Package {
 impl Package {
     pub(crate) fn has_test(&self, name: &str) -> bool {
         self.tests.iter().flatten().any(|test| test == name)
+    }
+
+    /// Whether our scenarios run in its binary under this name.
+    pub(crate) fn has_scenario(&self, name: &str) -> bool {
+        self.scenarios && name == scenario::TEST || self.raft_scenarios && name == scenario::RAFT_TEST
     }
 }
 

@@ -60,10 +60,14 @@ func instrumentLab(p *Package) {
 		}
 		if isRaft {
 			instrumentRaft(p, constructor)
+			noteStrictTester(p)
 			offerScenarios(p, constructor)
 		} else if !p.Quiet {
 			instrumentService(p)
 			offerStoreScenarios(p)
+		}
+		if p.Simulated && !p.Quiet {
+			watchGlobals(p)
 		}
 	}
 }

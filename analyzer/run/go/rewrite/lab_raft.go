@@ -167,6 +167,8 @@ func instrumentAPI(fn *labFunc) {
 	switch name := fn.Name.Name; {
 	case name == "GetState" && results == 2, name == "Start" && results == 3:
 		leave = "Leave" + name + "(&" + strings.Join(fn.results(), ", &") + ")"
+	case name == "CondInstallSnapshot" && len(indexes) == 2 && results == 1 && fn.sig.Results().At(0).Type() == types.Typ[types.Bool]:
+		leave = "Compacting(" + indexes[1] + ").LeaveOffer(&" + fn.results()[0] + ")"
 	case name == "Snapshot" && len(indexes) == 1, name == "CondInstallSnapshot" && len(indexes) == 2:
 		leave = "Compacting(" + indexes[len(indexes)-1] + ").Leave()"
 	case name == "Kill":

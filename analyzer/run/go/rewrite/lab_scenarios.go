@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"go/ast"
+	"go/token"
 	"go/types"
 	"path"
 	"path/filepath"
@@ -53,6 +54,16 @@ func (r *rewriter) scenarioGap(pkg *listing) string {
 	return ""
 }
 
+// importsDrivableRaft reports whether pkg imports a Raft that has scenarios, directly or through other packages.
+func (r *rewriter) importsDrivableRaft(pkg *listing) bool {
+	return slices.ContainsFunc(r.all, func(imported *listing) bool {
+		if !slices.Contains(pkg.Imports, imported.ImportPath) {
+			return false
+		}
+		return imported.Name == "raft" && slices.Contains(r.withScenarios, imported) || r.importsDrivableRaft(imported)
+	})
+}
+
 // offerScenarios does nothing unless the constructor is the course's Make.
 func offerScenarios(p *Package, constructor *labFunc) {
 	if public := findFunc(p, "", "Make"); public != nil {
@@ -80,6 +91,49 @@ func testerAsks(p *Package) (asks bool) {
 		})
 	}
 	return asks
+}
+
+// noteStrictTester tells the runtime if the lab's tester expects each index exactly once, as those since 2022 do. That of
+// 2021 ignores an entry that it already has.
+func noteStrictTester(p *Package) {
+	isStrict := false
+	for _, fn := range labFuncs(p) {
+		ast.Inspect(fn.Body, func(node ast.Node) bool {
+			text, ok := node.(*ast.BasicLit)
+			isStrict = isStrict || ok && strings.Contains(text.Value, "apply out of order, expected index")
+			return fn.isTester()
+		})
+	}
+	if isStrict {
+		p.Files[0].Append("func init() { _ps.TesterForbidsRepeats() }")
+	}
+}
+
+// watchGlobals lets a batch of scenarios end when one of them has changed a package-level variable of the solution.
+func watchGlobals(p *Package) {
+	for _, f := range p.Files {
+		isOfTester := f.isTest() || listed("config.go test.go", filepath.Base(f.Path))
+		if names := variablesOf(f); len(names) > 0 && !isOfTester {
+			f.Append(fmt.Sprintf("func init() { _ps.WatchGlobals(%q, &%s) }", p.Path, strings.Join(names, ", &")))
+		}
+	}
+}
+
+func variablesOf(f *File) (names []string) {
+	for _, decl := range f.AST.Decls {
+		group, ok := decl.(*ast.GenDecl)
+		if !ok || group.Tok != token.VAR {
+			continue
+		}
+		for _, spec := range group.Specs {
+			for _, name := range spec.(*ast.ValueSpec).Names {
+				if name.Name != "_" {
+					names = append(names, name.Name)
+				}
+			}
+		}
+	}
+	return names
 }
 
 // offerStoreScenarios does nothing unless the package has the course's replicated key/value service.

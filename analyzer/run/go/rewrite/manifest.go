@@ -24,6 +24,8 @@ type manifestPackage struct {
 	Independent bool `json:"independent"`
 	// It has a Raft or a service that our scenarios can drive.
 	Scenarios bool `json:"scenarios"`
+	// It has such a service, and they can drive its Raft too.
+	RaftScenarios bool `json:"raft_scenarios"`
 	// The directories of the imported packages that belong to the project.
 	Imports     []string `json:"imports"`
 	TestImports []string `json:"test_imports"`
@@ -44,8 +46,18 @@ func (r *rewriter) writeManifest() error {
 	}
 	packages := []manifestPackage{}
 	for _, pkg := range r.all {
-		packages = append(packages, manifestPackage{pkg.ImportPath, pkg.Dir, testNames(pkg), r.untraced[pkg], hasIndependentTests(pkg),
-			slices.Contains(r.withScenarios, pkg), directories(pkg.Imports), directories(pkg.TestImports, pkg.XTestImports)})
+		hasScenarios := slices.Contains(r.withScenarios, pkg)
+		packages = append(packages, manifestPackage{
+			Path:          pkg.ImportPath,
+			Dir:           pkg.Dir,
+			Tests:         testNames(pkg),
+			Untraced:      r.untraced[pkg],
+			Independent:   hasIndependentTests(pkg),
+			Scenarios:     hasScenarios,
+			RaftScenarios: hasScenarios && r.importsDrivableRaft(pkg),
+			Imports:       directories(pkg.Imports),
+			TestImports:   directories(pkg.TestImports, pkg.XTestImports),
+		})
 	}
 	manifest, _ := json.Marshal(map[string]interface{}{"packages": packages})
 	return writeIfChanged(filepath.Join(r.out, "manifest.json"), manifest)

@@ -71,6 +71,8 @@ type labPeer struct {
 	node    *raftNode // nil in the labs
 	disk    interface{}
 	stopped bool
+	// A student's service has started it, and not the tester of Raft.
+	hasOwnService bool
 	raftShadow
 }
 
@@ -484,8 +486,13 @@ func BootPeer(site *Site, clientEnds interface{}, group, me int, disk interface{
 	g, net := lockNet()
 	defer labMu.Unlock()
 	ends := reflect.ValueOf(clientEnds)
-	if p := labPeerOf(g); p != nil && p.disk == disk || me < 0 || me >= ends.Len() || !Enabled() {
-		return visit(g, p, site)
+	caller := labPeerOf(g)
+	if caller != nil && caller.disk == disk {
+		caller.hasOwnService = true
+		return visit(g, caller, site)
+	}
+	if me < 0 || me >= ends.Len() || !Enabled() {
+		return visit(g, caller, site)
 	}
 	net.regroup(ends)
 	name := strconv.Itoa(group)

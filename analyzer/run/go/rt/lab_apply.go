@@ -54,9 +54,11 @@ func labSend(g *G, site *Site, value interface{}) {
 	}
 	if isCommand && !isSnapshot {
 		if command := message.FieldByName("Command"); command.IsValid() {
-			p.recordApply(g, site, index, commandDigest(command.Interface()))
+			p.sendEntry(g, site, index, commandDigest(command.Interface()))
 		}
-	} else if isSnapshot && !p.Conditional {
+	} else if isSnapshot && p.Conditional {
+		p.queueOffer(site, index)
+	} else if isSnapshot {
 		if index < p.delivered && !p.takesBack {
 			if origin := p.staleAt.get(uint64(index)); origin != nil && labTaskOf(g).handling == nil {
 				site = origin // An applier only forwards it.

@@ -56,11 +56,12 @@ type logShadow struct {
 	offered     []int // all those indexes, until the mapping is confirmed
 	compaction  *Site // a compaction that waits for commitIndex to reach it
 	baseTerm    int
-	delivered   int          // the latest index sent to the service, as an entry or as a snapshot
-	applied     int          // the latest index sent as an entry, which shows that the entry is committed
-	takesBack   bool         // the peer has received from its own apply channel, so a send is no delivery
-	covered     int          // the service has, or will get, a snapshot up to here
-	staleAt     table[*Site] // by index, where a snapshot was accepted or queued that the service may have passed
+	delivered   int             // the latest index sent to the service, as an entry or as a snapshot
+	applied     int             // the latest index sent as an entry, which shows that the entry is committed
+	takesBack   bool            // the peer has received from its own apply channel, so a send is no delivery
+	covered     int             // the service has, or will get, a snapshot up to here
+	staleAt     table[*Site]    // by index, where a snapshot was accepted or queued that the service may have passed
+	queued      []queuedMessage // the offers of snapshots that have no answer yet, and the entries behind them
 }
 
 // logExtent is the length of the solution's slice, and its own last index if it has one.

@@ -3,8 +3,8 @@
 // Runs a batch: several lean scenarios of a lab in one process, whose start costs about as much as a scenario.
 //
 // The peerscope command starts the process with -test.count. Between two runs of the test, the process completes its
-// trace, and waits for the seed and the files of the next scenario. The program's own global variables keep their
-// values, so the command checks that a scenario runs in the same way alone.
+// trace, and waits for the seed and the files of the next scenario. A scenario that changes a global variable of the
+// solution ends its batch. Other state may last too, so the command checks that a scenario runs in the same way alone.
 
 package rt
 
@@ -21,6 +21,9 @@ const maxBatchEvents = 1_000_000
 // hasScenarioEnded stops the goroutines of the latest scenario. It is nil before the first.
 var hasScenarioEnded *bool
 
+// firstGlobals is the digest of the solution's variables before the first scenario.
+var firstGlobals uint64
+
 // order describes the next scenario.
 type order struct {
 	seed                uint64
@@ -32,7 +35,9 @@ func joinBatch() {
 	if !isInBatch {
 		return
 	}
-	if hasScenarioEnded != nil {
+	if hasScenarioEnded == nil {
+		firstGlobals = digestOfGlobals()
+	} else {
 		*hasScenarioEnded = true
 		endRunInBatch()
 		beginRunInBatch(awaitOrder())
@@ -58,6 +63,7 @@ func canContinueBatch() bool {
 	case pendingCallbacks() > 0: // Their goroutines would start in the next scenario.
 	case unverified != 0: // The next scenario would not record that part of the state either.
 	case hasWrittenFiles: // The command restores their times when the process ends.
+	case digestOfGlobals() != firstGlobals: // The next scenario would not be their first use.
 	default:
 		return eventCount < maxBatchEvents
 	}

@@ -40,7 +40,10 @@ type labInterface struct {
 // OfferRaft is called while a package with a Raft is initialized.
 func OfferRaft[E, P, M, R any](makeRaft func([]*E, int, *P, chan M) R, asks bool, makeNetwork, makeServer, makeService interface{}) {
 	testerAsks = asks
-	offerLab(makeRaft, makeNetwork, makeServer, makeService).makeChannel = makeApplyChannel[M]
+	lab := offerLab(makeRaft, makeNetwork, makeServer, makeService)
+	lab.makeChannel = makeApplyChannel[M]
+	// A service replaces the other offer.
+	runtime.PeerscopeRaftScenario = lab.runScenario
 }
 
 func offerLab(makePeer, makeNetwork, makeServer, makeService interface{}) *labInterface {

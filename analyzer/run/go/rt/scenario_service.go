@@ -100,9 +100,9 @@ func hasCourseSnapshots(raft labRaft) bool {
 	return compacts && (asks || !testerAsks)
 }
 
-// forbidsRepeats is true for the editions since 2023. Earlier testers may ignore an entry that they already have.
+// forbidsRepeats follows the lab's tester. If its message was not found, the interface shows an edition since 2023.
 func forbidsRepeats(raft labRaft) bool {
-	return hasCourseSnapshots(raft) && !hasMethod(raft, "CondInstallSnapshot")
+	return testerForbidsRepeats || hasCourseSnapshots(raft) && !hasMethod(raft, "CondInstallSnapshot")
 }
 
 func (c *cluster) install(m *member, message reflect.Value) {

@@ -34,8 +34,8 @@ const SCENARIOS: usize = 24;
 const LONGEST_WAIT: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(20);
 
-/// A thread and a test binary. A process ends with the thread that has started it, so no other thread uses it.
-type Key = (ThreadId, PathBuf);
+/// A thread, a test binary and its test. A process ends with the thread that has started it, so no other thread uses it.
+type Key = (ThreadId, PathBuf, Option<String>);
 
 /// The processes that wait for a scenario.
 #[derive(Default)]
@@ -61,7 +61,7 @@ impl Batches {
         let unusable = Error::at(place.path());
         let output_path = std::path::absolute(place.path().join(OUTPUT)).map_err(unusable)?;
         let output = private::file_options().append(true).open(&output_path).map_err(unusable)?;
-        let key = (thread::current().id(), binary.binary.clone());
+        let key = (thread::current().id(), binary.binary.clone(), run.test.map(str::to_owned));
 
         let order = order(place, run, &output_path)?;
         let continued = self.take(&key).filter(|batch| batch.send(&order));

@@ -142,20 +142,19 @@ impl Target for CommandTarget {
     }
 
     fn scenarios(&self) -> Vec<TestId> {
-        let find = |binary: &Direct| self.session.checker.packages.as_ref()?.find(&binary.package);
-        let rafts = self.build.binaries.iter().enumerate().filter(|(_, it)| find(it).is_some_and(|it| it.scenarios));
-        rafts
-            .map(|(index, it)| TestId {
-                binary: Some(index),
-                package: it.package.clone(),
-                name: Some(scenario::TEST.into()),
-            })
-            .collect()
+        let mut scenarios = self.scenarios_named(scenario::TEST);
+        let of_raft = self.scenarios_named(scenario::RAFT_TEST);
+        // The Raft needs its scenarios once. If the command has its package, they are among the others.
+        let has_package_of_raft = scenarios.len() > of_raft.len();
+        if !has_package_of_raft {
+            scenarios.extend(of_raft.into_iter().next());
+        }
+        scenarios
     }
 
     fn presence(&self, name: &str) -> Presence {
-        if name == scenario::TEST {
-            return if self.scenarios().is_empty() { Presence::LeftOut } else { Presence::Selected };
+        if [scenario::TEST, scenario::RAFT_TEST].contains(&name) {
+            return if self.scenarios_named(name).is_empty() { Presence::LeftOut } else { Presence::Selected };
         }
         let top = name.split('/').next().unwrap_or(name);
         match self.session.checker.packages.as_ref().filter(|packages| packages.may_select(top)) {
@@ -178,8 +177,7 @@ impl Target for CommandTarget {
             return None;
         }
         let top = test.split('/').next()?;
-        let has_test =
-            |package: &go::packages::Package| package.has_test(top) || top == scenario::TEST && package.scenarios;
+        let has_test = |package: &go::packages::Package| package.has_test(top) || package.has_scenario(top);
         Some(
             (0..binaries.len()).filter(|index| packages.find(&binaries[*index].package).is_none_or(has_test)).collect(),
         )
@@ -274,6 +272,19 @@ impl CommandTarget {
         target
     }
 
+    /// Returns an entry for each binary in which our scenarios run under this name.
+    fn scenarios_named(&self, name: &str) -> Vec<TestId> {
+        let Some(packages) = &self.session.checker.packages else { return Vec::new() };
+        let mut scenarios = Vec::new();
+        for (index, binary) in self.build.binaries.iter().enumerate() {
+            if packages.find(&binary.package).is_some_and(|package| package.has_scenario(name)) {
+                let package = binary.package.clone();
+                scenarios.push(TestId { binary: Some(index), package, name: Some(name.into()) });
+            }
+        }
+        scenarios
+    }
+
     /// Returns the binary that has this test, if there are several and only one does. Go would link them all in each run.
     fn only_binary_with(&self, test: &str) -> Option<usize> {
         let [only] = self.binaries_with(test)?[..] else { return None };
@@ -314,7 +325,7 @@ impl CommandTarget {
     /// Executes `run` in a batch, and checks it. Returns `None` if it needs a process of its own.
     #[cfg(target_os = "linux")]
     fn run_in_batch(&self, place: &Place, run: &Run<'_>) -> Result<Option<Outcome>, Error> {
-        let is_lean_lab_scenario = run.is_lean && run.test == Some(scenario::TEST);
+        let is_lean_lab_scenario = run.is_lean && matches!(run.test, Some(scenario::TEST | scenario::RAFT_TEST));
         // All scenarios of a process have one date.
         if !run.may_batch || !is_lean_lab_scenario || run.date.is_some() {
             return Ok(None);

@@ -109,3 +109,6 @@ func PeerscopeFramesAt(pc uintptr, visit func(function, file string, line int, i
 
 // PeerscopeScenario is set by the recorder if the program has a lab's Raft. Its argument is a *testing.T.
 var PeerscopeScenario func(t any)
+
+// PeerscopeRaftScenario is the same for the Raft alone, if the program also has a service.
+var PeerscopeRaftScenario func(t any)

@@ -67,11 +67,14 @@ func simResumeParallel(level int) {
 	}
 }
 
-// simWithScenario adds the test that executes a scenario, but only if the command names it.
+// simWithScenario adds a test that executes a scenario, but only if the command names it.
 func simWithScenario(tests []InternalTest) []InternalTest {
-	const name = "TestPeerscopeScenario"
-	if runtime.PeerscopeScenario == nil || !strings.Contains(strings.Join(os.Args, " "), name) {
-		return tests
+	add := func(name string, run func(any)) {
+		if run != nil && strings.Contains(strings.Join(os.Args, " "), name) {
+			tests = append(tests, InternalTest{name, func(t *T) { run(t) }})
+		}
 	}
-	return append(tests, InternalTest{name, func(t *T) { runtime.PeerscopeScenario(t) }})
+	add("TestPeerscopeScenario", runtime.PeerscopeScenario)
+	add("TestPeerscopeRaftScenario", runtime.PeerscopeRaftScenario)
+	return tests
 }
