@@ -12,6 +12,7 @@ use super::order;
 use super::pauses::{Pauses, Tried};
 use super::plan::{self, Injection};
 use super::steering::{Random, Steering, Strategy};
+use super::tuning::suite::LONGEST_DELAY_IN_COURSE;
 
 /// The first stage covers about this many events, so a small test gets many runs, and a long one leaves time for delays.
 const FIRST_STAGE_EVENTS: u64 = 100_000;
@@ -143,7 +144,13 @@ impl Search {
             None if turn == Turn::LongPause => pause_ns.saturating_mul(super::tuning::experiment::LONG_PAUSE_FACTOR),
             _ => pause_ns,
         };
-        [self.injections(turn, &mut Random(!seed), seed, length_ns), super::choices::all(seed)].concat()
+        let mut injections = self.injections(turn, &mut Random(!seed), seed, length_ns);
+        if self.is_lab {
+            for injection in &mut injections {
+                injection.rule.duration_ns = injection.rule.duration_ns.min(LONGEST_DELAY_IN_COURSE.as_nanos() as u64);
+            }
+        }
+        [injections, super::choices::all(seed)].concat()
     }
 
     /// The same for a scenario, without its steps. A failure is easiest to follow if it needs nothing else, and hardest if

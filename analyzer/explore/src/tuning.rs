@@ -34,11 +34,15 @@ pub mod suite {
     /// A later run is set aside after this many times its test's mean time, or after the minimum. If that would be more
     /// than the share of the search's time, the lower factor applies.
     pub const LOW_OUTLIER_FACTOR: u32 = 3;
-    pub(crate) const OUTLIER_FACTOR: u32 = 10;
+    pub const OUTLIER_FACTOR: u32 = 10;
     pub(crate) const OUTLIER_SHARE: f64 = 0.125;
     pub(crate) const MIN_OUTLIER: Duration = Duration::from_secs(1);
     /// A scenario ends by itself, and one that takes long has often found a livelock.
     pub const SCENARIO_OUTLIER: Duration = Duration::from_secs(10);
+    /// Until a test has failed or had such a scenario, one may take this share of the time that is left.
+    pub const SLOW_SCENARIO_SHARE: f64 = 0.75;
+    /// A test without concurrency gets one round of all stages, while other tests can use the time.
+    pub const RUNS_WITHOUT_CONCURRENCY: u64 = 32;
 
     /// A test's weight halves after this many runs in a row without a new line or order, and falls further after more.
     pub(crate) const STALE_RUNS: f64 = 20.0;
@@ -145,6 +149,15 @@ pub mod suite {
     pub const FEWEST_RUNS_TO_EXAMINE: u32 = 8;
     /// Shrinking gets this part of an examination. The rest is for the experiments and the replay that follow.
     pub const SHRINKING_PART: f64 = 0.75;
+    /// Once the course's tests have passed, scenarios get this share of their package's time. They find most of the
+    /// remaining bugs, but some show only in a test of the course.
+    pub const SCENARIO_SHARE: f64 = 0.85;
+    /// Beside the scenarios of a service, those of its Raft have this weight. They take a fraction of the time each.
+    pub const RAFT_OF_SERVICE_WEIGHT: f64 = 1.0 / 3.0;
+    /// This many scenarios are short. They show the common bugs soonest, and long ones show the rare bugs more often.
+    pub(crate) const SHORT_SCENARIOS: u64 = 300;
+    /// The course's tester gives a cluster this long for an election, so no delay in its tests is longer.
+    pub(crate) const LONGEST_DELAY_IN_COURSE: Duration = Duration::from_secs(1);
     /// Each bug that a lab's scenarios have found adds this to their share, of which all its tests together have 1. A bug
     /// that only a test has found adds the same to the tests' share.
     pub const WEIGHT_OF_BUG: f64 = 3.0;

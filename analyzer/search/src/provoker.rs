@@ -46,7 +46,8 @@ use super::experiment::single;
 use super::experiment::trial::{Setup, Trial};
 use super::identity::Sought;
 use super::judge::Policy;
-use super::judge::run::Judge;
+use super::judge::history::Shown;
+use super::judge::run::{Judge, shown_by};
 use super::verdict::{Provocation, Recording, Verdict};
 
 const NOTHING_TO_DELAY: &str = "--provoke has nothing to delay, because the command recorded no trace; in Rust, use the \
@@ -450,6 +451,11 @@ impl Provoker {
         }
         // After a time limit, every attempt would wait for it again.
         if matches!(trial.outcome.end, End::TookTooLong(_) | End::Interrupted) {
+            return false;
+        }
+        // A test that is too busy to simulate first needs the time for a run in real time.
+        let is_only_slowed = shown_by(cause, &trial.outcome) == Shown::SlowedFailure && !self.has_passed.load(Relaxed);
+        if is_only_slowed {
             return false;
         }
         // A scenario is shrunk even then, because its own steps are what a reader has to follow.

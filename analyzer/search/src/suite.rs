@@ -110,7 +110,7 @@ impl<'t> Suite<'t> {
                 continue;
             }
             let remembered = Remembered {
-                runs: test.verdict().runs,
+                tally: test.tally(),
                 // If no run has finished, the time that one has had without finishing is the best estimate.
                 cost: share.usual().or(share.too_short).unwrap_or_default(),
                 position: test.position,

@@ -1,6 +1,7 @@
 //! Search, shrinking and comparison, on a fake target with one worker.
 
 mod causes;
+mod clean;
 mod real_time;
 mod remainder;
 mod rust_lab;

@@ -1,5 +1,6 @@
 //! `peerscope search`: searches each test of a suite for failures, for a given time.
 
+mod invocation;
 mod reports;
 
 use std::ffi::OsString;
@@ -159,6 +160,8 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 
     let report = |mut summary: Summary| {
         summary.is_strict = args.strict;
+        let options = invocation::lasting_options(&Vec::from_iter(std::env::args_os()), &args.command);
+        summary.invocation = Some((options, args.command.clone()));
         let is_for_terminal = args.format == Format::Text && io::stdout().is_terminal();
         search::publish(&request, &mut summary, revision.as_ref(), is_for_terminal)?;
         if args.output.is_none() {

@@ -12,9 +12,12 @@ fn lab_with(code: &str) -> Project {
     let source = format!(
         r#"package raft
         import ("os"; "path/filepath"; "strconv"; "sync"; "time")
-        var (calls int; mu sync.Mutex; _ time.Time)
+        var (isUsed bool; mu sync.Mutex; _ time.Time)
         func first() {{
+            // Like the state of a library, this outlasts a scenario without being a variable of the solution.
+            calls, _ := strconv.Atoi(os.Getenv("CALLS"))
             calls++
+            os.Setenv("CALLS", strconv.Itoa(calls))
             output, _ := os.Readlink("/proc/self/fd/1")
             scenario, err := strconv.Atoi(filepath.Base(filepath.Dir(output)))
             if err != nil {{ scenario = 1000 }}
@@ -56,6 +59,26 @@ fn scenarios_share_a_process_unless_global_state_changes_them() {
 
     let differs = format!("time.Sleep(time.Duration(calls) * time.Millisecond); {checks}");
     lab_with(&differs).expect(&format!("{SEARCH} -- $TESTS"), 1, &format!("not {gap}\nlean runs\n{end}"));
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_batch_hides_no_failure_of_first_use() {
+    // Scenario 29 is lean, and would follow others in its process.
+    let code =
+        r#"if scenario == 29 && !isUsed { panic("first use") }; if scenario > 40 { panic("late") }; isUsed = true"#;
+    let project = lab_with(code);
+    project.expect(&format!("{SEARCH} -- $TESTS"), 1, "in a scenario: first use\n1 of 29 scenarios failed");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_search_of_a_service_includes_the_scenarios_of_its_raft_once() {
+    let project = Project::new(folder("../../../samples/go-lab"));
+    let search = "peerscope search --scenarios only --seed 1 -j 1 -n 6 --for 60min -- go test";
+    let both = "^No failure in 6 scenarios of TestPeerscopeScenario and 6 scenarios of TestPeerscopeRaftScenario";
+    project.expect(&format!("cd kvraft; {search}"), 0, both);
+    project.expect(&format!("{search} ./kvraft ./raft"), 0, "0 of 12 scenarios failed\nnot RaftScenario");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use super::Action::{self, *};
 use super::Step;
 use crate::plan::{Effect, Injection};
 use crate::steering::Random;
+use crate::tuning::suite::SHORT_SCENARIOS;
 
 /// How much of the lab a solution has. Each part includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,6 +17,33 @@ pub enum Part {
     Persistence,
     Snapshots,
 }
+
+/// How much happens in a scenario.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Length {
+    Short,
+    /// It has several times the episodes, but still only one start and one recovery.
+    Long,
+    /// It is long, and each condition is likely.
+    Dense,
+}
+
+impl Length {
+    /// Returns the length of the scenario at this position in a search.
+    pub fn at(position: u64) -> Length {
+        // The period has no factor in common with those of full runs and of the kinds of plan.
+        const TURNS: [Length; 7] = {
+            use Length::*;
+            [Long, Dense, Long, Dense, Long, Dense, Short]
+        };
+        if position < SHORT_SCENARIOS { Length::Short } else { TURNS[position as usize % TURNS.len()] }
+    }
+}
+
+/// A long scenario has this many times the episodes.
+const LONG_FACTOR: u64 = 4;
+/// In a dense scenario, each condition has at least this probability in percent.
+const DENSE_PERCENT: u64 = 50;
 
 /// The conditions of a whole run, each with its probability in percent.
 const CONDITIONS: [(Action, u64); 12] = [
@@ -67,27 +95,27 @@ const LEADER: u64 = 0;
 const GROUPS: u64 = 3;
 
 /// Returns the steps of the scenario with this seed.
-pub fn steps(seed: u64, part: Part) -> Vec<Injection> {
-    let mut draft = Draft::new(seed);
+pub fn steps(seed: u64, part: Part, length: Length) -> Vec<Injection> {
+    let mut draft = Draft::new(seed, length);
     let (theme, episodes) = draft.pick(&THEMES);
     draft.conditions(theme);
     let weights = draft.weights();
-    for _ in 0..=draft.random.below(episodes) {
+    for _ in 0..draft.count_episodes(episodes) {
         draft.episode(&weights);
     }
     draft.finish(part)
 }
 
 /// The same for a sharded service. Each episode follows a change of the configuration, so its faults meet moving shards.
-pub fn sharded_steps(seed: u64, part: Part) -> Vec<Injection> {
-    let mut draft = Draft::new(seed);
+pub fn sharded_steps(seed: u64, part: Part, length: Length) -> Vec<Injection> {
+    let mut draft = Draft::new(seed, length);
     let theme = draft.pick::<&[Action]>(&[&[], &[SteadyCommands], &[SteadyCommands, Lose]]);
     draft.conditions(theme);
     draft.steps.retain(|step| step.action != FivePeers);
     draft.add(Commands, LEADER, ELECTION / 2);
     let weights = draft.weights();
     let mut joined = vec![0];
-    for _ in 0..=draft.random.below(6) {
+    for _ in 0..draft.count_episodes(6) {
         draft.change_groups(&mut joined);
         if draft.chance(25) {
             draft.restart_group();
@@ -123,11 +151,23 @@ struct Draft {
     random: Random,
     steps: Vec<Step>,
     is_orderly: bool,
+    length: Length,
 }
 
 impl Draft {
-    fn new(seed: u64) -> Draft {
-        Draft { random: Random(seed.rotate_left(16)), steps: Vec::new(), is_orderly: false }
+    fn new(seed: u64, length: Length) -> Draft {
+        Draft { random: Random(seed.rotate_left(16)), steps: Vec::new(), is_orderly: false, length }
+    }
+
+    /// Draws the number of episodes, of which a short scenario has at `most` so many.
+    fn count_episodes(&mut self, most: u64) -> u64 {
+        let count = 1 + self.random.below(most);
+        if self.length == Length::Short { count } else { count * LONG_FACTOR }
+    }
+
+    /// Draws whether the scenario has a condition with this usual probability.
+    fn has_condition(&mut self, percent: u64) -> bool {
+        self.chance(if self.length == Length::Dense { percent.max(DENSE_PERCENT) } else { percent })
     }
 
     fn finish(self, part: Part) -> Vec<Injection> {
@@ -140,7 +180,8 @@ impl Draft {
         self.is_orderly = self.chance(25);
         for (action, percent) in CONDITIONS {
             let reorders = matches!(action, Lose | LateRequests | SlowNetwork | SlowLink);
-            if self.chance(if theme.contains(&action) { 85 } else { percent }) && !(self.is_orderly && reorders) {
+            let is_drawn = self.has_condition(if theme.contains(&action) { 85 } else { percent });
+            if is_drawn && !(self.is_orderly && reorders) {
                 let follower = self.follower();
                 self.add(action, follower, AT_ONCE);
             }
@@ -301,7 +342,7 @@ mod tests {
     #[test]
     fn a_scenario_has_only_what_the_solution_supports() {
         let actions = |part| {
-            let all = (0..200).flat_map(|seed| steps(seed, part));
+            let all = (0..200).flat_map(|seed| steps(seed, part, Length::Short));
             BTreeSet::from_iter(
                 all.filter_map(|it| if let Effect::Step(step) = it.effect { Some(step.action) } else { None }),
             )
@@ -316,11 +357,23 @@ mod tests {
     }
 
     #[test]
+    fn later_scenarios_are_several_times_as_long_and_some_are_dense() {
+        let all = |length| Vec::from_iter((0..200).flat_map(|seed| steps(seed, Part::Snapshots, length)));
+        let count_slow = |steps: &[Injection]| {
+            steps.iter().filter(|it| matches!(it.effect, Effect::Step(step) if step.action == SlowNetwork)).count()
+        };
+        let [short, long, dense] = [Length::Short, Length::Long, Length::Dense].map(all);
+        assert!(long.len() > 3 * short.len());
+        assert!(count_slow(&dense) > count_slow(&long) * 3 / 2);
+        assert!((0..SHORT_SCENARIOS).all(|position| Length::at(position) == Length::Short));
+    }
+
+    #[test]
     fn groups_join_and_leave_but_one_always_remains() {
         let mut actions = BTreeSet::new();
         for seed in 0..200 {
             let mut joined = BTreeSet::from([0]);
-            for injection in sharded_steps(seed, Part::Log) {
+            for injection in sharded_steps(seed, Part::Log, Length::at(seed + 200)) {
                 let Effect::Step(step) = injection.effect else { panic!("{injection} is not a step") };
                 match step.action {
                     Join => assert!(joined.insert(step.who)),
@@ -338,7 +391,8 @@ mod tests {
         #![proptest_config(peerscope_test_support::seeded())]
         #[test]
         fn a_scenario_survives_its_file(seed: u64) {
-            for drawn in [steps(seed, Part::Snapshots), sharded_steps(seed, Part::Snapshots)] {
+            let length = Length::at(seed % 600);
+            for drawn in [steps(seed, Part::Snapshots, length), sharded_steps(seed, Part::Snapshots, length)] {
                 let schedule = Schedule::of(1, true, &drawn, &|_| None);
                 assert_eq!(Schedule::parse(&schedule.to_text()), Ok(schedule));
             }

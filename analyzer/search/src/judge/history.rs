@@ -91,7 +91,7 @@ pub struct History {
     pub(crate) controls: BTreeSet<(Suspect, Control)>,
     /// How many of its failures in batches have been repeated alone.
     repeated_alone: u64,
-    /// Whether a run had taken far too long when the search ended, but not long enough to count as a hang.
+    /// Whether a run had taken far too long when it was stopped, but not long enough to count as a hang.
     pub may_hang: bool,
     /// Whether the report could not wait for the check of a run.
     pub(crate) has_unchecked_run: bool,

@@ -51,7 +51,7 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
     // A lab's confirmed failure is explanation enough, so it gets no calm runs, in which each task runs until it blocks.
     let needs_no_calm_runs = situation.profile.relies_on_detectors && verdict.is_confirmed;
     // Each opinion, with the number of runs that it should have.
-    let wanted = [
+    let mut wanted = [
         (Opinion::Alone, u64::from(situation.may_be_disturbed)),
         // Its first run may have left a file that later ones need. A second failure has already ruled that out.
         (Opinion::Again, u64::from(may_need_group && verdict.failed < 2)),
@@ -62,6 +62,10 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
         (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
         (Opinion::InRealTime, u64::from(needs_real_time)),
     ];
+    // Each simulated run of a test that the simulator has slowed down takes long, and one in real time decides.
+    if verdict.blame == Some(Blame::Slowdown) {
+        wanted.sort_by_key(|(opinion, _)| *opinion != situation.plain_opinion());
+    }
     wanted.into_iter().filter(|(opinion, runs)| opinion.asked(history) < *runs).map(|(opinion, _)| opinion).collect()
 }
 

@@ -70,7 +70,7 @@ pub enum Question {
 impl Question {
     pub fn reason(self) -> &'static str {
         match self {
-            Question::MayHang => "a run may hang: it had taken far longer than the others when the search ended",
+            Question::MayHang => "a run may hang: it had taken far longer than the others when it was stopped",
             Question::Unchecked => "its last run had no result when the search ended",
             Question::FailedInBatch => {
                 "it failed among other tests, and the search ended before that was repeated alone"

@@ -14,6 +14,7 @@ pub(super) mod shortfall;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -28,8 +29,9 @@ use super::run::RunResults;
 use super::run::repeat::Repeat;
 use crate::campaign::Done;
 use crate::judge::account::Account;
-use crate::judge::test::TestResult;
+use crate::judge::test::{Blame, TestResult};
 use crate::suite::lost::LostRuns;
+use crate::suite::memory::Tally;
 use crate::suite::sightings::Sightings;
 use crate::{Verdict, bugs};
 
@@ -59,6 +61,8 @@ pub struct Summary {
     pub elapsed: Duration,
     pub is_interrupted: bool,
     pub source_root: Option<PathBuf>,
+    /// The options and the test command with which the user can search again.
+    pub invocation: Option<(Vec<OsString>, Vec<OsString>)>,
     /// The file with its whole text report, if a terminal gets a short one.
     pub(crate) whole_report: Option<PathBuf>,
 }
@@ -75,13 +79,16 @@ pub struct Test {
     /// Its further runs in real time, and how many of those have failed.
     pub(crate) plain_runs: Count,
     /// Its runs in earlier searches of the same build.
-    pub(crate) earlier_runs: u64,
+    pub(crate) earlier: Tally,
     pub(crate) spent: Duration,
     pub failed: u64,
     pub(crate) sightings: Sightings,
     pub(crate) set_aside: u64,
     pub lost: LostRuns,
     pub(crate) has_choices: bool,
+    pub(crate) is_concurrent: bool,
+    /// What part of Peerscope may have caused its failures.
+    pub(crate) blame: Option<Blame>,
     /// Whether something keeps it from being searched, so that more time would not help.
     pub(crate) has_obstacle: bool,
     pub(crate) is_lab: bool,

@@ -24,7 +24,7 @@ use crate::judge::inquiry::Situation;
 pub(super) fn sort_for_first_runs(tests: &mut [TestId], target: &dyn Target, saved: &[Aim], memory: &Memory) {
     // Among equals, those with the fewest and shortest runs in earlier searches go first. The second sort keeps this order.
     tests.sort_by_cached_key(|id| match memory.of(id) {
-        Some(earlier) => (earlier.runs, earlier.cost),
+        Some(earlier) => (earlier.tally.runs, earlier.cost),
         None => (0, Duration::ZERO),
     });
     tests.sort_by_key(|id| {
@@ -94,12 +94,13 @@ fn situation(context: &Context<'_>, id: &TestId) -> Situation {
 fn resume(state: &mut State, index: usize, earlier: &Remembered) {
     let test = &mut state.tests[index];
     let surveys = state.surveys.entry(test.id.binary).or_default();
-    if earlier.runs > 0 {
+    if earlier.tally.runs > 0 {
         surveys.add_earlier_run(earlier.cost);
     }
     test.position = earlier.position;
+    test.earlier = earlier.tally;
     test.provoker.search().resume(&earlier.tried);
-    state.shares.tests[index].earlier_runs = earlier.runs;
+    state.shares.tests[index].earlier_runs = earlier.tally.runs;
 }
 
 /// Searches the parts of the entry at `index` by themselves: the subtests of a test, or the tests of a whole command.

@@ -157,6 +157,10 @@ fn allowance(context: &Context<'_>, test: &Searched, kind: RunKind, limit: Durat
     // A scenario ends by itself, and one that takes long has often found a livelock.
     if test.is_scenario() {
         each = each.max(tuning::SCENARIO_OUTLIER);
+        // Only its end proves that. Once the search is not clean anyway, other scenarios are the better use of the time.
+        if test.ledger.failures.is_empty() && !test.history.may_hang {
+            each = each.max(context.clock.left().mul_f64(tuning::SLOW_SCENARIO_SHARE));
+        }
     }
     Allowance { each, until: context.clock.stop() }
 }

@@ -16,9 +16,18 @@ use serde::{Deserialize, Serialize};
 const MAX_BYTES: u64 = 64 << 20;
 const MAX_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
 
+/// The runs of a test that have a result.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct Tally {
+    pub(crate) runs: u64,
+    /// Those that had a process of their own, and all checks.
+    pub(crate) full: u64,
+    pub(crate) failed: u64,
+}
+
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Remembered {
-    pub(super) runs: u64,
+    pub(super) tally: Tally,
     /// The time of a run, or else the time in which none has finished.
     pub(super) cost: Duration,
     /// Its place in the stages of the search.
@@ -29,8 +38,13 @@ pub(crate) struct Remembered {
 impl Remembered {
     /// Adds what a `later` search has done with the same test.
     fn add(&mut self, later: &Remembered) {
-        if later.runs > 0 {
-            *self = Remembered { runs: self.runs + later.runs, ..later.clone() };
+        if later.tally.runs > 0 {
+            let tally = Tally {
+                runs: self.tally.runs + later.tally.runs,
+                full: self.tally.full + later.tally.full,
+                failed: self.tally.failed + later.tally.failed,
+            };
+            *self = Remembered { tally, ..later.clone() };
         } else {
             // It has only shown that a run takes longer than this.
             self.cost = self.cost.max(later.cost);
@@ -132,11 +146,12 @@ mod tests {
         let file = directory.path().join("build");
         let memory = Memory(BTreeMap::from([(0, (file.clone(), Tests::new()))]));
         let id = TestId { binary: Some(0), name: Some("A".into()), ..TestId::default() };
-        let add = || memory.add(&[(&id, Remembered { runs: 3, ..Remembered::default() })]);
+        let tally = Tally { runs: 3, ..Tally::default() };
+        let add = || memory.add(&[(&id, Remembered { tally, ..Remembered::default() })]);
         peerscope_trace::parallel::repeat(4, add);
-        assert_eq!(read(&file).unwrap()["A"].runs, 12);
+        assert_eq!(read(&file).unwrap()["A"].tally.runs, 12);
         fs::write(&file, fs::read_to_string(&file).unwrap().replace(":12", ":99")).unwrap();
         add();
-        assert_eq!(read(&file).unwrap()["A"].runs, 3);
+        assert_eq!(read(&file).unwrap()["A"].tally.runs, 3);
     }
 }

@@ -6,7 +6,8 @@ use super::context::Context;
 use super::kind::RunKind;
 use super::members;
 use super::state::State;
-use super::test::{Role, agenda};
+use super::test::{Role, Searched, agenda};
+use crate::judge::test::Blame;
 
 /// Updates the share of the entry at `index`, after a run has changed what is known about it.
 pub(super) fn update(context: &Context<'_>, state: &mut State, index: usize) {
@@ -33,16 +34,27 @@ fn update_stub(context: &Context<'_>, state: &mut State, index: usize, line: &st
     }
 }
 
+/// Whether `test` has no concurrency, and would only take time from the tests that have.
+pub(super) fn needs_few_runs(context: &Context<'_>, state: &State, test: &Searched) -> bool {
+    // A failure needs further runs to be explained, and the user's own number of runs applies to every test.
+    if test.is_concurrent || !test.ledger.failures.is_empty() || context.options.limits_runs() {
+        return false;
+    }
+    state.entries().any(|(other, share)| other.role == Role::Test && other.is_concurrent && !share.is_settled)
+}
+
 /// Plans the runs that the failures of the test at `index` still need, and updates its share.
 fn update_test(context: &Context<'_>, state: &mut State, index: usize) {
     let has_other_entries = state.tests.len() > 1;
+    let needs_few_runs = needs_few_runs(context, state, &state.tests[index]);
     let test = &mut state.tests[index];
     let share = &mut state.shares.tests[index];
 
     // A test that has only failed gets a second opinion: a run in another way, which shows whether we are what breaks it.
     let has_enough_runs = test.runs() >= context.options.runs_before_opinion() || !test.has_choices;
     let has_enough_time = share.spent > context.part_of_time(tuning::SHARE_BEFORE_OPINION);
-    let is_opinion_due = has_enough_runs || has_enough_time;
+    let is_slowed = test.verdict().blame == Some(Blame::Slowdown);
+    let is_opinion_due = has_enough_runs || has_enough_time || is_slowed;
     if is_opinion_due
         && test.planned.is_empty()
         && let Some(opinion) = test.next_opinion()
@@ -62,6 +74,9 @@ fn update_test(context: &Context<'_>, state: &mut State, index: usize) {
     // Each run of doc tests compiles them again.
     if test.id.is_doc_tests() && has_other_entries {
         most_runs = most_runs.min(tuning::FEW_RUNS);
+    }
+    if needs_few_runs {
+        most_runs = tuning::RUNS_WITHOUT_CONCURRENCY;
     }
     share.is_settled = test.is_settled(most_runs);
     // A failed test gets less time. One that has failed only in real time keeps its share, because that failure has no replay

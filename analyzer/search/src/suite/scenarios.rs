@@ -7,8 +7,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use peerscope_explore::plan::Injection;
-use peerscope_explore::scenario::generate::{self, Part};
+use peerscope_explore::scenario::RAFT_TEST;
+use peerscope_explore::scenario::generate::{self, Length, Part};
 use peerscope_explore::tuning::suite as tuning;
+use peerscope_run::target::TestId;
 
 use self::parts::{blocking_tests, finished_part, is_rust, is_sharded, part_for};
 use super::context::Context;
@@ -36,8 +38,9 @@ pub(super) fn fill(tests: &mut [Searched], index: usize, kind: RunKind, job: &mu
 
 /// Returns the steps of a new scenario for `test`. They use only those parts of a lab whose `tests` pass.
 fn steps(tests: &[Searched], test: &Searched, seed: u64) -> Vec<Injection> {
+    let length = Length::at(test.position);
     if test.has_nodes() {
-        return generate::nodes::steps(seed);
+        return generate::nodes::steps(seed, length);
     }
     let scenario = &test.id;
     let mut part = finished_part(tests, scenario).unwrap_or(Part::Elections);
@@ -48,7 +51,8 @@ fn steps(tests: &[Searched], test: &Searched, seed: u64) -> Vec<Injection> {
             part = part.min(Part::Persistence);
         }
     }
-    if is_sharded(scenario) { generate::sharded_steps(seed, part) } else { generate::steps(seed, part) }
+    let has_groups = is_sharded(scenario) && !is_raft_of_service(scenario);
+    if has_groups { generate::sharded_steps(seed, part, length) } else { generate::steps(seed, part, length) }
 }
 
 /// Gives the scenarios of each package their share of the time, once it can elect a leader.
@@ -59,16 +63,61 @@ pub(super) fn update(context: &Context<'_>, state: &mut State) {
             continue;
         }
         let entries_in_package = state.entries_of(test.id.binary).filter(|entry| entry.role != Role::Race).count();
-        let weight = entries_in_package as f64 * advantage(state, test);
+        let mut weight = entries_in_package as f64 * advantage(state, test);
+        let binary = test.id.binary;
+        let has_passed_course = test.id.is_scenario() && has_passed_course(state, binary);
+        if has_passed_course {
+            weight = weight.max(weight_after_course(state, binary));
+        }
         let share = &mut state.shares.tests[index];
-        share.weight = weight;
+        share.weight = weight * portion(test);
         // Each scenario is like a new test, so no number of runs or failures lowers the share.
         share.is_always_new = true;
         // Only our scenarios for a lab wait for other tests. The user's own tests with nodes do not.
         if test.id.is_scenario() {
             update_in_lab(context, state, index);
         }
+        if has_passed_course {
+            // A reserved share is half of the time, and no more.
+            state.shares.tests[index].is_reserved = false;
+            for test in state.tests.iter_mut().filter(|test| is_of_course(test, binary)) {
+                test.has_left_time_to_scenarios = true;
+            }
+        }
     }
+}
+
+/// Returns the weight of a test's scenarios beside the others of its binary.
+fn portion(scenario: &Searched) -> f64 {
+    if is_raft_of_service(&scenario.id) { tuning::RAFT_OF_SERVICE_WEIGHT } else { 1.0 }
+}
+
+fn is_raft_of_service(scenario: &TestId) -> bool {
+    scenario.name.as_deref() == Some(RAFT_TEST)
+}
+
+fn is_of_course(test: &Searched, binary: Option<usize>) -> bool {
+    test.id.binary == binary && test.role == Role::Test && !test.is_scenario()
+}
+
+/// Whether each test of the course in a binary has passed once, unless it has nothing to run.
+fn has_passed_course(state: &State, binary: Option<usize>) -> bool {
+    let mut tests = state.tests.iter().filter(|test| is_of_course(test, binary));
+    tests.all(|test| test.has_passed_assertions || test.is_replaced || test.stub().is_some())
+}
+
+/// Returns the weight, before its [`portion`], with which the scenarios of a binary together get their share of its time.
+fn weight_after_course(state: &State, binary: Option<usize>) -> f64 {
+    let mut scenarios = 0.0;
+    let mut others = 0.0;
+    for (entry, share) in state.entries().filter(|(entry, _)| entry.id.binary == binary) {
+        if entry.is_scenario() && entry.role == Role::Test {
+            scenarios += portion(entry);
+        } else {
+            others += share.weight;
+        }
+    }
+    others * tuning::SCENARIO_SHARE / (1.0 - tuning::SCENARIO_SHARE) / scenarios
 }
 
 /// Returns how many times the time of all other tests of its package `scenario` gets. Time goes where bugs are found.
@@ -87,7 +136,8 @@ fn root_causes(test: &Searched) -> impl Iterator<Item = &Cause> {
 /// Holds back our scenarios at `index` until the tests of the lab's first part pass.
 fn update_in_lab(context: &Context<'_>, state: &mut State, index: usize) {
     state.shares.tests[index].guess(LIKELY_TIME);
-    state.shares.tests[index].starts_early = context.options.explores_first;
+    let is_own = !is_raft_of_service(&state.tests[index].id);
+    state.shares.tests[index].starts_early = context.options.explores_first && is_own;
     let is_too_early = finished_part(&state.tests, &state.tests[index].id).is_none();
     let scenario = &mut state.tests[index];
     // An entry that is marked as replaced gets no runs, and is not in the report.

@@ -28,6 +28,7 @@ use self::screening::Screening;
 use super::focus::Relation;
 use super::kind::RunKind;
 use super::lost::LostRuns;
+use super::memory::Tally;
 use super::sightings::Sightings;
 use crate::campaign::Done;
 use crate::causes::Cause;
@@ -112,6 +113,12 @@ pub struct Searched {
     pub(crate) relation: Relation,
     /// Whether another seed can change anything.
     pub(crate) has_choices: bool,
+    /// Whether it has a second task or uses a clock. Otherwise a seed changes only values, such as the order of a map.
+    pub(crate) is_concurrent: bool,
+    /// Whether it is among the tests of a course that have all passed, so that scenarios get most of the time.
+    pub(crate) has_left_time_to_scenarios: bool,
+    /// Its runs in earlier searches of the same build.
+    pub(crate) earlier: Tally,
     /// Whether other entries stand for it, such as its subtests.
     pub(super) is_replaced: bool,
     pub(super) role: Role,
@@ -160,6 +167,9 @@ impl Searched {
             obstacle: None,
             relation: Relation::RunsFunction,
             has_choices: true,
+            is_concurrent: true,
+            has_left_time_to_scenarios: false,
+            earlier: Tally::default(),
             is_replaced: false,
             role: Role::Test,
             race_entry: None,
@@ -189,6 +199,15 @@ impl Searched {
     pub fn runs(&self) -> u64 {
         self.history
             .count(|purpose, shown| matches!(purpose, Purpose::Sample | Purpose::RealTime) && shown != Shown::Nothing)
+    }
+
+    /// Returns its runs in this search.
+    pub(super) fn tally(&self) -> Tally {
+        let verdict = self.verdict();
+        let full = verdict.runs.saturating_sub(self.batched() + self.screening.lean);
+        // A replay or a run in real time can have failed too.
+        let failed = verdict.failed.max(u64::from(self.has_counting_failure()));
+        Tally { runs: verdict.runs, full, failed }
     }
 
     /// Returns the number of batches and surveys in which it has passed.

@@ -26,6 +26,12 @@ fn fails_after_crash(now: &Circumstances) -> Option<u32> {
     has(now, "crash").then_some(10)
 }
 
+const ACTIONS: [&str; 4] = ["slow-service", "one-way", "lose", "crash"];
+
+fn fails_in_four_ways(now: &Circumstances) -> Option<u32> {
+    ACTIONS.iter().position(|action| has(now, action)).map(|at| 10 + at as u32)
+}
+
 fn explore(target: &Fake) -> Summary {
     let directory = tempfile::tempdir().unwrap();
     summarize(target, Options { explores_first: true, most_runs: u64::MAX, ..options(directory.path()) })
@@ -34,9 +40,7 @@ fn explore(target: &Fake) -> Summary {
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
 fn examinations_get_a_quarter_of_the_time_and_each_failure_is_shortened_in_the_end() {
-    const ACTIONS: [&str; 4] = ["slow-service", "one-way", "lose", "crash"];
-    let target =
-        Fake::new(&[scenario(|now| ACTIONS.iter().position(|action| has(now, action)).map(|at| 10 + at as u32))]);
+    let target = Fake::new(&[scenario(fails_in_four_ways)]);
     let summary = explore(&target);
 
     let mut examining = Duration::ZERO;
@@ -183,6 +187,6 @@ fn scenarios_that_find_bugs_get_more_of_the_time() {
         let course = FakeTest { cost: COST, ..FakeTest::new("TestCourse", passes) };
         explore(&Fake::new(&[course, scenario(failure)])).tests[0].runs
     };
-    let with_bug = runs_of_course_test(fails_after_crash);
-    assert!((1..runs_of_course_test(passes) / 2).contains(&with_bug), "{with_bug}");
+    let with_bugs = runs_of_course_test(fails_in_four_ways);
+    assert!((1..runs_of_course_test(passes) / 2).contains(&with_bugs), "{with_bugs}");
 }

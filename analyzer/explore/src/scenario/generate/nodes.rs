@@ -1,6 +1,6 @@
 //! Draws the scenarios for nodes, which have real connections and files. Their clients run all the time.
 
-use super::{AT_ONCE, Draft, ELECTION, Episode, HEARTBEAT, LEADER, Part};
+use super::{AT_ONCE, Draft, ELECTION, Episode, HEARTBEAT, LEADER, Length, Part};
 use crate::plan::Injection;
 use crate::scenario::Action::{self, *};
 
@@ -21,17 +21,17 @@ const EPISODES: [(Episode, u64, f64); 8] = [
 ];
 
 /// Returns the steps of the scenario with this seed.
-pub fn steps(seed: u64) -> Vec<Injection> {
-    let mut draft = Draft::new(seed);
+pub fn steps(seed: u64, length: Length) -> Vec<Injection> {
+    let mut draft = Draft::new(seed, length);
     for (action, percent) in CONDITIONS {
-        if draft.chance(percent) {
+        if draft.has_condition(percent) {
             let node = draft.any_peer();
             draft.add(action, node, AT_ONCE);
         }
     }
     let conditions = draft.steps.len();
     let weights = EPISODES.map(|(_, percent, weight)| if draft.chance(percent) { weight } else { 0.0 });
-    for _ in 0..=draft.random.below(6) {
+    for _ in 0..draft.count_episodes(6) {
         if let Some(index) = draft.random.weighted(&weights) {
             EPISODES[index].0(&mut draft);
         }
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn scenarios_have_each_fault_of_nodes_and_survive_their_files() {
         let mut actions = BTreeSet::new();
-        for drawn in (0..200).map(steps) {
+        for drawn in (0..200).map(|seed| steps(seed, Length::Short)) {
             actions
                 .extend(drawn.iter().map(|it| if let Effect::Step(step) = it.effect { step.action } else { panic!() }));
             let schedule = Schedule::of(1, true, &drawn, &|_| None);

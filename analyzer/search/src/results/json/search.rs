@@ -99,7 +99,7 @@ fn test(test: &Test) -> Value {
         "batched": test.batched,
         "lean": test.lean,
         "scenario": test.is_scenario,
-        "earlier_runs": test.earlier_runs,
+        "earlier_runs": test.earlier.runs,
         "failed": test.failed,
         "set_aside": test.set_aside,
         "has_choices": test.has_choices,

@@ -23,7 +23,7 @@ pub(super) fn of(test: &Searched, share: &Share, is_interrupted: bool) -> Option
     let runs = test.verdict().runs;
     let has_enough_runs = runs + share.earlier_runs >= FEW_RUNS;
     // A test without choices, such as the order of tasks, does the same in every run.
-    let needs_one_run = !test.has_choices || test.result() == TestResult::Skipped;
+    let needs_one_run = !test.has_choices || test.result() == TestResult::Skipped || test.has_left_time_to_scenarios;
     if has_enough_runs || needs_one_run {
         return None;
     }
@@ -77,7 +77,8 @@ pub(super) fn time_for_more(test: &Searched, share: &Share) -> Duration {
     let is_open = test.has_choices && test.ledger.failures.is_empty() && test.result() != TestResult::Skipped;
     let can_be_searched = test.stub().is_none() && test.obstacle.is_none();
     let runs_so_far = test.verdict().runs + share.earlier_runs;
-    let missing_runs = if is_open && can_be_searched { FEW_RUNS.saturating_sub(runs_so_far) } else { 0 };
+    let needs_runs = is_open && can_be_searched && !test.has_left_time_to_scenarios;
+    let missing_runs = if needs_runs { FEW_RUNS.saturating_sub(runs_so_far) } else { 0 };
 
     // Every test gets a first run.
     let runs = missing_runs.max(1) as u32;

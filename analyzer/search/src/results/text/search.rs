@@ -1,5 +1,6 @@
 //! The text report of a search: the failures, the tests that passed, and then what was not searched well.
 
+mod clean;
 mod coverage;
 mod inversions;
 mod total;
@@ -53,8 +54,12 @@ pub(crate) fn write(summary: &Summary, style: Style, out: &mut dyn Write) -> io:
         writeln!(out, "not checked: {}", Escaped(clip(gap, MAX_MESSAGE)))?;
     }
     write_errors(summary, out)?;
-    coverage::write_progress(summary, out)?;
     write_missed(summary, out)?;
+    if clean::is_clean(summary) {
+        clean::write(summary, names, out)?;
+        return writeln!(out, "{}", total(summary));
+    }
+    coverage::write_progress(summary, out)?;
     write_totals(summary, out)
 }
 

@@ -1,6 +1,7 @@
 //! Records the runs that were cut off without a failure: for taking too long, at the end of the search, or by a signal.
 
 use std::fs;
+use std::time::Duration;
 
 use peerscope_explore::plan::Injection;
 use peerscope_explore::scenario::kinds;
@@ -26,9 +27,10 @@ pub(super) fn set_aside(context: &Context<'_>, state: &mut State, index: usize, 
         state.shares.tests[index].is_settled = true;
     }
     let owner = owner(state, index, kind, done);
+    let usual = state.shares.tests[owner].usual();
     let test = &mut state.tests[owner];
     test.history.add(kind.purpose(), Shown::Nothing);
-    test.history.may_hang |= may_hang(done);
+    test.history.may_hang |= may_hang(done) || test.is_scenario() && may_loop(done, usual);
     // The rest applies only to a test's own runs. The time of these others says nothing about how long the test takes.
     if kind.is_shared() || matches!(kind, RunKind::List | RunKind::Opinion(_)) {
         return Ending::Other;
@@ -73,6 +75,11 @@ pub(super) fn keep_longest(state: &mut State, index: usize, kind: RunKind, mut d
 /// Whether a run was well on its way to the limit at which it would have failed as a hang.
 fn may_hang(done: &Done) -> bool {
     done.run.time_limit.is_some_and(|limit| done.took >= limit.mul_f64(tuning::SHARE_OF_POSSIBLE_HANG))
+}
+
+/// Whether a scenario has taken so much longer than the `usual` ones that the system may have been in a loop.
+fn may_loop(done: &Done, usual: Option<Duration>) -> bool {
+    usual.is_some_and(|usual| done.took >= tuning::SCENARIO_OUTLIER.max(usual * tuning::OUTLIER_FACTOR))
 }
 
 /// Returns the index of the test that was running when a run of the entry at `index` was cut off, or else `index`.

@@ -39,7 +39,7 @@ pub(super) fn add_entry(context: &Context<'_>, state: &mut State, id: TestId) {
 pub(in crate::suite) fn fill(context: &Context<'_>, state: &mut State, index: usize, job: &mut Job) {
     let entry = &state.tests[index];
     let seed = context.options.seed.wrapping_add(SEED_OFFSET + entry.position);
-    let mut members = if loses_most_batches(entry) { Vec::new() } else { short_tests(state, entry.id.binary) };
+    let mut members = if loses_most_batches(entry) { Vec::new() } else { short_tests(context, state, entry.id.binary) };
     // The share of the time follows the number of all short tests, not of those in the sample.
     let weight = tuning::BATCH_WEIGHT * members.len().max(1) as f64;
 
@@ -64,7 +64,7 @@ fn loses_most_batches(entry: &Searched) -> bool {
 }
 
 /// Returns the tests of a binary that can join a batch, and take little longer than the start of their process.
-fn short_tests(state: &State, binary: Option<usize>) -> Vec<Member<'_>> {
+fn short_tests<'s>(context: &Context<'_>, state: &'s State, binary: Option<usize>) -> Vec<Member<'s>> {
     let mut members = members::passing(state, binary);
     members.retain(Member::is_simulated);
     // The shortest test takes about as long as the start of a process.
@@ -73,7 +73,7 @@ fn short_tests(state: &State, binary: Option<usize>) -> Vec<Member<'_>> {
         let is_short = member.time <= start * tuning::SHORT_FACTOR;
         let can_share = !member.test.needs_own_process && !state.shares.tests[member.index].is_exclusive;
         let needs_usual_runs = member.test.has_choices && member.test.planned.is_empty();
-        is_short && can_share && needs_usual_runs
+        is_short && can_share && needs_usual_runs && !needs::needs_few_runs(context, state, member.test)
     });
     members
 }

@@ -63,6 +63,7 @@ fn observe_first_run(test: &mut Searched, done: &Done) {
     test.simulated_time = Duration::from_nanos(outcome.simulated_ns);
     // A run that does not report its choices may have made some.
     test.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
+    test.is_concurrent = outcome.choices().is_none_or(|choices| choices.contains("order") || choices.contains("clock"));
     // The names of subtests can differ from run to run, so this one may not exist any more.
     let is_missing_subtest = test.is_subtest() && outcome.subtests.is_empty() && !done.verdict.has_failed();
     // A test that does not exist needs no runs, and no line in the report.

@@ -7,7 +7,7 @@ use peerscope_explore::tuning::suite::FEW_RUNS;
 use peerscope_report::report::escape::{Escaped, clip, quoted};
 use peerscope_run::captured::OUTPUT;
 
-use super::{MAX_LINES, write_list};
+use super::{MAX_LINES, clean, write_list};
 use crate::campaign::Done;
 use crate::judge::test::TestResult;
 use crate::results::limits::{MAX_MESSAGE, MAX_REASON};
@@ -18,8 +18,6 @@ use crate::results::text::names::Names;
 
 /// How many tests with few runs are named, if they are too many for a list.
 const MAX_EXAMPLES: usize = 5;
-/// From this many seconds on, a suggested time is given in minutes.
-const MAX_SECONDS: u64 = 100;
 
 /// In the search of a change, writes how many tests the change does not concern.
 pub(super) fn write_unconcerned(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
@@ -37,9 +35,10 @@ pub(super) fn write_passed(summary: &Summary, names: Names<'_>, out: &mut dyn Wr
     write_plain_runs(summary, out)
 }
 
-/// Writes a line for each test that runs scenarios. A single one needs none, because the next line has the sum.
+/// Writes a line for each test that runs scenarios. A single one needs none, because the next line has the sum. A clean
+/// search has these counts in its statement.
 fn write_scenarios(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
-    if summary.scenario_tests().count() <= 1 {
+    if summary.scenario_tests().count() <= 1 || clean::is_clean(summary) {
         return Ok(());
     }
     for test in summary.scenario_tests() {
@@ -242,7 +241,7 @@ fn tested_module(test: &Test) -> &str {
 
 /// Says how far this search and the earlier ones have come, and how long the next one should be.
 pub(super) fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let earlier: u64 = summary.tests.iter().map(|test| test.earlier_runs).sum();
+    let earlier: u64 = summary.tests.iter().map(|test| test.earlier.runs).sum();
     if earlier > 0 {
         writeln!(out, "so far: earlier searches of this build had {}", plural(earlier, "more run"))?;
     }
@@ -255,8 +254,7 @@ pub(super) fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Resu
     let all = plural(tests.len() as u64, "test");
     // It is not known how long a run of an unfinished test takes.
     let bound = if summary.unfinished().next().is_some() { "more than" } else { "about" };
-    let seconds = summary.time_for_more.as_secs() + 1;
-    let time = if seconds < MAX_SECONDS { format!("{seconds}s") } else { format!("{}min", seconds.div_ceil(60)) };
+    let time = clean::time_to_type(summary.time_for_more);
     writeln!(
         out,
         "so far: fewer than {FEW_RUNS} runs for {with_few_runs} of {all}; the next search needs {bound} --for {time} to get there"
@@ -265,7 +263,7 @@ pub(super) fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Resu
 
 /// Whether `test` has had few runs and no failure, and a longer search would give it more runs.
 fn needs_more_time(test: &Test) -> bool {
-    let has_few_runs = test.shortfall.is_some() && test.runs + test.earlier_runs < FEW_RUNS;
+    let has_few_runs = test.shortfall.is_some() && test.runs + test.earlier.runs < FEW_RUNS;
     let can_be_searched = test.stub.is_none() && !test.has_obstacle;
     has_few_runs && can_be_searched && test.failures.is_empty()
 }

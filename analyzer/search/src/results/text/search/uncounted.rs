@@ -9,9 +9,9 @@ use peerscope_report::report::escape::{Escaped, clip};
 use peerscope_report::report::twin::CauseKind;
 
 use super::write_list;
-use crate::judge::test::TestResult;
+use crate::judge::test::{Blame, TestResult};
 use crate::results::limits::MAX_REASON;
-use crate::results::search::headline::{headline, title};
+use crate::results::search::headline::{headline, plural, title};
 use crate::results::search::{Found, Kept, Standing, Summary};
 use crate::results::text::names::Names;
 
@@ -39,14 +39,21 @@ pub(super) fn write_endless(summary: &Summary, names: Names<'_>, style: Style, o
     Ok(())
 }
 
-/// Writes the first new failure of each test that fails only under Peerscope.
+/// Writes the first new failure of each test that has failed only in our runs.
 pub(super) fn write_undecided(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
     for test in summary.with(TestResult::Undecided) {
         let first_new = test.failures.iter().find(|found| found.standing == Standing::New);
         let Some(Found { run, .. }) = first_new else { continue };
-        writeln!(out, "fails only under Peerscope: {}: {}", names.of(&test.id), title(run))?;
+        let has_passed_plainly = test.blame != Some(Blame::Slowdown);
+        let label = if has_passed_plainly { "fails only under Peerscope" } else { "fails in simulation" };
+        writeln!(out, "{label}: {}: {}", names.of(&test.id), title(run))?;
         writeln!(out, "  {}", headline(test, run))?;
-        writeln!(out, "  This may be a rare bug. If the test depends on a real machine instead, add --accept once.")?;
+        if has_passed_plainly {
+            writeln!(
+                out,
+                "  This may be a rare bug. If the test depends on a real machine instead, add --accept once."
+            )?;
+        }
         if let Some(replay) = &run.verdict.replay {
             replay.write(out, "  ")?;
         }
@@ -85,13 +92,21 @@ pub(super) fn write_doubts(summary: &Summary, names: Names<'_>, out: &mut dyn Wr
 /// Lists the tests that have a failure with this `label`, and none that counts.
 fn write_excused(summary: &Summary, label: &str, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
     let mut lines = Vec::new();
+    let mut of_course = 0;
     for test in summary.tests.iter().filter(|test| test.failures.is_empty()) {
         let runs = test.excused.iter().filter(|run| label_of(run) == label);
         // A run with a known cause comes first. The one that needs the shortest delay is the likeliest to happen.
         let likeliest = runs.min_by_key(|run| (run.verdict.deciding.is_none(), run.verdict.paused_ns));
-        if let Some(run) = likeliest {
+        let Some(run) = likeliest else { continue };
+        if label == WITH_DELAYS && test.is_lab && !test.is_scenario {
+            of_course += 1;
+        } else {
             lines.push(describe_excused(names.of(&test.id), run));
         }
+    }
+    if of_course > 0 {
+        let tests = plural(of_course, "test");
+        writeln!(out, "not counted: delayed runs of {tests} broke the tester's assumption that peers are fast")?;
     }
     write_list(label, &lines, out)
 }

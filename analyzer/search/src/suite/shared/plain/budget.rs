@@ -14,9 +14,13 @@ pub(super) fn share(context: &Context<'_>, state: &State) -> f64 {
     least.max(tuning::STARVED_PLAIN_SHARE * fraction_of_starved_tests(context, state))
 }
 
+/// Whether a test whose simulated runs take this `usual` time is too slow for many of them.
+pub(super) fn is_starved(context: &Context<'_>, usual: Duration) -> bool {
+    usual > context.options.time / tuning::STARVED_RUNS
+}
+
 /// Returns the fraction of all tests that are too slow for many simulated runs, and could have runs in real time instead.
 fn fraction_of_starved_tests(context: &Context<'_>, state: &State) -> f64 {
-    let longest_affordable = context.options.time / tuning::STARVED_RUNS;
     let mut all = 0_u32;
     let mut starved = 0_u32;
     for (test, share) in state.entries() {
@@ -25,7 +29,7 @@ fn fraction_of_starved_tests(context: &Context<'_>, state: &State) -> f64 {
         }
         all += 1;
         let can_have_plain_runs = test.real_time.is_none() && test.situation.profile.has_short_tests;
-        let is_slow = share.usual().is_some_and(|usual| usual > longest_affordable);
+        let is_slow = share.usual().is_some_and(|usual| is_starved(context, usual));
         if can_have_plain_runs && is_slow {
             starved += 1;
         }

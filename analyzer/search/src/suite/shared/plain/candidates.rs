@@ -37,7 +37,7 @@ pub(super) fn quick<'s>(context: &Context<'_>, state: &'s State, binary: Option<
     let longest = budget::longest_quick_run(context, state);
     let mut quick = Vec::new();
     for member in passing(state, binary) {
-        if let Some(time) = likely_time(&member, longest) {
+        if let Some(time) = likely_time(context, &member, longest) {
             quick.push(Member { time, ..member });
         }
     }
@@ -55,14 +55,15 @@ pub(super) fn quick<'s>(context: &Context<'_>, state: &'s State, binary: Option<
 /// Returns how long `member` is likely to take in real time, or `None` if that is more than `longest`.
 ///
 /// A test that may be slow only because it is simulated gets `longest`, until a run in real time has shown otherwise.
-fn likely_time(member: &Member<'_>, longest: Duration) -> Option<Duration> {
+fn likely_time(context: &Context<'_>, member: &Member<'_>, longest: Duration) -> Option<Duration> {
     let sleeps = member.test.simulated_time;
     let estimate = member.time + sleeps;
     if estimate <= longest {
         return Some(estimate);
     }
-    // A small suite has time to find out whether only the simulation is slow.
-    let has_time_to_try = longest > tuning::QUICK && longest > sleeps;
+    // A small suite has time to find out whether only the simulation is slow. A starved test has little else.
+    let is_worth_a_try = longest > tuning::QUICK || budget::is_starved(context, member.time);
+    let has_time_to_try = is_worth_a_try && longest > sleeps;
     if has_time_to_try && !is_slow(member.test) { Some(longest) } else { None }
 }
 

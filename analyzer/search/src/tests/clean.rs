@@ -1,0 +1,89 @@
+//! Where a search without failures spends its time, and what its report then says.
+
+use peerscope_explore::scenario::TEST;
+use peerscope_explore::tuning::suite::RUNS_WITHOUT_CONCURRENCY;
+
+use super::*;
+use crate::results::search::Summary;
+use crate::results::search::tests::{status_and_text, summarize};
+use crate::suite::memory::Tally;
+
+fn searched(tests: &[FakeTest], most_runs: u64) -> Summary {
+    let directory = tempfile::tempdir().unwrap();
+    let is_timed = most_runs == u64::MAX;
+    let options =
+        Options { explores_first: is_timed, has_plain_runs: is_timed, most_runs, ..options(directory.path()) };
+    let mut summary = summarize(&Fake::new(tests), options);
+    summary.invocation = Some((vec!["-j".into(), "1".into()], vec!["go".into(), "test".into()]));
+    summary
+}
+
+fn costing(ms: u64, name: &'static str) -> FakeTest {
+    FakeTest { cost: Duration::from_millis(ms), ..FakeTest::new(name, passes) }
+}
+
+#[test]
+fn the_statement_counts_all_searches_of_the_build_and_only_what_each_run_has_checked() {
+    let mut summary = searched(&[costing(100, TEST)], 30);
+    summary.tests[0].earlier = Tally { runs: 270, full: 30, failed: 0 };
+    let (status, text) = status_and_text(&summary);
+    assert_eq!(status, 0);
+    let statement = "No failure in 300 scenarios since the last edit.\n\
+        A bug could still hide if it shows in fewer than 1 of 100 such scenarios. \
+        For a bug that only a full run checks, that is 1 of 20.\n\
+        For ten times as many: peerscope search -j 1 --for 5min -- go test\n";
+    assert!(text.contains(statement), "{text}");
+
+    summary.tests[0].earlier.failed = 1;
+    let (_, text) = status_and_text(&summary);
+    assert!(!text.contains("No failure"), "{text}");
+}
+
+#[test]
+fn the_statement_is_about_the_test_with_the_fewest_runs() {
+    let slow = FakeTest { cost: TIME / 4, ..FakeTest::new("TestSlow", passes) };
+    let (_, text) = status_and_text(&searched(&[costing(100, "TestQuick"), slow], 30));
+    assert!(text.contains(" of TestSlow since the last edit; each other test"), "{text}");
+    assert!(text.contains("Even a frequent bug could still hide in so few runs."), "{text}");
+
+    let (_, text) = status_and_text(&searched(&[FakeTest { choices: "", ..costing(100, "TestFixed") }], 30));
+    assert!(!text.contains("could still hide"), "{text}");
+}
+
+#[test]
+#[ignore = "heavy; .ci/run runs it"]
+fn scenarios_get_most_of_the_time_once_the_tests_of_the_course_have_passed() {
+    let summary = searched(&[costing(200, "TestA"), costing(400, "TestB"), costing(200, TEST)], u64::MAX);
+    let scenarios = summary.tests.iter().find(|test| test.is_scenario).unwrap();
+    let share = scenarios.spent.as_secs_f64() / summary.elapsed.as_secs_f64();
+    assert!((0.8..0.92).contains(&share), "{share}");
+    let (_, text) = status_and_text(&summary);
+    assert!(text.lines().count() <= 10 && !text.contains("few runs"), "{text}");
+}
+
+#[test]
+#[ignore = "heavy; .ci/run runs it"]
+fn a_test_without_concurrency_leaves_its_time_to_the_others() {
+    let table = FakeTest { choices: "map-order", ..costing(100, "TestTable") };
+    let beside_other = searched(&[table.clone(), costing(1000, "TestServer")], u64::MAX);
+    assert_eq!(beside_other.tests[0].runs, RUNS_WITHOUT_CONCURRENCY);
+    assert!(searched(&[table], u64::MAX).tests[0].runs > RUNS_WITHOUT_CONCURRENCY);
+}
+
+#[test]
+fn a_scenario_that_does_not_end_is_no_pass() {
+    let (status, text) = status_and_text(&searched(&[FakeTest { hangs: |seed| seed == 5, ..costing(100, TEST) }], 30));
+    assert_eq!(status, 2, "{text}");
+    assert!(text.contains("a run may hang") && !text.contains("No failure"), "{text}");
+}
+
+#[test]
+fn only_under_peerscope_needs_a_plain_run_that_passed() {
+    let busy = FakeTest { cost: TIME.mul_f64(0.6), is_slowed: true, ..FakeTest::new("A", |_| Some(10)) };
+    let (status, text) = status_and_text(&searched(std::slice::from_ref(&busy), u64::MAX));
+    assert_eq!(status, 2, "{text}");
+    assert!(text.contains("fails in simulation: A") && !text.contains("--accept"), "{text}");
+
+    let quick_in_real_time = FakeTest { real_cost: Some(TIME / 1000), ..busy };
+    assert_eq!(status_and_text(&searched(&[quick_in_real_time], u64::MAX)).0, 1);
+}
