@@ -16,7 +16,7 @@ fn a_search_joins_the_lock_orders_of_rust_tests() {
 ^5 passed; 1 lock order inversion;";
     project.expect(&format!("{SEARCH} -- $TESTS joined"), 0, expected);
     project.expect(&format!("{SEARCH} --deny lock-order-inversion -- $TESTS joined"), 1, expected);
-    project.expect(&format!("{SEARCH} --skip lock-order-inversion -- $TESTS joined"), 0, "not inversion");
+    project.expect(&format!("{SEARCH} --skip lock-order-inversion -- $TESTS joined"), 0, "not warning|; 1 lock order");
 }
 
 #[test]
@@ -26,7 +26,11 @@ fn one_simulated_rust_run_has_an_inversion_only_if_nothing_orders_its_threads() 
     let test = "peerscope test --simulate --seed 1 --deny lock-order-inversion -- $TESTS";
     project.expect(&format!("{test} only_sleeps"), 1, "lock `heights` and lock `height` in opposite orders");
     project.expect(&format!("{test} ordered_by"), 0, "5 passed\nnot inversion");
-    project.expect(&format!("{SEARCH} --deny lock-order-inversion -- $TESTS ordered_by"), 0, "not inversion");
+    project.expect(
+        &format!("{SEARCH} --deny lock-order-inversion -- $TESTS ordered_by"),
+        0,
+        "not warning|; 1 lock order",
+    );
 }
 
 #[test]
