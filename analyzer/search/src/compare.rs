@@ -91,6 +91,8 @@ pub struct Evidence {
     pub(crate) has_same_program: bool,
     /// How many runs the general search of the new version had.
     pub(crate) suite_runs: u64,
+    /// How many runs it has passed that reorder tasks near the flaky failures.
+    pub(crate) reordered_runs: u64,
     /// Whether the time was over during the one run of all its tests. One of them may hang.
     pub(crate) is_suite_unfinished: bool,
     pub notes: Vec<String>,

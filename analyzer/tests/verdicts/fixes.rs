@@ -16,7 +16,8 @@ fn a_weakened_test_is_no_fix_although_the_program_has_changed() {
 
     // The old test passes with a real repair, so the same edit of the test no longer matters.
     let repair = "sed -i 's/s.left.Add(-1)/s.left.CompareAndSwap(1, 0)/' shop.go";
-    let fixed = "^fixed: \nA search of TestLastItem found no failure in 60 runs. .* rarer than 1 in 20 \nnot old tests";
+    let fixed = "^fixed: \nnear the failure passed in 60 runs\n\
+                 A search of TestLastItem found no failure in 60 runs. .* rarer than 1 in 20 \nnot old tests";
     project.expect(&format!("{repair} && {confirm}"), 0, fixed);
 
     // Now the old tests do not build with the new program, and nothing tests the repair.

@@ -75,7 +75,7 @@ impl Comparison {
 
         // 4. Look for a rarer form of each flaky failure that seems gone.
         if runs.is_answer_open(evidence) {
-            runs.reorder(&mut evidence.known)?;
+            runs.reorder(evidence)?;
         }
         self.search_for_remainders(&runs.series, &runs.aims, &searched, evidence, end)?;
         runs.note_recurrences(&mut evidence.known);
@@ -298,15 +298,15 @@ impl<'a> Runs<'a> {
     }
 
     /// Reorders tasks near each flaky failure that seems gone. A lab has too many lines for that, and its runs are too slow.
-    fn reorder(&self, all: &mut [Known]) -> Result<(), Error> {
+    fn reorder(&self, evidence: &mut Evidence) -> Result<(), Error> {
         let mut aims = Vec::new();
-        for (known, aim) in all.iter().zip(&self.aims) {
+        for (known, aim) in evidence.known.iter().zip(&self.aims) {
             if known.may_have_remainder() && aim.is_simulated && !self.is_lab {
                 aims.push(aim);
             }
         }
-        self.comparison.reorder(&self.series, &aims)?;
-        self.note_recurrences(all);
+        evidence.reordered_runs = self.comparison.reorder(&self.series, &aims)?;
+        self.note_recurrences(&mut evidence.known);
         Ok(())
     }
 

@@ -3,12 +3,15 @@
 //! Those runs only tell the two versions apart. A partial fix passes them, if it leaves a far rarer way to fail.
 
 use std::cmp::Reverse;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use peerscope_explore::aim::{self, Aim};
 use peerscope_explore::evidence;
 use peerscope_explore::tuning::confirm as tuning;
 use peerscope_run::Error;
+use peerscope_run::supervisor::End;
 
 use super::ease::tests_of;
 use super::{Comparison, Evidence, GeneralSearch, Known, Searched, TestRuns, share};
@@ -47,20 +50,23 @@ impl Known {
 }
 
 impl Comparison {
-    /// Preempts tasks near the failure of each of these `aims` in many ways, and adds the runs to `series`.
-    pub(super) fn reorder(&self, series: &Series<'_>, aims: &[&Aim]) -> Result<(), Error> {
+    /// Preempts tasks near the failure of each of these `aims` in many ways, and adds the runs to `series`. Returns how many
+    /// have passed.
+    pub(super) fn reorder(&self, series: &Series<'_>, aims: &[&Aim]) -> Result<u64, Error> {
         if aims.is_empty() {
-            return Ok(());
+            return Ok(0);
         }
         let reorderings = Reorderings {
             series,
             aims,
             most_runs: self.most_runs.min(tuning::REORDERED_RUNS),
             earlier_failures: series.ledger().failures.len(),
+            passed: AtomicU64::default(),
         };
         let until = series.target.now() + self.time.mul_f64(tuning::REORDERED_SHARE);
         let campaign = Campaign::new(series.target).workers(self.workers).until(until);
-        series.showing("reordering its tasks", || campaign.run(&reorderings, &|| {}))
+        series.showing("reordering its tasks", || campaign.run(&reorderings, &|| {}))?;
+        Ok(reorderings.passed.into_inner())
     }
 
     /// Continues the general search for the test of each rare failure that seems gone, and adds its failures to `series`.
@@ -176,6 +182,7 @@ struct Reorderings<'a> {
     aims: &'a [&'a Aim],
     most_runs: usize,
     earlier_failures: usize,
+    passed: AtomicU64,
 }
 
 impl Strategy for Reorderings<'_> {
@@ -194,6 +201,9 @@ impl Strategy for Reorderings<'_> {
 
     fn finished(&self, (): (), done: Result<Done, Error>) -> Result<(), Error> {
         if let Some(done) = self.series.unless_set_aside(done)? {
+            if done.outcome.end == End::Status(0) && !done.verdict.has_failed() {
+                self.passed.fetch_add(1, Relaxed);
+            }
             self.series.add(done);
         }
         Ok(())

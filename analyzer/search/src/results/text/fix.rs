@@ -73,8 +73,13 @@ pub(crate) fn write_evidence(answer: &Answer, out: &mut dyn Write) -> io::Result
     Ok(())
 }
 
-/// Writes how many general runs the new version has passed, and how rare a remainder of each flaky failure could be.
+/// Writes how many further runs the new version has passed, and how rare a remainder of each flaky failure could be.
 fn write_searches(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
+    let is_fixed = matches!(answer.verdict(), FixVerdict::Fixed(_));
+    let reordered_runs = answer.evidence.reordered_runs;
+    if is_fixed && reordered_runs > 0 {
+        writeln!(out, "  Other orders of the tasks near the failure passed in {}.", plural(reordered_runs, "run"))?;
+    }
     let mut described_runs = 0;
     for remainder in answer.gone().iter().filter_map(|known| known.observed.remainder.as_ref()) {
         let Some(one_in) = remainder.rarer_than() else { continue };
@@ -87,7 +92,7 @@ fn write_searches(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
         )?;
     }
     let all_runs = answer.evidence.suite_runs;
-    if matches!(answer.verdict(), FixVerdict::Fixed(_)) && all_runs > described_runs {
+    if is_fixed && all_runs > described_runs {
         let further_runs = plural(all_runs - described_runs, "further run");
         writeln!(out, "  A search of the selected tests found no failure in {further_runs}.")?;
     }
