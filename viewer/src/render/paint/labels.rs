@@ -73,7 +73,8 @@ fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Pal
     let blocks = &picture.blocks[track];
     let next = blocks.iter().skip(1).map(|next| next.left - MARK).chain([painter.clip_rect().right()]);
     for (mark, end) in blocks.iter().zip(next) {
-        let (left, is_low) = (mark.left + MARK + PATCH / 2.0, mark.bottom - mark.top < ROLE_POINTS);
+        let left = mark.left + MARK + PATCH / 2.0;
+        let is_low = mark.bottom - mark.top < ROLE_POINTS;
         if !is_point(mark) || !is_low || mark.piece.count > 1 || end - left < NARROW {
             continue;
         }

@@ -49,8 +49,10 @@ pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, statistics: &Sta
 /// Summarizes a histogram: "34 calls, median below 2 ms; 3 more unfinished".
 fn summary(histogram: &Histogram, thing: &str) -> String {
     let Histogram { count, endless, .. } = *histogram;
-    let half = histogram.half_within().filter(|_| count > 1).map(|ns| format!(", median below {}", length(ns)));
-    let half = half.unwrap_or_default();
+    let half = match histogram.half_within() {
+        Some(ns) if count > 1 => format!(", median below {}", length(ns)),
+        _ => String::new(),
+    };
     match (count, endless) {
         (0, 0) => "none".to_owned(),
         (0, _) => format!("{} unfinished", names::count(endless, thing)),
