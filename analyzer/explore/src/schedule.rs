@@ -208,6 +208,11 @@ impl Schedule {
         }
     }
 
+    /// Whether it is that of a scenario.
+    pub fn has_steps(&self) -> bool {
+        self.entries.iter().any(|(injection, _)| injection.is_step())
+    }
+
     /// The rules of those [`Schedule::injections`] that are plain delays.
     ///
     /// # Errors

@@ -26,6 +26,7 @@ use std::time::Duration;
 use peerscope_explore::aim::{AddedWait, Aim};
 use peerscope_explore::change::Change;
 use peerscope_explore::network::Fault;
+use peerscope_explore::scenario::generate::Part;
 use peerscope_explore::schedule::{Failure, Schedule};
 use peerscope_explore::search::Means;
 use peerscope_explore::steering::Strategy;
@@ -177,6 +178,8 @@ struct GeneralSearch<'a> {
     end: Duration,
     runs_per_test: u64,
     until_failure: bool,
+    /// Limits the scenarios of a lab, if `tests` lacks those that show how far the solution has come.
+    last_part: Option<Part>,
 }
 
 /// The results of a search of several tests.
@@ -295,6 +298,7 @@ impl Comparison {
             workers: self.workers,
             most_runs: search.runs_per_test.min(self.most_runs as u64),
             until_failure: search.until_failure,
+            last_part: search.last_part,
             // Only the command of a Rust lab has our scenarios among its tests.
             leaves_out_stubs: search.tests.iter().any(TestId::is_scenario),
             seed: search.seed,
@@ -334,6 +338,7 @@ impl Comparison {
             end: target.now() + self.time.mul_f64(tuning::GENERAL_SHARE),
             runs_per_test: tuning::GENERAL_RUNS,
             until_failure: false,
+            last_part: None,
         };
         self.search(target, search)
     }

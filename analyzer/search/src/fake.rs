@@ -234,6 +234,8 @@ pub(crate) struct Fake {
     /// The tests that have been taken out of the simulation, with the reason.
     pub(crate) refused: Mutex<BTreeMap<String, String>>,
     pub(crate) meeting: Meeting,
+    /// Whether scenarios are not among the tests of the command, as in Go.
+    pub(crate) keeps_scenarios_apart: bool,
     /// With the number of its run.
     pub(crate) mishap: Option<(usize, Mishap)>,
     /// The test that it has hit.
@@ -266,11 +268,22 @@ impl Fake {
             now: Mutex::default(),
             refused: Mutex::default(),
             meeting: Meeting::Never,
+            keeps_scenarios_apart: false,
             mishap: None,
             victim: OnceLock::new(),
             runs: 0.into(),
             finished: Mutex::default(),
         }
+    }
+
+    fn ids(&self) -> impl Iterator<Item = TestId> {
+        let mut names = Vec::from_iter(self.tests.iter().map(FakeTest::top));
+        names.dedup();
+        names.into_iter().map(|name| TestId { name: Some(name.into()), binary: Some(0), package: String::new() })
+    }
+
+    fn is_apart(&self, id: &TestId) -> bool {
+        self.keeps_scenarios_apart && id.is_scenario()
     }
 }
 
@@ -325,12 +338,11 @@ impl Target for Fake {
     }
 
     fn tests(&self) -> Result<Vec<TestId>, Error> {
-        let mut names = Vec::from_iter(self.tests.iter().map(FakeTest::top));
-        names.dedup();
-        Ok(names
-            .into_iter()
-            .map(|name| TestId { name: Some(name.into()), binary: Some(0), package: String::new() })
-            .collect())
+        Ok(self.ids().filter(|id| !self.is_apart(id)).collect())
+    }
+
+    fn scenarios(&self) -> Vec<TestId> {
+        self.ids().filter(|id| self.is_apart(id)).collect()
     }
 
     fn presence(&self, name: &str) -> Presence {

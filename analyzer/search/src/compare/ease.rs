@@ -8,6 +8,7 @@ use peerscope_explore::change::Change;
 use peerscope_explore::choices;
 use peerscope_explore::evidence::Count;
 use peerscope_explore::plan::Injection;
+use peerscope_explore::scenario::generate::{Part, part_used_by};
 use peerscope_explore::schedule::Schedule;
 use peerscope_explore::tuning::confirm as tuning;
 use peerscope_explore::tuning::experiment::longest_pause_ns;
@@ -147,6 +148,7 @@ impl Comparison {
             end: target.now() + time_for_each,
             runs_per_test: tuning::RECHECK_RUNS,
             until_failure: false,
+            last_part: last_part_of(aim),
         };
         for (done, _) in self.search(target, search)?.failures {
             series.add(done);
@@ -195,6 +197,7 @@ impl Comparison {
 /// Returns the test of the known failure `aim`, for a general search. Returns none if the failure names no test.
 pub(super) fn tests_of(aim: &Aim, target: &dyn Target) -> Result<Vec<TestId>, Error> {
     let mut tests = target.tests()?;
+    tests.extend(target.scenarios());
     let Some(name) = aim.test() else { return Ok(Vec::new()) };
     // A target lists no subtests, so the parent is looked up and then narrowed to the subtest.
     let parent = name.split('/').next();
@@ -204,6 +207,11 @@ pub(super) fn tests_of(aim: &Aim, target: &dyn Target) -> Result<Vec<TestId>, Er
         test.name = Some(name.to_owned());
     }
     Ok(tests)
+}
+
+/// Returns the last part of a lab that the scenario of `aim` has used. The solution may not have the later ones yet.
+pub(super) fn last_part_of(aim: &Aim) -> Option<Part> {
+    part_used_by(&aim.origin).max(part_used_by(&aim.exact()))
 }
 
 /// Runs the test of `aim` with the next seed, without delays or preemptions, and removes the files of that run.

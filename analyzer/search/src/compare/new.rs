@@ -321,7 +321,7 @@ impl<'a> Runs<'a> {
         let mut have_all_run = tests.iter().all(has_run) && new.doc_tests().is_none();
 
         // 1. Each test should run once. A lab has no time for that, so its search gets only the tests that have not
-        // run yet, and our scenarios.
+        // run yet. In Rust, our scenarios are among them.
         if !have_all_run {
             if self.is_lab {
                 tests.retain(|test| test.is_scenario() || !has_run(test));

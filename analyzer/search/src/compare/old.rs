@@ -209,6 +209,7 @@ impl Comparison {
             end: end_of_survey,
             runs_per_test: tuning::SURVEY_RUNS,
             until_failure: false,
+            last_part: None,
         };
         let surveyed = self.search(old, survey)?;
         let has_used_all_runs = self.most_runs as u64 <= tuning::SURVEY_RUNS.min(surveyed.runs);
@@ -223,6 +224,7 @@ impl Comparison {
             end,
             runs_per_test: tuning::MOST_OLD_RUNS,
             until_failure: true,
+            last_part: None,
         };
         let mut searched = self.search(old, search)?;
         for (done, examination) in &mut searched.failures {

@@ -13,7 +13,7 @@ use peerscope_explore::tuning::confirm as tuning;
 use peerscope_run::Error;
 use peerscope_run::supervisor::End;
 
-use super::ease::tests_of;
+use super::ease::{last_part_of, tests_of};
 use super::{Comparison, Evidence, GeneralSearch, Known, Searched, TestRuns, share};
 use crate::campaign::{Campaign, Done, Next, Strategy};
 use crate::series::{Series, Try};
@@ -37,7 +37,9 @@ impl Remainder {
 impl Known {
     /// Whether it seems gone, but depends on chance, so that a rarer form of it may be left.
     pub(super) fn may_have_remainder(&self) -> bool {
-        self.is_gone() && !self.is_unconditional() && self.observed.missing_test.is_none()
+        // The steps of a scenario may fail every time, however rarely a search draws them.
+        let depends_on_chance = !self.is_unconditional() || self.saved.has_steps();
+        self.is_gone() && depends_on_chance && self.observed.missing_test.is_none()
     }
 
     /// Returns how many general runs its test should pass: several times as many as finding it took, if it is rare.
@@ -140,6 +142,7 @@ impl Comparison {
             end: until,
             runs_per_test: runs,
             until_failure: true,
+            last_part: last_part_of(aim),
         };
         let observer = target.session().options.observer;
         let searched = observer.phase("searching for a rarer failure", || self.search(target, search))?;

@@ -88,7 +88,7 @@ pub fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> 
         return Some(FixDoubt::StillInProgram);
     }
     // That the new tests pass says nothing about the program, if they pass with the old program too.
-    if known.is_in_program && known.is_missed_by_new_tests && seen.old_tests == OldTests::Unchecked {
+    if known.may_be_in_program() && known.is_missed_by_new_tests && seen.old_tests == OldTests::Unchecked {
         return Some(FixDoubt::OldTestsUnchecked);
     }
     // An edited assertion speaks against a fix if it is gone, if the bug is in the program, or if the test always failed.

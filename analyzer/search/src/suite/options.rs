@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use peerscope_explore::aim::Aim;
 use peerscope_explore::network::Fault;
+use peerscope_explore::scenario::generate::Part;
 use peerscope_explore::tuning::suite as tuning;
 use peerscope_run::target::TestId;
 
@@ -36,6 +37,8 @@ pub struct Options {
     pub(crate) leaves_out_stubs: bool,
     /// Whether the command asks for Peerscope's own scenarios, if it tests a lab.
     pub(crate) asks_for_scenarios: bool,
+    /// The last part of a lab that scenarios may use, whichever of its tests pass.
+    pub(crate) last_part: Option<Part>,
     /// Whether scenarios are screened with lean runs, and go before the examination of the failed ones.
     pub(crate) explores_first: bool,
     /// Whether the first failure ends the search.

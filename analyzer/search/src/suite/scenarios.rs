@@ -25,11 +25,11 @@ use crate::causes::Cause;
 const LIKELY_TIME: Duration = Duration::from_millis(500);
 
 /// Adds the steps of a new scenario to `job` if the test at `index` needs them, and notes which part of the lab it uses.
-pub(super) fn fill(tests: &mut [Searched], index: usize, kind: RunKind, job: &mut Job) {
+pub(super) fn fill(context: &Context<'_>, tests: &mut [Searched], index: usize, kind: RunKind, job: &mut Job) {
     // A run that repeats another already has its steps.
     let needs_steps = tests[index].is_scenario() && matches!(kind, RunKind::First | RunKind::Search);
     if needs_steps && let Some(plan) = &mut job.plan {
-        plan.injections.extend(steps(tests, &tests[index], plan.seed));
+        plan.injections.extend(steps(context, tests, &tests[index], plan.seed));
     }
     let injections: &[Injection] = job.plan.as_ref().map_or(&[], |plan| &plan.injections);
     let test = &mut tests[index];
@@ -37,13 +37,16 @@ pub(super) fn fill(tests: &mut [Searched], index: usize, kind: RunKind, job: &mu
 }
 
 /// Returns the steps of a new scenario for `test`. They use only those parts of a lab whose `tests` pass.
-fn steps(tests: &[Searched], test: &Searched, seed: u64) -> Vec<Injection> {
+fn steps(context: &Context<'_>, tests: &[Searched], test: &Searched, seed: u64) -> Vec<Injection> {
     let length = Length::at(test.position);
     if test.has_nodes() {
         return generate::nodes::steps(seed, length);
     }
     let scenario = &test.id;
     let mut part = finished_part(tests, scenario).unwrap_or(Part::Elections);
+    if let Some(last_part) = context.options.last_part {
+        part = part.min(last_part);
+    }
     // The old edition of talent-plan has no part 2D. Go's driver sees by itself whether there are snapshots.
     if is_rust(scenario) {
         let last_with_tests = tests.iter().filter_map(|test| part_for(scenario, test)).max();

@@ -83,7 +83,7 @@ pub(super) fn plan_run(context: &Context<'_>, state: &mut State, turn: Turn) -> 
     let test = &mut state.tests[index];
     let kind = agenda::take_next(test);
     let mut job = jobs::job(context, test, kind, turn.limit, number);
-    scenarios::fill(&mut state.tests, index, kind, &mut job);
+    scenarios::fill(context, &mut state.tests, index, kind, &mut job);
     fail_if_it_hangs(state, index, kind, &mut job);
 
     match kind {

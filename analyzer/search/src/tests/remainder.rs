@@ -1,7 +1,10 @@
 //! How long a comparison searches for what is left of a rare failure.
 
-use super::{compare, passes, race};
-use crate::fake::{Circumstances, FakeTest};
+use peerscope_explore::change::Change;
+use peerscope_explore::scenario::TEST;
+
+use super::{TIME, compare, comparison, passes, race};
+use crate::fake::{Circumstances, Fake, FakeTest};
 use crate::judge::fix;
 use crate::saved::{Examination, Saved};
 
@@ -39,6 +42,29 @@ fn a_search_that_is_too_short_for_a_rare_failure_says_so() {
     let (evidence, _) = compare(&old, &new, &[saved]);
     assert!(fix::gone(&evidence).next().is_some());
     assert!(evidence.notes[0].starts_with("the search of A had 200 of the 5000 runs"), "{:?}", evidence.notes);
+}
+
+#[test]
+#[ignore = "heavy; .ci/run runs it"]
+fn a_rare_failure_of_a_scenario_gets_new_scenarios_of_the_same_parts() {
+    fn has(now: &Circumstances, action: &str) -> bool {
+        now.steps.iter().any(|step| step == action)
+    }
+    let old = [FakeTest::new(TEST, |now| has(now, "one-way").then_some(10))];
+    let (found, _) = compare(&old, &old, &[]);
+    let mut saved = Saved::new(String::new(), found.known[0].saved.clone(), None);
+    saved.runs_to_find = 10;
+
+    // This solution does not persist yet, and the failure has no crash.
+    let mut new = Fake::new(&[FakeTest::new(TEST, |now| has(now, "crash").then_some(20))]);
+    new.keeps_scenarios_apart = true;
+    let directory = tempfile::tempdir().unwrap();
+    let comparison = comparison(directory.path());
+    let change = Change::default();
+    let mut evidence = comparison.examine_old(&Fake::new(&old), &[saved], 25 * TIME, &change).unwrap();
+    let failures = comparison.examine_new(&new, &change, &mut evidence).unwrap();
+    assert!(failures.is_empty());
+    assert_eq!(evidence.known[0].observed.remainder.as_ref().unwrap().runs, 100);
 }
 
 #[test]
