@@ -66,7 +66,8 @@ func (g global) digestOf(value reflect.Value, pointersLeft int) (digest uint64) 
 }
 
 // owns is false for a pointer into a library, such as a logger or a time zone, whose caches change with any use.
+// The types of sync and sync/atomic are the solution's own state.
 func (g global) owns(pointer reflect.Value) bool {
 	path := pointer.Type().Elem().PkgPath()
-	return !pointer.IsNil() && (path == "" || path == g.packagePath)
+	return !pointer.IsNil() && (path == "" || path == g.packagePath || path == "sync" || path == "sync/atomic")
 }

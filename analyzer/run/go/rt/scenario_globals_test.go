@@ -16,6 +16,7 @@ type watchedNode struct {
 func TestOnlyAChangeOfTheSolutionsOwnStateChangesTheDigest(t *testing.T) {
 	var (
 		once   sync.Once
+		shared = new(sync.Once)
 		mu     sync.Mutex
 		late   *watchedNode
 		cycle  = &watchedNode{}
@@ -25,7 +26,7 @@ func TestOnlyAChangeOfTheSolutionsOwnStateChangesTheDigest(t *testing.T) {
 	)
 	cycle.next = cycle
 	defer func(before []global) { globals = before }(globals)
-	WatchGlobals(reflect.TypeOf(*cycle).PkgPath(), &once, &mu, &late, &cycle, &seen, &names, &logger)
+	WatchGlobals(reflect.TypeOf(*cycle).PkgPath(), &once, &shared, &mu, &late, &cycle, &seen, &names, &logger)
 
 	for _, step := range []struct {
 		name    string
@@ -35,6 +36,7 @@ func TestOnlyAChangeOfTheSolutionsOwnStateChangesTheDigest(t *testing.T) {
 		{"a lock that is free again", func() { mu.Lock(); defer mu.Unlock() }, false},
 		{"the state of a library", func() { logger.SetPrefix("p") }, false},
 		{"sync.Once", func() { once.Do(func() {}) }, true},
+		{"a pointer to sync.Once", func() { shared.Do(func() {}) }, true},
 		{"a new pointer", func() { late = &watchedNode{} }, true},
 		{"a field behind a pointer", func() { cycle.count++ }, true},
 		{"a key of a map", func() { seen[1] = true }, true},

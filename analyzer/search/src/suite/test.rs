@@ -202,11 +202,12 @@ impl Searched {
     }
 
     /// Returns its runs in this search.
-    pub(super) fn tally(&self) -> Tally {
+    pub(crate) fn tally(&self) -> Tally {
         let verdict = self.verdict();
         let full = verdict.runs.saturating_sub(self.batched() + self.screening.lean);
-        // A replay or a run in real time can have failed too.
-        let failed = verdict.failed.max(u64::from(self.has_counting_failure()));
+        // A replay or a run in real time can have failed too, and so can a run that did not end.
+        let has_other_failure = self.has_counting_failure() || self.history.may_hang;
+        let failed = verdict.failed.max(u64::from(has_other_failure));
         Tally { runs: verdict.runs, full, failed }
     }
 

@@ -58,6 +58,7 @@ fn scenarios_get_most_of_the_time_once_the_tests_of_the_course_have_passed() {
     let share = scenarios.spent.as_secs_f64() / summary.elapsed.as_secs_f64();
     assert!((0.8..0.92).contains(&share), "{share}");
     let (_, text) = status_and_text(&summary);
+    assert!(text.contains(" That does not cover your tests.\n"), "{text}");
     assert!(text.lines().count() <= 10 && !text.contains("few runs"), "{text}");
 }
 
@@ -75,6 +76,10 @@ fn a_scenario_that_does_not_end_is_no_pass() {
     let (status, text) = status_and_text(&searched(&[FakeTest { hangs: |seed| seed == 5, ..costing(100, TEST) }], 30));
     assert_eq!(status, 2, "{text}");
     assert!(text.contains("a run may hang") && !text.contains("No failure"), "{text}");
+
+    // The next search of this build must not say that none has failed.
+    let test = FakeTest { hangs: |seed| seed == 5, ..costing(100, TEST) };
+    search(&[test], |tests, _| assert_eq!(tests[0].tally().failed, 1));
 }
 
 #[test]

@@ -96,7 +96,7 @@ fn write_folded(listing: &Listing<'_>, names: Names<'_>, out: &mut dyn Write) ->
     if listing.folded.is_empty() {
         return Ok(());
     }
-    let entries = if listing.entries.len() == 1 { "this" } else { "these" };
+    let entries = if listing.entries.len() == 1 { "this" } else { "the bugs above" };
     writeln!(out, "and {}; fix {entries} first\n", names.count_others(&listing.folded))
 }
 

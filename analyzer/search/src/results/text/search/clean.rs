@@ -34,6 +34,9 @@ pub(super) fn write(summary: &Summary, names: Names<'_>, out: &mut dyn Write) ->
         }
         None => write_tests(summary, names, out)?,
     };
+    if least_searched.is_some() {
+        writeln!(out, "{}", limits_of_bound(summary, !scenarios.is_empty()))?;
+    }
     let Some((test, (options, command))) = least_searched.zip(summary.invocation.as_ref()) else { return Ok(()) };
     let growth = (GROWTH - 1) as f64 * all_runs(test) as f64 / test.runs.max(1) as f64;
     let mut options = options.clone();
@@ -62,7 +65,19 @@ fn write_scenarios(scenarios: &[&Test], least: &Test, names: Names<'_>, out: &mu
         Some(period) => write!(out, " For a bug that only a full run checks, that is 1 of {period}.")?,
         None => write!(out, " So could any bug that only a full run checks.")?,
     }
-    writeln!(out)
+    Ok(())
+}
+
+/// Returns the sentence that follows the rate of a hidden bug, if a more frequent one could hide elsewhere.
+fn limits_of_bound(summary: &Summary, is_about_scenarios: bool) -> &'static str {
+    let has_other_tests = is_about_scenarios && summary.with(TestResult::Passed).any(|test| !test.is_scenario);
+    let has_gaps = summary.gaps.texts().next().is_some();
+    match (has_other_tests, has_gaps) {
+        (true, true) => " That does not cover your tests, or what was not checked.",
+        (true, false) => " That does not cover your tests.",
+        (false, true) => " That does not cover what was not checked.",
+        (false, false) => "",
+    }
 }
 
 /// Writes the statement about the test with the fewest runs, and returns that test.
@@ -83,7 +98,7 @@ fn write_tests<'s>(summary: &'s Summary, names: Names<'_>, out: &mut dyn Write) 
         _ if has_both_kinds => writeln!(out, "; each other concurrent test has had at least as many.")?,
         _ => writeln!(out, "; each other test with something to vary has had at least as many.")?,
     }
-    writeln!(out, "{}", what_could_hide(full_runs(least), "runs"))?;
+    write!(out, "{}", what_could_hide(full_runs(least), "runs"))?;
     Ok(Some(least))
 }
 

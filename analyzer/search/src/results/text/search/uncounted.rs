@@ -106,7 +106,7 @@ fn write_excused(summary: &Summary, label: &str, names: Names<'_>, out: &mut dyn
     }
     if of_course > 0 {
         let tests = plural(of_course, "test");
-        writeln!(out, "not counted: delayed runs of {tests} broke the tester's assumption that peers are fast")?;
+        writeln!(out, "not counted: delayed runs of {tests}, because the course's tester assumes that peers are fast")?;
     }
     write_list(label, &lines, out)
 }
