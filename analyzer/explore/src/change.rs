@@ -28,6 +28,11 @@ impl Change {
         self.files.insert(name, [before, after]);
     }
 
+    /// Returns the text of a changed file before the change.
+    pub fn before(&self, name: &str) -> Option<String> {
+        self.files.get(name).map(|[before, _]| before.clone())
+    }
+
     /// The change that undoes this one.
     pub fn reversed(&self) -> Change {
         let swap = |(name, [before, after]): (&String, &[String; 2])| (name.clone(), [after.clone(), before.clone()]);
@@ -200,6 +205,20 @@ impl Change {
         let texts = Vec::from_iter(assertion.iter().map(|line| line.text));
         !new.get(&old[position].function).is_some_and(|body| body.windows(texts.len()).any(|lines| lines == texts))
     }
+
+    /// Returns the line at which the function `test` calls `helper` before the change, if it no longer calls that.
+    pub fn drops_call(&self, test: &str, helper: &str) -> Option<String> {
+        // A call of a method does not name its type.
+        let helper = helper.rsplit('.').next()?;
+        let is_name = |c: char| c.is_alphanumeric() || c == '_';
+        let is_call =
+            |line: &Line<'_>| line.function == test && line.text.split(|c| !is_name(c)).any(|it| it == helper);
+        self.files.iter().find_map(|(name, [before, after])| {
+            let call = code(before).find(is_call)?;
+            let is_kept = code(after).any(|line| is_call(&line));
+            (!is_kept).then(|| format!("{name}:{}", call.number))
+        })
+    }
 }
 
 /// Returns the program of the file `before` together with the tests of the file `after`.
@@ -291,6 +310,14 @@ mod tests {
         for other in ["\tfor !ready() {\n\t\ttime.Sleep(d)\n\t}", "\tcheck() // A comment.", "\t<-ready"] {
             assert!(!edit("a.go", PROGRAM, &[("\tcheck()", other)]).is_only_waiting(), "{other}");
         }
+    }
+
+    #[test]
+    fn a_call_is_dropped_only_if_its_test_has_no_other() {
+        let dropped = |new: &str| edit("a_test.go", TEST, &[("\tBuy()", new)]).drops_call("TestA", "Shop.Buy");
+        assert_eq!(dropped("\t// Buy()").as_deref(), Some("a_test.go:4"));
+        assert_eq!(dropped("\tBuyAll()").as_deref(), Some("a_test.go:4"));
+        assert_eq!(dropped("\tWait()\n\tgo Buy(2)"), None);
     }
 
     #[test]

@@ -28,6 +28,29 @@ fn a_weakened_test_is_no_fix_although_the_program_has_changed() {
 
 #[test]
 #[ignore = "needs Go"]
+fn a_wrong_result_is_not_fixed_by_dropping_the_call_of_its_check() {
+    let project = Project::new(folder("weakened"));
+    let test = "package a
+        import \"testing\"
+        \nfunc TestTotal(t *testing.T) {
+            checkTotal(t, Price(2))
+        }
+        \nfunc checkTotal(t *testing.T, total int) {
+            if total != 6 { t.Fatal(total) }
+        }";
+    project.write("total_test.go", test);
+    project.expect("commit", 0, "");
+    let confirm = format!("peerscope confirm --seed 1 {LIMITS} -- $TESTS -run Total");
+    let weaken = r"sed -i '/^ *checkTotal/d' total_test.go && sed -i 's/return items/println(); &/' shop.go";
+    project.expect(
+        &format!("{weaken} && {confirm}"),
+        2,
+        "^not shown: the change edits the assertion at total_test.go:5",
+    );
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn each_open_bug_is_measured_with_the_test_that_showed_it() {
     let project = Project::new(folder("weakened"));
     let run = |command| format!("peerscope {command} {LIMITS} -- $TESTS -run 'LastItem|Price'");

@@ -233,6 +233,16 @@ impl Known {
         self.saved.failure()?.at.clone().filter(|at| self.change.edits_assertion(at))
     }
 
+    /// Returns the line at which its test has called the helper with its assertion, if the change removes that call.
+    fn dropped_check(&self) -> Option<String> {
+        let failure = self.saved.failure().filter(|_| self.proved_by().is_none())?;
+        let [test, _, helper, _] = failure.identity();
+        // This leaves the name of the function, without that of a Go subtest or a Rust module.
+        let test = test?.split('/').next()?.rsplit("::").next()?;
+        let is_in_tests = is_test_code(failure.at.as_deref()?, &|name| self.change.before(name));
+        self.change.drops_call(test, helper?).filter(|_| is_in_tests)
+    }
+
     /// Notes which of its code the change edits, or the runs of the new version have not `seen`.
     pub(super) fn observe_code(&mut self, aim: &Aim, seen: &Seen) {
         let edited = self.edited_assertion();
@@ -241,6 +251,9 @@ impl Known {
             |at: &String| self.change.edits_around(at).iter().any(|line| line.starts_with('+') && line.contains('('));
         self.observed.removes_assertion = edited.as_ref().is_some_and(|at| !gains_call(at));
         self.observed.edited_assertion = edited;
+        // As above, a flaky test may replace its check with another one.
+        let may_be_replaced = |at: &String| gains_call(at) && !self.is_unconditional();
+        self.observed.dropped_check = self.dropped_check().filter(|at| !may_be_replaced(at));
         self.observed.unreached_function = aim.not_reached(seen).map(str::to_owned);
         self.observed.unreached_line = aim.bypassed(seen).map(str::to_owned);
         let unchecked_rule = self.proved_by().and_then(|rule| seen.gap_of(rule));

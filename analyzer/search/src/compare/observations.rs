@@ -10,6 +10,8 @@ pub(crate) struct Observations {
     pub(crate) edited_assertion: Option<String>,
     /// Whether the change puts nothing in its place that could be another assertion.
     pub(crate) removes_assertion: bool,
+    /// The line at which its test has called the helper with its assertion, if the change removes that call.
+    pub(crate) dropped_check: Option<String>,
     /// One of its functions, and one of its lines, that no run of the new version has reached.
     pub(crate) unreached_function: Option<String>,
     pub(crate) unreached_line: Option<String>,

@@ -99,6 +99,11 @@ pub fn about<'e>(known: &'e Known, evidence: &Evidence) -> Option<FixDoubt<'e>> 
         let is_assertion = known.proved_by().is_none();
         return Some(if is_assertion { FixDoubt::EditedAssertion(at) } else { FixDoubt::EditedBlamedLine(at) });
     }
+    // Without its check, a test passes with any program. Only the old tests can then show a fix.
+    let lacks_old_pass = program_still_has_it || seen.old_tests == OldTests::Unchecked;
+    if lacks_old_pass && let Some(at) = &seen.dropped_check {
+        return Some(FixDoubt::EditedAssertion(at));
+    }
     match &seen.races {
         Races::Found(lines) => Some(FixDoubt::DataRace(lines)),
         Races::NoneKnown | Races::Unchecked(_) => None,

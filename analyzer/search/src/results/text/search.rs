@@ -155,17 +155,15 @@ fn write_errors(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-/// Lists the open bugs that the search has not seen again.
+/// Names the open bugs that the search has not seen again, in one line.
 fn write_missed(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let Some(first) = summary.missed.first() else { return Ok(()) };
-    let mut lines = Vec::new();
-    for bug in &summary.missed {
-        let cause = Escaped(clip(&bug.cause, MAX_NAME));
-        lines.push(format!("bug {}, {cause} ({} since)", bug.number, plural(bug.runs_since, "run")));
+    let Some((first, others)) = summary.missed.split_first() else { return Ok(()) };
+    let cause = Escaped(clip(&first.cause, MAX_NAME));
+    write!(out, "did not recur: bug {}, {cause} ({} since)", first.number, plural(first.runs_since, "run"))?;
+    if !others.is_empty() {
+        write!(out, ", and {} more that `peerscope bugs` lists", others.len())?;
     }
-    write_list("did not recur", &lines, out)?;
-    let number = first.number;
-    writeln!(out, "  A bug stays open until `peerscope confirm` shows its fix, or `peerscope bugs --close {number}`.")
+    writeln!(out, "; `peerscope confirm` closes a bug that is fixed")
 }
 
 /// Writes the last line. In a lab, a line on the course's tests comes before it.
