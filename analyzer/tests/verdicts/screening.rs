@@ -33,7 +33,7 @@ fn lab_with(code: &str) -> Project {
 #[ignore = "needs Go"]
 fn a_deadlock_in_a_lean_run_is_diagnosed_by_a_full_one() {
     let project = lab_with("if scenario >= 15 { mu.Lock() }");
-    let report = "self-deadlock at first.go:9\n^scenarios: 15 ran, and 1 failed; \\d+ full runs, and \\d+ lean runs\n1 of 15 scenarios failed";
+    let report = "self-deadlock at first.go:12\n^scenarios: 15 ran, and 1 failed; \\d+ full runs, and \\d+ lean runs\n1 of 15 scenarios failed";
     project.expect(&format!("{SEARCH} -- $TESTS"), 1, &format!("{report}\nnot coverage gap"));
 }
 
@@ -44,7 +44,7 @@ fn a_lean_run_notices_a_deadlock_that_does_not_fail_its_test() {
     project.expect(
         &format!("{SEARCH} -- $TESTS"),
         1,
-        "self-deadlock at first.go:9\nlean runs\n1 of 15 scenarios failed",
+        "self-deadlock at first.go:12\nlean runs\n1 of 15 scenarios failed",
     );
 }
 

@@ -141,7 +141,7 @@ const BUGS: [(&str, &str); 7] = [
 fn scenarios_find_the_bugs_of_the_sample_service() {
     let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
-    lab.expect(&format!("cd kvraft && {search} -n 8 -- go test"), 0, "0 of 8 scenarios failed");
+    lab.expect(&format!("cd kvraft && {search} -n 8 -- go test"), 0, "0 of 16 scenarios failed");
     let expected = "^fails in a scenario\nthree clerks read and write";
     lab.expect(&format!("cd kvraft && LAB_BUG=kv-no-duplicate-check {search} -n 100 -- go test"), 1, expected);
 }
