@@ -1,21 +1,25 @@
 //! Measures how soon `peerscope search` finds the bugs of a corpus, beside the release that `PEERSCOPE_RELEASED` names.
 //!
-//! Arguments select parts (`bugs`, `rate`, `floor`, `start`) and programs (such as `raft`). It needs Linux, Go, git and patch,
+//! Arguments select parts (`bugs`, `rare`, `rate`, `floor`, `start`) and programs (such as `raft`). It needs Linux, Go, git and patch,
 //! and `floor` needs `perf`. The two builds run at the same time, so they need a core each.
 
 #[path = "scenarios/corpus.rs"]
 mod corpus;
+#[path = "scenarios/rare.rs"]
+mod rare;
 #[path = "scenarios/search.rs"]
 mod search;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Barrier;
 use std::{env, fs, thread};
 
 use corpus::{CORPUS, Checkout, Program, Version};
-use search::Search;
+use rare::{RARE_BUGS, RareBug};
+use search::{Finished, Search};
 
-const PARTS: [&str; 4] = ["bugs", "rate", "floor", "start"];
+const PARTS: [&str; 5] = ["bugs", "rare", "rate", "floor", "start"];
 const MINUTE: u64 = 60;
 const SECONDS_FOR_RATE: u64 = 15;
 /// A search counts on from its seed, so these have no scenario in common.
@@ -48,6 +52,7 @@ fn main() {
     for part in selected(&PARTS) {
         match part {
             "bugs" => bugs(&builds, &programs),
+            "rare" => rare(&builds),
             "rate" => programs.iter().for_each(|program| rate(&builds, program)),
             "floor" => programs.iter().for_each(|program| floor(&builds[1], program)),
             _ => row("CPU seconds before the first run, with empty caches", both(&builds, cold_start)),
@@ -143,6 +148,32 @@ fn bugs(builds: &[Build; 2], programs: &[&Program]) {
         total[1] += current.cpu_seconds;
     }
     row("CPU seconds until all known bugs are found", total);
+}
+
+/// Gives each rare bug a search of the default length, with the tests of its Raft, and counts the failed runs.
+fn rare(builds: &[Build; 2]) {
+    let mut sums = [0.0; 2];
+    for bug in &RARE_BUGS {
+        let results = hit(builds, bug);
+        let per_minute = results.map(|it| it.failed / it.cpu_seconds * MINUTE as f64);
+        row(&format!("{}: {}", bug.design, bug.name), per_minute);
+        let [released, current] = results.map(|it| format!("{} failed runs and {} scenarios", it.failed, it.scenarios));
+        println!("  released: {released}; current: {current}");
+        sums = [sums[0] + per_minute[0], sums[1] + per_minute[1]];
+    }
+    row("hits of a rare bug per CPU minute, on average", sums.map(|sum| sum / RARE_BUGS.len() as f64));
+}
+
+fn hit(builds: &[Build; 2], bug: &RareBug) -> [Finished; 2] {
+    // The bugs were chosen by their rates with the first seed.
+    let seed = SEEDS[1];
+    let built = Barrier::new(builds.len());
+    both(builds, |build| {
+        let copy = corpus::write_rare(&build.directory, bug);
+        Search::start(&mut build.search(&copy, seed, 1), &copy).stop();
+        built.wait();
+        Search::start(&mut build.search(&copy, seed, MINUTE), &copy).finish()
+    })
 }
 
 fn rate(builds: &[Build; 2], program: &Program) {

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::rare::RareBug;
+
 pub(super) struct Program {
     pub(super) name: &'static str,
     /// Shell commands that write the correct program into the working directory.
@@ -116,6 +118,15 @@ impl Program {
         }
         copy
     }
+}
+
+/// Writes the Raft of `bug` with that bug. Its search is a default one, which runs the tests too.
+pub(super) fn write_rare(parent: &Path, bug: &RareBug) -> Checkout {
+    let copy = CORPUS[0].write(parent, Version::Correct);
+    let source = shell(&format!(r#"cat "$RAFTS"/{}/raft.go"#, bug.design), &copy.package);
+    assert_eq!(source.matches(bug.right).count(), 1, "{}", bug.name);
+    fs::write(copy.package.join("raft.go"), source.replace(bug.right, bug.wrong)).unwrap();
+    Checkout { arguments: "-- go test", ..copy }
 }
 
 impl Checkout {

@@ -22,6 +22,8 @@ pub(super) struct Search {
 #[derive(Clone, Copy)]
 pub(super) struct Finished {
     pub(super) scenarios: f64,
+    /// The failed runs of all tests.
+    pub(super) failed: f64,
     pub(super) cpu_seconds: f64,
     pub(super) seconds: f64,
 }
@@ -85,8 +87,10 @@ impl Search {
         self.child.wait().unwrap();
         let report: Value = serde_json::from_slice(&fs::read(&self.report).unwrap()).unwrap();
         let tests = report["tests"].as_array().unwrap();
-        let scenarios = tests.iter().map(|test| test["runs"].as_f64().unwrap()).sum();
-        Finished { scenarios, cpu_seconds, seconds }
+        let is_scenario = |test: &&Value| test["name"].as_str().unwrap().to_lowercase().contains("scenario");
+        let scenarios = tests.iter().filter(is_scenario).map(|test| test["runs"].as_f64().unwrap()).sum();
+        let failed = tests.iter().map(|test| test["failed"].as_f64().unwrap()).sum();
+        Finished { scenarios, failed, cpu_seconds, seconds }
     }
 
     /// Ends it with a signal that lets it remove its files.
