@@ -269,7 +269,7 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 		g.Emit(p.restoreSite, "snapshot", "last_index", base, "how", "installed", "restored", true)
 		p.checkSnapshotTerm(g, p.restoreSite, "restores")
 	}
-	g.Emit(p.restoreSite, "log.append", "first", base+1, "entries", p.extend(skip, p.usedLength(base, skip, length)), "restored", true)
+	g.Emit(p.orRestoreSite(p.restoredLogSite), "log.append", "first", base+1, "entries", p.extend(skip, p.usedLength(base, skip, length)), "restored", true)
 	if start := labTaskOf(g).serviceStart; p.has(PartLog) && start == base+1 && start <= p.last() {
 		p.cover(g, p.restoreSite, start) // A log may keep the last entry of its snapshot, besides a placeholder.
 	}

@@ -81,6 +81,7 @@ type raftShadow struct {
 	hasSeveralRestores         bool
 	restoredTermSite           *Site // the last assignment of the term after the restore began
 	restoredVoteSite           *Site // the same for the vote
+	restoredLogSite            *Site // the same for the log
 	initialAppliedSite         *Site // the last assignment of lastApplied in Make
 	term, role, vote, voteTerm int
 	commit, rawCommit          int
@@ -169,6 +170,9 @@ func WroteState(site *Site, parts Parts) {
 		}
 		if p.restoreSite != nil && parts&PartVote != 0 {
 			p.restoredVoteSite = decidedAt(site, RelayWrite)
+		}
+		if p.restoreSite != nil && parts&PartLog != 0 {
+			p.restoredLogSite = decidedAt(site, RelayWrite)
 		}
 		if parts&PartLastApplied != 0 {
 			p.initialAppliedSite = decidedAt(site, RelayWrite)
@@ -352,6 +356,10 @@ func (p *labPeer) readVote() int {
 	return -1
 }
 
+func (p *labPeer) hasVoteBeyondMembers() bool {
+	return p.node == nil && p.has(PartVote) && p.state.Read(PartVote, 0) >= len(p.members)
+}
+
 func (p *labPeer) voteField() interface{} {
 	if p.vote < 0 {
 		return nil
@@ -458,6 +466,9 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 		}
 		if p.vote, p.voteTerm = vote, term; vote >= 0 && p.has(PartVote) && p.verifyVote(g, t) {
 			g.Emit(t.site(PartVote), "vote", "for", vote)
+		} else if role == RoleCandidate && p.hasVoteBeyondMembers() {
+			// Such a number reads as no vote, but a candidate has voted. So the field may count in another way.
+			p.verifyVote(g, t)
 		}
 	}
 	if dirty&PartVote != 0 {

@@ -66,6 +66,16 @@ def compare(step: Json, stated_numbers: set[str], rows: list[Json]) -> Iterator[
         yield from compare_write(step, stated_numbers, executions)
 
 
+def field_of(step: Json) -> str:
+    """Returns a pattern for the fields of which the line of a step must write one."""
+    if stated := re.search(r"sets (next|match)Index", step["text"]):
+        return stated[1]
+    # One step has all that a peer has restored, and a Raft without a role for candidates only raises its term.
+    if re.search(r"restores term|becomes candidate in term", step["text"]):
+        return f"{FIELDS[step['kind']]}|term"
+    return FIELDS[step["kind"]]
+
+
 def compare_write(step: Json, stated_numbers: set[str], executions: list[Json]) -> Iterator[Comparison]:
     """Compares a step that changes a peer with the `executions` of its line up to then."""
     last = executions[-1]["ts"]
@@ -76,8 +86,7 @@ def compare_write(step: Json, stated_numbers: set[str], executions: list[Json]) 
         return
     written = writes([row for row in executions if row["ts"] >= last - SAME_STEP_NS])
     names = [value["name"] for value in written]
-    stated_field = re.search(r"sets (next|match)Index", step["text"])
-    field = stated_field[1] if stated_field else FIELDS[step["kind"]]
+    field = field_of(step)
     if names:
         yield Comparison("the line wrote that field", any(re.search(f"(?i){field}", it) for it in names), names)
     numbers = {value["text"] for value in written if re.fullmatch(r"-?\d+", value["text"])}
@@ -96,9 +105,10 @@ def is_statement_of_solution(package: Path, place: str) -> bool:
     file, _, number = place.rpartition(":")
     if TESTER.fullmatch(file) or not (package / file).is_file():
         return False
-    # A step such as the arrival of a request has the first line of its handler, where `print` has nothing to show.
     line = (package / file).read_text().splitlines()[int(number) - 1]
-    return not (line.startswith("func ") and line.endswith("{"))
+    # A request arrives at the first line of a function, and deferred calls run at its last. `print` shows neither.
+    is_first_line = line.startswith("func ") and line.endswith("{")
+    return not is_first_line and line != "}"
 
 
 def numbers_by_event(peerscope: Peerscope, package: Path, run: str) -> dict[int, set[str]]:
