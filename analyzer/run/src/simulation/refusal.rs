@@ -11,7 +11,7 @@ use crate::{captured, shell};
 pub const PREFIX: &str = "cannot simulate: ";
 
 pub struct Refusal {
-    /// With the innermost line of the user's own code.
+    /// With the innermost line of the user's own code, or else of a dependency.
     pub cause: String,
     /// The directory of the package, if the process was an instrumented test binary that ran there.
     pub(super) directory: Option<String>,
@@ -37,7 +37,7 @@ pub fn find(directory: &Path, packages: Option<&Packages>, root: Option<&Path>) 
         let values = |key: &str| Vec::from_iter(details.iter().filter_map(|it| Some(it.strip_prefix(key)?.to_owned())));
         let own = details.iter().find_map(|frame| own_line(frame, packages?, root));
         refusals.push(Refusal {
-            cause: cause + &own.unwrap_or_default(),
+            cause: cause + &own.or_else(|| line_of_dependency(&details)).unwrap_or_default(),
             directory: values("\tdirectory ").pop().filter(is_package),
             blamed: values("\tblamed "),
             finished: values("\tfinished "),
@@ -70,6 +70,18 @@ fn own_line(frame: &str, packages: &Packages, root: Option<&Path>) -> Option<Str
     Some(format!(", at {}:{line}", relative.unwrap_or(&file).display()))
 }
 
+/// Names the innermost function of a stack that is neither Go's nor ours. Each function's line follows it in `details`.
+fn line_of_dependency(details: &[String]) -> Option<String> {
+    details.windows(2).find_map(|pair| {
+        let function = pair[0].strip_prefix("\tfunction ")?;
+        // Only the import paths of the standard library have no dot in their first element.
+        let (host, _) = function.split_once('/')?;
+        let is_dependency = host.contains('.') && host != "peerscope.local";
+        let line = pair[1].trim_start().rsplit('/').next()?;
+        is_dependency.then(|| format!(", in {function} at {line}"))
+    })
+}
+
 /// The cause of a refusal, with the `subcommand` and `options` that run `command` in real time.
 pub fn advise(cause: &str, subcommand: &str, options: &[OsString], command: &[OsString]) -> String {
     format!("{cause}; run it in real time: {}", shell::command(subcommand, options, command))
@@ -83,6 +95,19 @@ pub fn remedy(cause: &str) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_dependency_is_named_with_its_line() {
+        let stack = [
+            "\tfunction os/exec.(*Cmd).Run",
+            "\t/go/src/os/exec/exec.go:10",
+            "\tfunction example.com/journal.init.0",
+            "\t/mod/example.com/journal@v1.0.0/journal.go:71",
+        ]
+        .map(String::from);
+        assert_eq!(line_of_dependency(&stack).unwrap(), ", in example.com/journal.init.0 at journal.go:71");
+        assert_eq!(line_of_dependency(&stack[..2]), None);
+    }
 
     #[test]
     fn interleaved_packages_keep_their_own_details() {

@@ -213,3 +213,19 @@ func TestDial(t *testing.T) {
 		must(net.Dial("tcp", address)).Close()
 	}
 }
+
+func TestKernelNamesUnixSockets(t *testing.T) {
+	unnamed := &net.UnixAddr{Net: "unixgram"}
+	sender := must(net.ListenUnixgram("unixgram", unnamed))
+	defer sender.Close()
+	receiver := must(net.ListenUnixgram("unixgram", unnamed))
+	defer receiver.Close()
+	name := sender.LocalAddr().String()
+	show(t, "name", regexp.MustCompile(`^@[0-9a-f]{5}$`).MatchString(name), name == receiver.LocalAddr().String())
+
+	must(sender.WriteTo([]byte("hello"), receiver.LocalAddr()))
+	n, from, err := receiver.ReadFrom(make([]byte, 8))
+	show(t, "read", n, from.String() == name, err)
+	_, err = sender.WriteTo([]byte("hello"), unnamed)
+	show(t, "write to no name", errors.Unwrap(err))
+}

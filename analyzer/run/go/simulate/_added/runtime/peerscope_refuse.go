@@ -41,6 +41,7 @@ func PeerscopeRefuse(cause string) {
 	for more := true; more; {
 		var frame Frame
 		frame, more = frames.Next()
+		print("\tfunction ", frame.Function, "\n")
 		print("\t", frame.File, ":", frame.Line, "\n")
 	}
 	simBlame(getg().sim.test, getg().sim.subtest)

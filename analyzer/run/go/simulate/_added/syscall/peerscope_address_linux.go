@@ -21,9 +21,7 @@ func simDecode(p unsafe.Pointer, size uintptr) (a simAddress) {
 	case AF_INET6:
 		a.IP = [16]byte(bytes[8:24])
 	default:
-		if a.Path = string(bytes[2:]); a.Path == "" {
-			simRefuse("the program lets the kernel name a Unix socket")
-		} else if a.Path[0] != 0 {
+		if a.Path = string(bytes[2:]); a.Path != "" && a.Path[0] != 0 {
 			a.Path = a.Path[:clen(bytes[2:])]
 		}
 		return a
@@ -56,7 +54,10 @@ func simEncode(s *simSocket, a simAddress, p unsafe.Pointer, size *uint32) {
 }
 
 // simFindFile identifies the socket file of an address, if it has one. The file is real, so a test can remove or link it.
-func simFindFile(a *simAddress) (errno int) {
+func simFindFile(s *simSocket, a *simAddress) (errno int) {
+	if s.IsUnix && a.Path == "" {
+		return int(EINVAL)
+	}
 	if a.Path == "" || a.Path[0] == 0 {
 		return 0
 	}
@@ -68,7 +69,23 @@ func simFindFile(a *simAddress) (errno int) {
 	return 0
 }
 
+// simBindToAnyName gives a Unix socket a free abstract name of five hexadecimal digits, as unix(7) describes for autobind.
+func simBindToAnyName(s *simSocket) (errno int) {
+	for number := 0; ; number++ {
+		name := []byte{0}
+		for shift := 16; shift >= 0; shift -= 4 {
+			name = append(name, "0123456789abcdef"[number>>shift&0xf])
+		}
+		if errno = s.Bind(simAddress{Path: string(name)}); errno != int(EADDRINUSE) {
+			return errno
+		}
+	}
+}
+
 func simBind(s *simSocket, a simAddress) (errno int) {
+	if s.IsUnix && a.Path == "" {
+		return simBindToAnyName(s)
+	}
 	if a.Path != "" && a.Path[0] != 0 {
 		if err := Mknod(a.Path, S_IFSOCK|0o777, 0); err == EEXIST {
 			return int(EADDRINUSE)
@@ -78,7 +95,7 @@ func simBind(s *simSocket, a simAddress) (errno int) {
 	} else if !a.IsLoopback() {
 		simRefuse("the program binds a socket to an address other than loopback")
 	}
-	if errno = simFindFile(&a); errno != 0 {
+	if errno = simFindFile(s, &a); errno != 0 {
 		return errno
 	}
 	if errno = s.Bind(a); errno == 0 {
@@ -88,7 +105,7 @@ func simBind(s *simSocket, a simAddress) (errno int) {
 }
 
 func simConnect(s *simSocket, a simAddress) (errno int) {
-	if errno = simFindFile(&a); errno != 0 {
+	if errno = simFindFile(s, &a); errno != 0 {
 		return errno
 	}
 	if errno = s.Connect(a); errno == int(ECONNREFUSED) {

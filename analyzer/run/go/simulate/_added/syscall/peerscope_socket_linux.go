@@ -182,7 +182,7 @@ func simSend(s *simSocket, bytes []byte, address unsafe.Pointer, size uintptr) (
 	to, named := s.Remote, (*simAddress)(nil)
 	if address != nil && size > 0 && s.IsDatagram {
 		to, named = simDecode(address, size), &to
-		if errno = simFindFile(&to); errno != 0 {
+		if errno = simFindFile(s, &to); errno != 0 {
 			return 0, errno
 		}
 	}
