@@ -17,7 +17,7 @@ use peerscope_explore::change::Change;
 use peerscope_report::report::twin::{Cause, CauseKind};
 use peerscope_run::place::Place;
 use peerscope_run::target::{Meeting, Run, Target};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::compare::{Comparison, Evidence};
 use super::fake::{Circumstances, Fake, FakeTest};
@@ -488,6 +488,24 @@ fn a_finding_beside_the_failure_of_the_old_version_is_not_new() {
     let two_leaders = alone.known[0].saved.failure().unwrap();
     assert!(evidence_of(with_two_leaders(|_| Some(10))).is_proved_in_old(two_leaders));
     assert!(!evidence_of(FakeTest::new("A", |_| Some(10))).is_proved_in_old(two_leaders));
+}
+
+#[test]
+#[ignore = "heavy; .ci/run runs it"]
+fn findings_at_one_line_may_be_one_bug() {
+    fn leaders(src: &str) -> Vec<Value> {
+        Vec::from([0, 1].map(|peer| json!({"kind": "role", "peer": peer, "term": 1, "role": "leader", "src": src})))
+    }
+    fn commits(src: &str) -> Vec<Value> {
+        Vec::from([2, 1].map(|index| json!({"kind": "commit", "peer": 0, "index": index, "src": src})))
+    }
+    let known = |more_events| {
+        let old = FakeTest { more_events, ..FakeTest::new("A", passes) };
+        compare(&[old], &[FakeTest::new("A", passes)], &[]).0.known.remove(0)
+    };
+    let two_leaders = known(|_| leaders("a.go:7"));
+    assert!(!two_leaders.is_other_bug_than(&known(|_| commits("a.go:7"))));
+    assert!(two_leaders.is_other_bug_than(&known(|_| commits("a.go:8"))));
 }
 
 #[test]

@@ -212,10 +212,14 @@ impl Known {
         // A search has told them apart.
         let has_other_number = self.bug.zip(other.bug).is_some_and(|(own, other)| own != other);
         let has_other_detector = self.proved_by().zip(other.proved_by()).is_some_and(|(own, other)| own != other);
+        // One hang can be a cycle in some runs, and a stuck task in others.
+        let own_line = self.saved.failure().and_then(|failure| failure.at.as_ref());
+        let other_line = other.saved.failure().and_then(|failure| failure.at.as_ref());
+        let has_other_finding = has_other_detector && (own_line.is_none() || own_line != other_line);
         let own_test = self.saved.failure().map(|failure| &failure.test);
         let other_test = other.saved.failure().map(|failure| &failure.test);
         let always_fails_in_other_test = self.is_unconditional() && own_test != other_test;
-        has_other_number || has_other_detector || always_fails_in_other_test || self.is_in_other_package(&other.saved)
+        has_other_number || has_other_finding || always_fails_in_other_test || self.is_in_other_package(&other.saved)
     }
 
     /// Returns the detector that has proved it. A failed assertion or a panic has none.

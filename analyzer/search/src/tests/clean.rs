@@ -28,7 +28,7 @@ fn the_statement_counts_all_searches_of_the_build_and_only_what_each_run_has_che
     summary.tests[0].earlier = Tally { runs: 270, full: 30, failed: 0 };
     let (status, text) = status_and_text(&summary);
     assert_eq!(status, 0);
-    let statement = "No failure in 300 scenarios since the last edit.\n\
+    let statement = "No failure in 300 scenarios since the last edit. \
         A bug could still hide if it shows in fewer than 1 of 100 such scenarios. \
         For a bug that only a full run checks, that is 1 of 20.\n\
         For ten times as many: peerscope search -j 1 --for 5min -- go test\n";

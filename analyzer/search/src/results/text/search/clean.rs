@@ -56,7 +56,7 @@ fn write_scenarios(scenarios: &[&Test], least: &Test, names: Names<'_>, out: &mu
         let count = plural(all_runs(test), "scenario");
         counts.push(if scenarios.len() == 1 { count } else { format!("{count} of {}", names.of(&test.id)) });
     }
-    writeln!(out, "No failure in {} since the last edit.", counts.join(" and "))?;
+    write!(out, "No failure in {} since the last edit. ", counts.join(" and "))?;
     write!(out, "{}", what_could_hide(all_runs(least), "scenarios"))?;
 
     let fewest_full = scenarios.iter().map(|test| full_runs(test)).min().unwrap_or_default();
