@@ -14,7 +14,8 @@ func (s *server) handle(m message) (entry, error) {
 	case "load":
 		return s.own.load(m.key), nil
 	case "save":
-		return m.entry, s.own.save(m)
+		s.own.save(m)
+		return m.entry, nil
 	case "get":
 		return s.get(m.key)
 	case "put":

@@ -60,18 +60,19 @@ func (t *table) load(key string) entry {
 	return t.entries[key]
 }
 
-func (t *table) save(m message) error {
+func (t *table) save(m message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !m.replaces(t.entries[m.key]) {
-		return nil
+		return
 	}
 	_, err := fmt.Fprintln(t.log, m)
 	if err == nil && bug != "no-sync" {
 		err = t.log.Sync()
 	}
-	if err == nil {
-		t.entries[m.key] = m.entry
+	if err != nil {
+		// The log may now end in half a line, which only a restart removes.
+		panic(err)
 	}
-	return err
+	t.entries[m.key] = m.entry
 }

@@ -50,7 +50,10 @@ impl Node {
             // A later read must not find an older value, so a majority has to store this one first.
             ["get", key] => self.spread(key, self.newest(key)?),
             ["load", key] => Ok(self.table.lock().unwrap().load(key).to_string()),
-            ["store", key, entry] => self.table.lock().unwrap().store(key, entry.parse()?).map(|()| String::new()),
+            ["store", key, entry] => {
+                self.table.lock().unwrap().store(key, entry.parse()?);
+                Ok(String::new())
+            }
             _ => Err(ErrorKind::InvalidData.into()),
         }
     }
@@ -61,7 +64,7 @@ impl Node {
     }
 
     fn spread(&self, key: &str, entry: Entry) -> io::Result<String> {
-        self.table.lock().unwrap().store(key, entry.clone())?;
+        self.table.lock().unwrap().store(key, entry.clone());
         self.others.call(&format!("store {key} {entry}"))?;
         Ok(entry.value)
     }

@@ -38,14 +38,13 @@ impl Table {
     }
 
     /// The bug: it returns, and the write is acknowledged, before the entry is on the disk.
-    pub(crate) fn store(&mut self, key: &str, entry: Entry) -> io::Result<()> {
+    pub(crate) fn store(&mut self, key: &str, entry: Entry) {
         if entry > self.load(key) {
-            self.log.write_all(format!("{key} {entry}\n").as_bytes())?;
+            self.log.write_all(format!("{key} {entry}\n").as_bytes()).expect("only a restart can repair the log");
             #[cfg(feature = "fixed")]
-            self.log.sync_data()?;
+            self.log.sync_data().expect("only a restart can repair the log");
             self.entries.insert(key.into(), entry);
         }
-        Ok(())
     }
 }
 
