@@ -28,9 +28,12 @@ mod driver;
 mod endings;
 mod links;
 mod node;
+mod operations;
+mod register;
 mod scheduler;
 mod system;
 mod world;
 
 pub use self::node::Node;
+pub use self::operations::Random;
 pub use self::system::{Fault, Result, System};

@@ -56,10 +56,16 @@ pub enum Action {
     Admin,
     KeepWrites,
     PowerLoss,
+    Operation,
+    OperationBehind,
+    Pause,
+    DiskError,
+    EmptyDisk,
+    StopWrites,
 }
 
 impl Action {
-    pub(super) const ALL: [(Action, &str); 33] = [
+    pub(super) const ALL: [(Action, &str); 39] = [
         (Action::FivePeers, "five-peers"),
         (Action::Commands, "commands"),
         (Action::Isolate, "isolate"),
@@ -93,6 +99,12 @@ impl Action {
         (Action::Admin, "admin"),
         (Action::KeepWrites, "keep-writes"),
         (Action::PowerLoss, "power-loss"),
+        (Action::Operation, "operation"),
+        (Action::OperationBehind, "operation-behind"),
+        (Action::Pause, "pause"),
+        (Action::DiskError, "disk-error"),
+        (Action::EmptyDisk, "empty-disk"),
+        (Action::StopWrites, "stop-writes"),
     ];
 
     pub(super) fn name(self) -> &'static str {
@@ -180,9 +192,10 @@ impl Outline {
         for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
             let action = phase.field("action").and_then(Action::from_name);
             let name: &str = phase.field("name").unwrap_or_default();
-            // Later phases name the new leader, the group, or the crash of a node.
+            // Later phases name the new leader, the group, the crash of a node, or the call that fails.
             let is_announcement = match action {
                 Some(Action::AwaitLeader | Action::SelectGroup | Action::PowerLoss | Action::CrashOnNewFile) => true,
+                Some(Action::DiskError) => true,
                 Some(Action::CrashOnWrite) => outline.has_nodes,
                 _ => false,
             };
@@ -208,6 +221,7 @@ impl Outline {
     /// Adds a step, unless it only lets time pass or continues the one before.
     fn add(&mut self, step: &str) {
         let is_election = |step: &str| step.contains(" leads term ");
+        let counts_twice = step.contains("restarts") || step.starts_with("Admin") || step.starts_with("operation");
         let last = self.steps.last().map_or("", String::as_str);
         if let Some(((earlier, peers), (count, _))) = commands(last).zip(commands(step)).filter(|(a, b)| a.1 == b.1) {
             let joined = format!("{} commands go {peers}", earlier.saturating_add(count));
@@ -216,7 +230,7 @@ impl Outline {
         } else if self.steps.iter().rev().take(2).filter(|it| is_election(it)).count() == 2 && is_election(step) {
             self.steps.pop();
             self.steps.push(format!("after more elections, {step}"));
-        } else if step != "no peer leads" && (step != last || step.contains("restarts") || step.starts_with("Admin")) {
+        } else if step != "no peer leads" && (step != last || counts_twice) {
             self.steps.push(step.into());
         }
     }

@@ -24,8 +24,9 @@ pub use super::source::{Anchor, Sources};
 /// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
 /// added the date, async tasks, and the cause of a failure. Version 6 added the steps of a scenario, version 7
 /// more kinds of step, version 8 those of a sharded service, and version 9 those of nodes. Version 10 added the
-/// package of a failure, version 11 what a replay needs after an edit, and version 12 the platform.
-const VERSION: u64 = 12;
+/// package of a failure, version 11 what a replay needs after an edit, and version 12 the platform. Version 13
+/// added more steps of nodes.
+const VERSION: u64 = 13;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
 /// An hour. A longer delay is a typing error, since tests time out sooner.
@@ -392,7 +393,8 @@ fn first_version(effect: Effect) -> u64 {
         Effect::Step(step) if step.action <= Action::SlowService => 6,
         Effect::Step(step) if step.action <= Action::CrashOnWrite => 7,
         Effect::Step(step) if step.action <= Action::SelectGroup => 8,
-        Effect::Step(_) => 9,
+        Effect::Step(step) if step.action <= Action::PowerLoss => 9,
+        Effect::Step(_) => 13,
     }
 }
 

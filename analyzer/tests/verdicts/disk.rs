@@ -8,7 +8,7 @@ mod probes;
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::{MetadataExt, chown};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use self::probes::Probe;
 use crate::project::{Project, folder};
@@ -171,15 +171,8 @@ fn go_has_the_expected_results() {
 #[test]
 #[ignore = "builds the peerscope crate"]
 fn rust_has_the_expected_results() {
-    let project = Project::new(folder("../probes/disk/rust"));
-    let recorder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../trace-macros").canonicalize().unwrap();
-    let manifest = format!(
-        "[package]\nname = 'disk-probes'\nedition = '2024'\n[lib]\npath = 'lib.rs'\ndoctest = false\n[dependencies]\n\
-         peerscope = {{ path = {recorder:?}, default-features = false, features = ['record', 'nodes'] }}"
-    );
-    project.write("Cargo.toml", &manifest);
-    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulate/target");
-    check_model(&project, &unprivileged(&format!("CARGO_TARGET_DIR={target:?} {TEST}")));
+    let (project, environment) = Project::with_nodes("disk");
+    check_model(&project, &unprivileged(&format!("{environment} {TEST}")));
 }
 
 #[test]

@@ -5,7 +5,6 @@ mod calls;
 
 use std::fs;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
-use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
@@ -186,15 +185,8 @@ fn go_has_the_expected_results() {
 #[test]
 #[ignore = "builds the peerscope crate"]
 fn rust_has_the_expected_results() {
-    let project = Project::new(folder("../probes/links/rust"));
-    let recorder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../trace-macros").canonicalize().unwrap();
-    let manifest = format!(
-        "[package]\nname = 'probes'\nedition = '2024'\n[lib]\npath = 'lib.rs'\ndoctest = false\n[dependencies]\n\
-         peerscope = {{ path = {recorder:?}, default-features = false, features = ['record', 'nodes'] }}"
-    );
-    project.write("Cargo.toml", &manifest);
-    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulate/target");
-    let command = format!("CARGO_TARGET_DIR={target:?} {TEST}");
+    let (project, environment) = Project::with_nodes("links");
+    let command = format!("{environment} {TEST}");
     check_model(&project, &command);
 
     // In Rust, no link carries a Unix socket. A partition of nodes that use nothing else has no effect.

@@ -8,6 +8,7 @@
 mod bug_list;
 mod disk;
 mod edits;
+mod faults;
 mod fixes;
 mod gaps;
 mod go_checks;

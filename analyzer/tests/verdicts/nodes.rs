@@ -146,7 +146,7 @@ fn a_lost_write_is_named_and_its_fix_is_confirmed() {
         "the write to `log` at table.go:69 is lost\nnot cause unknown",
     );
     project.expect(
-        "sed -i 's/ && false//' table.go && peerscope confirm -j 1 -n 40 --for 60min -- $TESTS",
+        "sed -i 's/ && false//' table.go && peerscope confirm -j 1 -n 200 --for 60min -- $TESTS",
         0,
         "^fixed",
     );

@@ -39,6 +39,20 @@ impl Project {
         project
     }
 
+    /// Returns the Rust program of some probes of nodes, and the variable with which it shares its builds.
+    pub(crate) fn with_nodes(probes: &str) -> (Project, String) {
+        let project = Project::new(folder(&format!("../probes/{probes}/rust")));
+        let recorder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../trace-macros").canonicalize().unwrap();
+        let manifest = format!(
+            "[package]\nname = '{probes}-probes'\nedition = '2024'\n[lib]\npath = 'lib.rs'\ndoctest = false\n\
+             [dependencies]\n\
+             peerscope = {{ path = {recorder:?}, default-features = false, features = ['record', 'nodes'] }}"
+        );
+        project.write("Cargo.toml", &manifest);
+        let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulate/target");
+        (project, format!("CARGO_TARGET_DIR={target:?}"))
+    }
+
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.copy.path().join(name)
     }

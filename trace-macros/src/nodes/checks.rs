@@ -8,6 +8,7 @@ use super::world::{Checked, World, Written};
 
 /// How many timeouts a check waits for one answer.
 const PATIENT_CALL: u32 = 10;
+const UNWRITTEN_KEY: &str = "k0";
 const RECOVERY_TIME: Duration = Duration::from_secs(30);
 
 /// Paces the attempts of a check.
@@ -72,7 +73,7 @@ impl World {
         let (limit, mut deadline) = (self.patience(), self.deadline(self.patience()));
         deadline.await_call(0, None)?.map_err(|errors| fail(format!("no Put succeeds within {limit:?} ({errors})")))?;
         let first = self.state().written[0].clone();
-        for [key, value] in [[&*first.key, &first.value], ["k0", ""]] {
+        for [key, value] in [[&*first.key, &first.value], [UNWRITTEN_KEY, ""]] {
             let instead = match deadline.await_value(self.latest(), [key, value], || {})? {
                 Ok((_, got)) if got == value => continue,
                 Ok((node, got)) => format!("node {node} returns {}", quoted(&got)),
@@ -88,10 +89,12 @@ impl World {
     pub(super) fn check_recovery(&'static self, limit: Duration) -> Checked {
         self.sleep(2 * self.system.timeout)?;
         self.state().clients_stop = true;
+        let key = self.key_for_progress();
+        let call = if key.is_some() { "Get" } else { "Put" };
         self.deadline(limit)
-            .await_call(self.latest(), None)?
-            .map_err(|errors| self.no_progress("Put", limit, &errors))?;
-        let goal = self.host(self.latest()).applied;
+            .await_call(self.latest(), key)?
+            .map_err(|errors| self.no_progress(call, limit, &errors))?;
+        let goal = self.goal();
         self.ids().try_for_each(|node| self.check_node(node, goal, limit))?;
         for key in SHARED_KEYS.into_iter().filter(|_| !self.system.has_stale_reads) {
             // The analyzer checks the result.
@@ -99,6 +102,22 @@ impl World {
         }
         let written = self.state().written.clone();
         written.iter().try_for_each(|write| self.check_write(write, limit))
+    }
+
+    /// Progress takes a new write or, in a quiet ending, a read of this key.
+    fn key_for_progress(&self) -> Option<&'static str> {
+        self.state().is_quiet.then_some(UNWRITTEN_KEY)
+    }
+
+    /// The index that each member must apply.
+    fn goal(&self) -> u64 {
+        let state = self.state();
+        if !state.is_quiet {
+            return state.hosts[state.latest].applied;
+        }
+        // The node that has acknowledged the last write may be behind by now.
+        let members = state.hosts.iter().filter(|host| !host.is_removed);
+        members.map(|host| host.applied).max().unwrap_or(0)
     }
 
     /// Checks that a node runs, and applies all entries up to `goal`.
@@ -120,7 +139,7 @@ impl World {
             if !deadline.retry()? {
                 return Err(self.fail(Some(line), format!("{problem} {limit:?} after the last fault")));
             }
-            self.write_more();
+            self.call_again();
         }
     }
 
@@ -128,7 +147,7 @@ impl World {
     fn check_write(&'static self, Written { node: writer, key, value }: &Written, limit: Duration) -> Checked {
         let readers = if self.system.has_stale_reads { self.ids().collect() } else { vec![self.latest()] };
         for reader in readers.into_iter().filter(|reader| !self.host(*reader).is_removed) {
-            let reply = self.deadline(limit).await_value(reader, [key, value], || self.write_more())?;
+            let reply = self.deadline(limit).await_value(reader, [key, value], || self.call_again())?;
             let (node, got) = reply.map_err(|errors| self.no_progress("Get", limit, &errors))?;
             if got != *value && !self.host(node).is_removed {
                 let problem = match self.other_holder(node, [key, value]) {
@@ -154,8 +173,8 @@ impl World {
     }
 
     /// A node may only learn of the last entry from a later one.
-    fn write_more(&'static self) {
-        let _ = self.call_any(self.latest(), None);
+    fn call_again(&'static self) {
+        let _ = self.call_any(self.latest(), self.key_for_progress());
     }
 
     fn deadline(&'static self, limit: Duration) -> Deadline {

@@ -1,14 +1,14 @@
 //! The clients of a scenario. They record each operation, and the analyzer checks that the history is linearizable.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use super::Node;
+use super::operations::Random;
 use super::scheduler::Value::{Number, Text};
 use super::scheduler::{Machine, record_step, request};
 use super::world::{Checked, World, Written};
+use super::{Fault, Node, system};
 use crate::scenario::steps::Step;
 
 // A deposed leader only shows a stale value if a reader stays with it while a writer moves on.
@@ -22,7 +22,7 @@ pub(super) const NO_ANSWER: &str = "no answer";
 /// All other keys are written only once.
 pub(super) const SHARED_KEYS: [&str; 2] = ["x", "y"];
 /// How many timeouts a client waits for an answer.
-const USUAL_CALL: u32 = 3;
+pub(super) const USUAL_CALL: u32 = 3;
 
 /// A put, or a get if it has no value.
 #[derive(Clone)]
@@ -38,7 +38,7 @@ impl Operation {
 }
 
 /// The node that has answered and the value, which is empty if there is none; or the text of an error.
-pub(super) type Answer = Result<(usize, String), String>;
+pub(super) type Answer<T = String> = Result<(usize, T), String>;
 
 impl World {
     pub(super) fn start_clients(&'static self) {
@@ -47,12 +47,14 @@ impl World {
                 Machine::TEST.spawn("client", move || self.run_client(client));
             }
         }
+        self.start_register_clients();
     }
 
     pub(super) fn execute_on_clients(&'static self, step: &Step) -> Checked<bool> {
         let id = self.latest();
-        match (step.action, self.machine_for(id), &self.system.admin) {
-            ("commands", Ok(_), _) => {
+        let is_quiet = self.state().is_quiet;
+        match (step.action, self.machine_for(id)) {
+            ("commands", Ok(_)) if !is_quiet => {
                 let subject =
                     if step.amount == 1 { "a command goes".into() } else { format!("{} commands go", step.amount) };
                 record_step(step, &format!("{subject} to node {id}"));
@@ -73,9 +75,11 @@ impl World {
                     self.sleep(self.system.timeout / 10)?;
                 }
             }
-            ("admin", Ok(machine), Some(admin)) => {
-                record_step(step, &format!("Admin runs for node {id}"));
-                machine.spawn("admin", move || admin(&Node { world: self, id }));
+            ("stop-writes", _) if self.system.allows(Fault::QuietEndings) && !is_quiet => {
+                record_step(step, "from now on, no client writes");
+                let mut state = self.state();
+                state.clients_stop = true;
+                state.is_quiet = true;
             }
             _ => return Ok(false),
         }
@@ -95,9 +99,25 @@ impl World {
 
     /// Writes a value that was never written, to a key for it alone.
     pub(super) fn new_write(&self) -> Operation {
+        let value = self.new_value();
+        Operation { key: value.replace('v', "k"), value: Some(value) }
+    }
+
+    pub(super) fn new_value(&self) -> String {
         let count = &mut self.state().values;
         *count += 1;
-        Operation { key: format!("k{count}"), value: Some(format!("v{count}")) }
+        format!("v{count}")
+    }
+
+    pub(super) fn new_client(&self) -> u64 {
+        let count = &mut self.state().extra_clients;
+        *count += 1;
+        CHECKING_CLIENT + *count
+    }
+
+    pub(super) fn pause_of_client(&self, random: &mut Random) -> Duration {
+        let longest = 2 * self.state().pace.as_nanos() as u64;
+        Duration::from_nanos(random.below(longest + 1))
     }
 
     /// Waits for the answer for at most this many timeouts.
@@ -135,60 +155,56 @@ impl World {
 
     /// Starts a client that ends after one request.
     fn call_once(&'static self, node: usize, operation: Operation) {
-        let client = {
-            let count = &mut self.state().extra_clients;
-            *count += 1;
-            CHECKING_CLIENT + *count
-        };
+        let client = self.new_client();
         Machine::TEST.spawn("client", move || _ = self.call(client, node, operation, USUAL_CALL));
     }
 
     /// Follows an acknowledged write with a read at each node that cannot have heard of it.
     fn probe(&'static self, writer: usize, Operation { key, value }: &Operation) {
         if value.is_some() && SHARED_KEYS.contains(&key.as_str()) {
-            for node in self.ids().filter(|node| self.state().cuts.contains(&(writer, *node))) {
+            let cannot_hear = |node: &usize| self.is_paused(*node) || self.state().cuts.contains(&(writer, *node));
+            for node in self.ids().filter(cannot_hear) {
                 self.call_once(node, Operation::get(key));
             }
         }
     }
 
     fn perform(&'static self, id: usize, Operation { key, value }: &Operation) -> Answer {
-        let node = Node { world: self, id };
+        self.ask(id, |node| match value {
+            Some(value) => (self.system.put)(node, key, value).map(|()| String::new()),
+            None => (self.system.get)(node, key).map(Option::unwrap_or_default),
+        })
+    }
+
+    /// Calls a function of the test for a node, and finds out which node has answered.
+    pub(super) fn ask<T>(&'static self, id: usize, call: impl FnOnce(&Node) -> system::Result<T>) -> Answer<T> {
         if self.system.is_in_process {
             request("handle", []);
         }
-        let result = match value {
-            Some(value) => (self.system.put)(&node, key, value).map(|()| None),
-            None => (self.system.get)(&node, key),
-        };
+        let result = call(&Node { world: self, id });
         // A client may have followed a redirection.
         let server = if self.system.is_in_process { id } else { request("server", [id as u64]) as usize };
-        result.map(|value| (server, value.unwrap_or_default())).map_err(|error| error.to_string())
+        result.map(|value| (server, value)).map_err(|error| error.to_string())
     }
 
     fn run_client(&'static self, client: u64) {
-        // Each client has its own stream, so that removing a step changes little else.
-        let (mut random, mut node) = (DefaultHasher::new(), self.latest());
-        request("seed", []).hash(&mut random);
-        let mut below = |limit: u64| {
-            client.hash(&mut random);
-            random.finish() % limit
-        };
+        let mut node = self.latest();
+        let mut random = Random::new(client);
         while !self.state().clients_stop {
             for _ in self.ids().filter(|_| client == ROAMING_WRITER) {
                 node = if self.is_cut_off(node) { self.next(node) } else { node };
             }
-            let operation = match (below(5), SHARED_KEYS[below(4) as usize / 3]) {
+            let operation = match (random.below(5), SHARED_KEYS[random.below(4) as usize / 3]) {
                 _ if self.system.has_stale_reads => self.new_write(),
                 (kind, key) if kind == 0 || client == LOYAL_READER => Operation::get(key),
                 (1, _) => self.new_write(),
                 (_, key) => Operation { key: key.into(), ..self.new_write() },
             };
-            let mut pause = Duration::from_nanos(below(2 * self.state().pace.as_nanos() as u64 + 1));
+            let mut pause = self.pause_of_client(&mut random);
             if self.call(client, node, operation.clone(), USUAL_CALL).inspect(|_| self.probe(node, &operation)).is_err()
             {
                 (node, pause) = (self.next(node), pause / 2);
-            } else if below(8) == 0 && !self.is_cut_off(node) {
+            } else if random.below(8) == 0 && !self.is_cut_off(node) {
                 node = self.next(node);
             }
             thread::sleep(pause);
@@ -197,12 +213,12 @@ impl World {
 }
 
 /// Runs `body` on a new thread of `machine`, which continues after the time `limit`.
-fn answer_within(
+pub(super) fn answer_within<T: Send + 'static>(
     machine: Machine,
     name: &str,
     limit: Duration,
-    body: impl FnOnce() -> Answer + Send + 'static,
-) -> Answer {
+    body: impl FnOnce() -> Answer<T> + Send + 'static,
+) -> Answer<T> {
     let slot = Arc::new((Mutex::new(None), Condvar::new()));
     let shared = Arc::clone(&slot);
     machine.spawn(name, move || {

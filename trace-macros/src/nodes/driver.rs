@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
-use super::scheduler::{self, Machine, Value, request, request_with};
+use super::scheduler::{self, Machine, Value, record_phase, request, request_with};
 use super::world::{Checked, World};
 use super::{Fault, System, endings};
 use crate::recording::context::scope::with_current;
@@ -113,7 +113,10 @@ impl World {
     /// Returns whether the step had an effect.
     fn execute(&'static self, step: &Step) -> Checked<bool> {
         let (system, node) = (&self.system, (self.latest() + step.who) % self.system.nodes);
+        let allows_pauses = system.allows(Fault::Delays) && system.allows(Fault::Pauses);
         Ok(self.execute_on_clients(step)?
+            || self.execute_own_action(step, node)
+            || allows_pauses && step.action == "pause" && self.pause(step, node)
             || system.allows(Fault::Partitions) && system.nodes > 1 && self.partition(step, node)
             || system.allows(Fault::Delays) && self.slow_down(step, node)
             || system.allows(Fault::Resets) && self.reset(step, node)
@@ -121,7 +124,9 @@ impl World {
     }
 
     fn end_faults(&'static self) -> Checked {
-        Machine::TEST.emit("test.phase", &[("name", Value::Text("all faults end"))]);
+        self.end_pauses();
+        self.end_disk_errors();
+        record_phase("all faults end");
         record::end_delays();
         self.end_slowness();
         self.heal();

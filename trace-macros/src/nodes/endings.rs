@@ -4,8 +4,8 @@ use std::panic::{self, PanicHookInfo};
 use std::sync::OnceLock;
 use std::thread;
 
-use super::scheduler::Machine;
 use super::scheduler::Value::{Message, Text};
+use super::scheduler::{Machine, request};
 use super::world::{Checked, World};
 
 /// Many servers end the thread or task of a connection by unwrapping one of these errors. Their process survives that.
@@ -35,7 +35,12 @@ fn on_panic(world: &World, info: &PanicHookInfo<'_>) {
     let (message, words) = (&message[..message.floor_char_boundary(2000)], message.to_lowercase().replace(' ', ""));
     let is_survived =
         ERRORS_OF_CONNECTIONS.iter().any(|it| words.contains(it)) && thread::current().name() != Some("start");
-    let (level, topic) = if is_survived { ("warn", "thread") } else { ("error", "panic") };
+    let stopping = world.own_node().filter(|node| !is_survived && world.has_disk_error(*node));
+    let (level, topic) = match stopping {
+        Some(_) => ("warn", "stop"),
+        None if is_survived => ("warn", "thread"),
+        None => ("error", "panic"),
+    };
     let machine = Machine::own();
     machine.emit_here(
         "log",
@@ -46,7 +51,9 @@ fn on_panic(world: &World, info: &PanicHookInfo<'_>) {
             ("topic", Text(topic)),
         ],
     );
-    if !is_survived {
+    if let Some(node) = stopping {
+        world.stop_after_disk_error(node);
+    } else if !is_survived {
         machine.emit("task.end", &[("how", Text(&format!("panic: {message}")))]);
         world.fail(None, message.into());
     }
@@ -55,6 +62,10 @@ fn on_panic(world: &World, info: &PanicHookInfo<'_>) {
 extern "C" fn on_exit() {
     const FAILED_TEST: i32 = 101;
     if let Some(world) = WORLD.get().filter(|world| !world.has_ended() || world.own_node().is_some()) {
+        // The node is right, but the other nodes cannot continue without the process.
+        if world.own_node().is_some_and(|node| world.has_disk_error(node)) {
+            request("refuse-exit", []);
+        }
         let subject = world.own_node().map_or("a client".into(), |node| format!("node {node}"));
         world.fail(Some(world.system.lines.start), format!("{subject} exits by itself"));
         // SAFETY: it takes no pointer, and may be called at any time.

@@ -1,9 +1,11 @@
-//! Executes the steps that cut, slow down and reset the links between nodes. Clients always reach every node.
+//! Executes the steps that cut, slow down and reset the links between nodes, or pause a node.
+//! Clients always reach every node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::scheduler::{record_fault, record_step, request};
+use super::scheduler::Value::{Nodes, Text};
+use super::scheduler::{Machine, record_fault, record_step, request};
 use super::world::World;
 use crate::scenario::steps::Step;
 
@@ -46,6 +48,9 @@ impl World {
 
     /// Whether a node can exchange messages with fewer than a majority, itself included.
     pub(super) fn is_cut_off(&self, node: usize) -> bool {
+        if self.is_paused(node) {
+            return true;
+        }
         let cuts = &self.state().cuts;
         let reached = self.ids().filter(|other| !cuts.contains(&(node, *other)) && !cuts.contains(&(*other, node)));
         2 * reached.count() <= self.system.nodes
@@ -75,6 +80,25 @@ impl World {
         };
         record_step(step, &format!("from now on, {text}"));
         true
+    }
+
+    /// Lasts for as many timeouts as the step's amount says.
+    pub(super) fn pause(&self, step: &Step, node: usize) -> bool {
+        let running = self.host(node).machine.filter(|machine| machine.is_up() && !machine.is_paused());
+        let Some(machine) = running else { return false };
+        let duration = self.system.timeout * step.amount as u32;
+        let detail = format!("for {} ms", duration.as_millis());
+        record_step(step, &format!("node {node} is paused {detail}"));
+        Machine::TEST.emit("fault", &[("what", Text("pause")), ("peers", Nodes(&[node])), ("detail", Text(&detail))]);
+        self.state().hosts[node].may_be_paused = true;
+        request("pause", [machine.0, duration.as_nanos() as u64]);
+        true
+    }
+
+    pub(super) fn end_pauses(&self) {
+        for machine in self.ids().filter(|node| self.is_paused(*node)).filter_map(|node| self.host(node).machine) {
+            request("resume", [machine.0]);
+        }
     }
 
     pub(super) fn end_slowness(&self) {

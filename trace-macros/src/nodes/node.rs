@@ -3,6 +3,7 @@
 use std::any::{Any, type_name};
 use std::fmt;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::panic::Location;
 use std::path::Path;
 
 use super::scheduler::Machine;
@@ -89,7 +90,13 @@ impl Node {
         }
     }
 
-    /// Says whether the node must catch up in the end. `admin` clears that before it removes the node.
+    /// Ends the scenario, and fails the test with this message at the caller's line.
+    #[track_caller]
+    pub fn fail(&self, message: impl Into<String>) {
+        self.world.fail(Some(Location::caller()), message.into());
+    }
+
+    /// Says whether the node must catch up in the end. Clear that before you remove the node.
     pub fn set_member(&self, is_member: bool) {
         self.world.state().hosts[self.id].is_removed = !is_member;
     }

@@ -21,6 +21,11 @@ pub(super) enum Value<'v> {
     Message(&'v str),
     Number(u64),
     Nodes(&'v [usize]),
+    Bool(bool),
+    /// A text or null.
+    Optional(Option<&'v str>),
+    /// Words without spaces, or nulls.
+    Optionals([Option<&'v str>; 2]),
 }
 
 /// A node from one start to the next crash.
@@ -42,6 +47,15 @@ impl Machine {
     /// Whether it has been killed, and still has its descriptors.
     pub(super) fn is_stopping(self) -> bool {
         request("state", [self.0]) == 1
+    }
+
+    pub(super) fn is_paused(self) -> bool {
+        request("is-paused", [self.0]) == 1
+    }
+
+    /// Whether one of its calls on its disk has been failed or shortened.
+    pub(super) fn has_disk_error(self) -> bool {
+        request("has-disk-error", [self.0]) == 1
     }
 
     pub(super) fn spawn(self, name: &str, body: impl FnOnce() + Send + 'static) {
@@ -69,6 +83,11 @@ pub(super) fn record_step(step: &Step, text: &str) {
         [("who", step.who as u64), ("amount", step.amount), ("for", step.wait.as_nanos() as u64), ("rule", step.rule)];
     let texts = [("name", Value::Text(text)), ("action", Value::Text(step.action))];
     Machine::TEST.emit("test.phase", &[&texts[..], &numbers.map(|(name, it)| (name, Value::Number(it)))].concat());
+}
+
+/// Adds a line to the story that is no step of the plan.
+pub(super) fn record_phase(text: &str) {
+    Machine::TEST.emit("test.phase", &[("name", Value::Text(text))]);
 }
 
 pub(super) fn record_fault(what: &str, nodes: &[usize]) {
@@ -113,7 +132,10 @@ fn encode(kind: &str, fields: &[(&str, Value<'_>)]) -> Vec<u8> {
         // Writing to a vector cannot fail.
         let _ = match value {
             // The scheduler marks a line of source with zeros.
-            Value::Text(text) => write!(bytes, "t{}", text.replace('\0', "\\0")),
+            Value::Text(text) | Value::Optional(Some(text)) => write!(bytes, "t{}", text.replace('\0', "\\0")),
+            Value::Optional(None) => write!(bytes, "o"),
+            Value::Optionals(words) => write!(bytes, "w{}", words.map(Option::unwrap_or_default).join(" ")),
+            Value::Bool(truth) => write!(bytes, "b{truth}"),
             Value::Message(text) => write!(bytes, "m{text}"),
             // The position of a step differs in a replay, and that must not change the size of its event.
             Value::Number(number) => write!(bytes, "n{number:06}"),

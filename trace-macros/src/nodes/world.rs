@@ -30,6 +30,11 @@ pub(super) struct State {
     /// The average pause of a client.
     pub(super) pace: Duration,
     pub(super) clients_stop: bool,
+    /// Nothing writes any more, not even the last checks.
+    pub(super) is_quiet: bool,
+    pub(super) has_emptied_disk: bool,
+    /// The latest value of the register that a node has acknowledged.
+    pub(super) register: Option<String>,
     pub(super) values: u64,
     pub(super) extra_clients: u64,
     pub(super) acknowledged: u64,
@@ -49,6 +54,9 @@ pub(super) struct Host {
     pub(super) applied: u64,
     pub(super) is_removed: bool,
     pub(super) latency: Duration,
+    /// A step has asked for these. An older `peerscope` command has neither such steps nor their requests.
+    pub(super) may_be_paused: bool,
+    pub(super) may_have_disk_error: bool,
 }
 
 #[derive(Clone)]
@@ -93,6 +101,17 @@ impl World {
 
     pub(super) fn is_up(&self, node: usize) -> bool {
         self.host(node).machine.is_some_and(Machine::is_up)
+    }
+
+    pub(super) fn is_paused(&self, node: usize) -> bool {
+        let host = self.host(node);
+        host.may_be_paused && host.machine.is_some_and(Machine::is_paused)
+    }
+
+    /// Whether the node runs, and one of its calls on its disk has been failed or shortened.
+    pub(super) fn has_disk_error(&self, node: usize) -> bool {
+        let host = self.host(node);
+        host.may_have_disk_error && host.machine.is_some_and(|machine| machine.is_up() && machine.has_disk_error())
     }
 
     /// Converts a time of the plan to the system's pace.

@@ -18,6 +18,8 @@ use crate::nodes;
 const NOT_LINEARIZABLE: &str = "not-linearizable";
 /// These count a majority of all nodes, which holds only while all are members.
 const NEED_MEMBERS: [&str; 2] = ["leader-without-majority", "commit-without-quorum"];
+/// The steps that run code of the test, which may change the members.
+const OWN_ACTIONS: [&str; 3] = ["admin", "operation", "operation-behind"];
 const MOST_CHANGES: usize = 3;
 
 /// Drops the findings that only show how a scenario works, and completes the others.
@@ -28,7 +30,7 @@ pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
         let needs_members = |it: &Raised| is_own(it) && NEED_MEMBERS.contains(&it.detector);
         // A cluster that starts with one member, or whose members the test can change, has other majorities.
         let is_early = |it: &Raised| needs_members(it) && it.finding.key_event() < first_fault(start);
-        let admin = nodes::phases(start).find(|it| it.field("action") == Some("admin"));
+        let admin = nodes::phases(start).find(|it| it.field("action").is_some_and(|it| OWN_ACTIONS.contains(&it)));
         let known_until = raised.iter().any(is_early).then_some(start).or(admin).map(|it| it.id());
         raised.retain(|it| !needs_members(it) || known_until.is_none_or(|end| it.finding.key_event() < end));
         // One bug usually spoils the history of several keys.

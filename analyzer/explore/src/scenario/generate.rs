@@ -139,10 +139,11 @@ pub fn part_used_by(injections: &[Injection]) -> Option<Part> {
 fn needed_for(action: Action) -> Part {
     match action {
         Commands | SteadyCommands | SlowService | Join | Leave | SelectGroup => Part::Log,
+        Operation | OperationBehind | StopWrites => Part::Log,
         Crash | CrashOnPersist | CrashOnWrite | Restart => Part::Persistence,
-        RestartAll | CrashOnNewFile | SlowDisk | KeepWrites | PowerLoss => Part::Persistence,
+        RestartAll | CrashOnNewFile | SlowDisk | KeepWrites | PowerLoss | DiskError | EmptyDisk => Part::Persistence,
         Snapshot | Snapshots | LateSnapshots => Part::Snapshots,
-        FivePeers | AwaitLeader | Isolate | Split | OneWay | Heal | Lose | Reset | Admin => Part::Elections,
+        FivePeers | AwaitLeader | Isolate | Split | OneWay | Heal | Lose | Reset | Admin | Pause => Part::Elections,
         LateRequests | LateReplies | LateVotes | StaleReplies | SlowLink | SlowNetwork => Part::Elections,
     }
 }
@@ -305,6 +306,8 @@ impl Draft {
             CrashOnNewFile => &[1, 1, 2, 3, 4, 5, 7, 10, 14],
             SlowDisk => &[20, 100, 300],
             PowerLoss => &[0, 1],
+            Pause => &[1, 2, 3, 3, 5, 8],
+            DiskError => &[0, 0, 1, 2, 2, 3],
             _ => &[0],
         });
         self.steps.push(Step { action, who, amount, wait_ms: self.random.below(longest_wait_ms) });

@@ -37,16 +37,18 @@ impl FaultKind {
         match action {
             Isolate | Split | OneWay => Some(FaultKind::Partitions),
             LateRequests | LateReplies | LateVotes | LateSnapshots | StaleReplies => Some(FaultKind::Delays),
-            SlowLink | SlowNetwork | SlowDisk | SlowService => Some(FaultKind::Delays),
+            SlowLink | SlowNetwork | SlowDisk | SlowService | Pause => Some(FaultKind::Delays),
             Reset => Some(FaultKind::Resets),
             Crash | Restart | RestartAll => Some(FaultKind::Crashes),
             PowerLoss => Some(FaultKind::PowerLoss),
             Lose => Some(FaultKind::LostMessages),
             Snapshot | Snapshots => Some(FaultKind::Snapshots),
             // These wait for a write, which may never come.
-            CrashOnPersist | CrashOnWrite | CrashOnNewFile => None,
+            CrashOnPersist | CrashOnWrite | CrashOnNewFile | DiskError => None,
             FivePeers | Commands | SteadyCommands | Heal | AwaitLeader | Admin | KeepWrites => None,
-            Join | Leave | SelectGroup => None,
+            // Only some tests ask for these.
+            Operation | OperationBehind | EmptyDisk => None,
+            StopWrites | Join | Leave | SelectGroup => None,
         }
     }
 }

@@ -98,7 +98,7 @@ fn a_delay_follows_its_rust_function_and_needs_no_source_of_a_dependency() {
 #[test]
 fn errors_name_the_line_and_the_cause() {
     for (from, to, line, why) in [
-        ("version = 1", "version = 13\nnovel = 1", 1, "upgrade Peerscope"),
+        ("version = 1", "version = 14\nnovel = 1", 1, "upgrade Peerscope"),
         ("nth = 3", "nth = 0", 17, "invalid `nth`"),
         ("nth = 3", "ntth = 3", 17, "unknown key `ntth`"),
         ("\"700ms\"", "\"700", 18, "invalid TOML"),
@@ -188,7 +188,8 @@ fn version_6_opens_whole_and_newer_steps_need_version_7() {
 
 #[test]
 fn only_the_steps_of_a_sharded_service_or_of_nodes_need_later_versions() {
-    for (action, version) in [("crash-on-write", 7), ("join", 8), ("leave", 8), ("select-group", 8), ("reset", 9)] {
+    let sharded = [("crash-on-write", 7), ("join", 8), ("leave", 8), ("select-group", 8)];
+    for (action, version) in sharded.into_iter().chain([("reset", 9), ("power-loss", 9), ("operation", 13)]) {
         let text = VERSION_6.replace("slow-service", action).replace("version = 6", &format!("version = {version}"));
         assert_eq!(Schedule::parse(&text).unwrap().to_text(), text);
     }

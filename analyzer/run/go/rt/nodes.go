@@ -16,12 +16,20 @@ type System struct {
 	Put func(n *Node, key, value string) error
 	// Get returns "" for a key that was never written.
 	Get func(n *Node, key string) (string, error)
-	// Admin is an optional action at the leader, such as a change of members.
+	// Delete is optional. It returns nil once the removal is acknowledged, also if the key was absent.
+	Delete func(n *Node, key string) error
+	// CompareAndSet is optional. It writes the value only if the key has the expected one, or is absent and "" is expected.
+	CompareAndSet func(n *Node, key, expected, value string) (hasWritten bool, err error)
+	// Operations are further actions, such as a watch, a compaction or a change of members.
+	Operations []Operation
+	// Admin is an optional action at the leader.
 	Admin func(n *Node)
-	// InProcess runs Put, Get and Admin in the node, once Start has set its State. Otherwise they run in a client.
+	// InProcess runs all functions in the node, once Start has set its State. Otherwise they run in a client.
 	InProcess bool
 	// StaleReads allows Get to return older values, as long as each node catches up in the end.
 	StaleReads bool
+	// SurvivesEmptyDisk lets one node of a scenario restart without its files.
+	SurvivesEmptyDisk bool
 	// Without has the faults to leave out.
 	Without []Fault
 	// Nodes is the size of the cluster. The default is 3.
@@ -30,16 +38,41 @@ type System struct {
 	Timeout time.Duration
 }
 
+// Operation is an action that scenarios run at the leader, a follower, or a node that is behind.
+type Operation struct {
+	// Name stands for it in reports.
+	Name string
+	// Weight says how often it is chosen, in proportion to the others. The default is 1.
+	Weight int
+	// Run may block. An error is only logged, because faults cause errors. Call n.Fail if a result is wrong.
+	Run func(n *Node, random *Random) error
+}
+
+// Random is the source of an operation's arguments. A replay draws the same ones.
+type Random struct{ state uint64 }
+
+// Intn returns a number from 0 to limit-1. It panics unless the limit is positive.
+func (r *Random) Intn(limit int) int {
+	if limit <= 0 {
+		panic("invalid argument to Intn")
+	}
+	r.state++
+	return int(mix(r.state, 0) % uint64(limit))
+}
+
 // Fault is a kind of fault.
 type Fault int
 
-// The faults. PowerLoss happens only together with Crashes.
+// The faults. PowerLoss and DiskErrors need Crashes, and Pauses need Delays.
 const (
 	Partitions Fault = iota + 1
 	Delays
 	Resets
 	Crashes
 	PowerLoss
+	Pauses
+	DiskErrors
+	QuietEndings
 )
 
 // Node is one machine of the cluster.
@@ -72,5 +105,8 @@ func (n *Node) Main(main func(), args ...string) {
 // Applied reports that the node has applied a command. An empty one stands for a snapshot up to that index.
 func (n *Node) Applied(index uint64, command string) { n.host.checkApplied(index, command) }
 
-// SetMember says whether the node must catch up in the end. Admin clears that before it removes the node.
+// Fail ends the scenario, and fails the test with this message at the caller's line.
+func (n *Node) Fail(format string, args ...interface{}) { n.host.failCheck(format, args...) }
+
+// SetMember says whether the node must catch up in the end. Clear that before you remove the node.
 func (n *Node) SetMember(isMember bool) { n.host.isRemoved = !isMember }

@@ -9,8 +9,11 @@ func Scenario(TB, System) { Refuse("the test starts nodes, which are simulated o
 
 type host struct{ isRemoved bool }
 
-func (*host) endMain()                    {}
-func (*host) checkApplied(uint64, string) {}
+func (*host) endMain()                         {}
+func (*host) checkApplied(uint64, string)      {}
+func (*host) failCheck(string, ...interface{}) {}
 
-func runningNode() *daemon { return nil }
-func (*G) recordHandler()  {}
+func runningNode() *daemon             { return nil }
+func (*G) recordHandler()              {}
+func isInStart() bool                  { return false }
+func stopAfterDiskError(*Site, string) {}

@@ -14,6 +14,8 @@ import (
 // patientCall is how many timeouts a check waits for one answer.
 const patientCall = 10
 
+const unwrittenKey = "k0"
+
 type appliedCommand struct {
 	command string
 	by      int
@@ -112,7 +114,7 @@ func (w *world) warmUp() {
 		w.fail(site, prefix+"no Put succeeds within %v (%s)", w.patience(), errors)
 		return
 	}
-	for _, want := range [2]*request{w.written[0], {key: "k0"}} {
+	for _, want := range [2]*request{w.written[0], {key: unwrittenKey}} {
 		h, got, errors := d.awaitCall(w.latest, want.key, false)
 		for h != nil && got != want.value && d.retry() {
 			h, got, errors = d.awaitCall(w.latest, want.key, false)
@@ -136,26 +138,10 @@ func (w *world) initializeClients() {
 func (w *world) checkRecovery(limit time.Duration) {
 	w.sleep(2 * w.Timeout)
 	w.isOver = true
-	d := w.deadline(limit)
-	if h, _, errors := d.awaitCall(w.latest, "", true); h == nil {
-		// A write that hangs has the same causes as a node that stays behind. One that is refused has others.
-		site := lineOf(w.Put)
-		if strings.Contains(errors, errNoAnswer.Error()) {
-			site = userSite(w.driver)
-		}
-		w.fail(site, "no progress: no Put succeeds within %v after the last fault (%s)", limit, errors)
-	}
-	goal := w.latest.applied
+	w.checkProgress(limit)
+	goal := w.goal()
 	for _, h := range w.hosts {
-		// A node may only learn of the last entry from a later one.
-		for d = w.deadline(limit); !h.isRemoved && (!h.canServe() || h.applied < goal) && d.retry(); {
-			w.callAny(w.latest, "", true)
-		}
-		if !h.isRemoved && !h.canServe() {
-			w.fail(lineOf(w.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
-		} else if !h.isRemoved && h.applied < goal {
-			w.fail(userSite(w.driver), "a node stays behind: node %d has applied index %d of %d, %v after the last fault", h.id, h.applied, goal, limit)
-		}
+		h.checkCatchUp(goal, limit)
 	}
 	for i := 0; i < len(sharedKeys) && !w.StaleReads && !w.hasFailed; i++ {
 		w.callAny(w.latest, sharedKeys[i], false)
@@ -164,6 +150,56 @@ func (w *world) checkRecovery(limit time.Duration) {
 		w.checkWrite(write, limit)
 	}
 }
+
+// checkProgress needs one write to succeed or, in a quiet ending, one read.
+func (w *world) checkProgress(limit time.Duration) {
+	h, _, errors := w.deadline(limit).awaitCall(w.latest, unwrittenKey, !w.isQuiet)
+	if h != nil {
+		return
+	}
+	// A write that hangs has the same causes as a node that stays behind. One that is refused has others.
+	site := lineOf(w.Put)
+	if strings.Contains(errors, errNoAnswer.Error()) {
+		site = userSite(w.driver)
+	}
+	call := "Put"
+	if w.isQuiet {
+		call = "Get"
+	}
+	w.fail(site, "no progress: no %s succeeds within %v after the last fault (%s)", call, limit, errors)
+}
+
+// goal returns the index that each member must apply.
+func (w *world) goal() uint64 {
+	if !w.isQuiet {
+		return w.latest.applied
+	}
+	// The node that has acknowledged the last write may be behind by now.
+	highest := uint64(0)
+	for _, h := range w.hosts {
+		if !h.isRemoved {
+			highest = max(highest, h.applied)
+		}
+	}
+	return highest
+}
+
+func (h *host) checkCatchUp(goal uint64, limit time.Duration) {
+	for d := h.deadline(limit); !h.isRemoved && (!h.canServe() || h.applied < goal) && d.retry(); {
+		h.callAgain()
+	}
+	switch {
+	case h.isRemoved:
+	case !h.canServe():
+		h.fail(lineOf(h.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
+	case h.applied < goal:
+		h.fail(userSite(h.driver), "a node stays behind: node %d has applied index %d of %d, %v after the last fault",
+			h.id, h.applied, goal, limit)
+	}
+}
+
+// callAgain helps a node that only learns of the last entry from a later one. In a quiet ending, it only reads.
+func (w *world) callAgain() { w.callAny(w.latest, unwrittenKey, !w.isQuiet) }
 
 // checkWrite reads an acknowledged write back. If reads may be stale, each node that answers must come to have it.
 func (w *world) checkWrite(write *request, limit time.Duration) {
@@ -179,7 +215,7 @@ func (w *world) checkWrite(write *request, limit time.Duration) {
 		d := w.deadline(limit)
 		h, got, errors := d.awaitCall(reader, key, false)
 		for h != nil && got != value && d.retry() {
-			w.callAny(w.latest, "", true)
+			w.callAgain()
 			h, got, errors = d.awaitCall(reader, key, false)
 		}
 		if h == nil {

@@ -18,6 +18,9 @@ const (
 	checkingClient
 )
 
+// usualCall is how many timeouts a client waits for an answer.
+const usualCall = 3
+
 var (
 	errNoAnswer = errors.New("no answer")
 	errNoState  = errors.New("InProcess is set, but Start has not set n.State")
@@ -31,6 +34,8 @@ type workload struct {
 	answering       *host // The node from which a client has last read.
 	pace            time.Duration
 	isOver          bool
+	isQuiet         bool   // Nothing writes any more, not even the last checks.
+	registerValue   string // The latest one that a node has acknowledged.
 	values, extras  int
 	acknowledged    int
 	written         []*request // The acknowledged writes to keys that are written only once.
@@ -53,6 +58,10 @@ func (r *request) run() {
 	} else {
 		r.err = r.host.Put(r.node, r.key, r.value)
 	}
+	r.finish()
+}
+
+func (r *request) finish() {
 	// A client may have followed a redirection.
 	if !r.host.InProcess && r.host.answering != nil {
 		r.host = r.host.answering
@@ -144,6 +153,7 @@ func (w *world) startClients() {
 			w.clients.spawn("client", (&nodeClient{w, id, w.dice("client", id)}).run)
 		}
 	}
+	w.startRegisterClients()
 }
 
 func (c *nodeClient) run() {
@@ -153,7 +163,7 @@ func (c *nodeClient) run() {
 		}
 		key, value := c.choose()
 		pause := c.random.upTo(2 * c.pace)
-		if _, err := h.call(c.id, key, value, 3); err != nil {
+		if _, err := h.call(c.id, key, value, usualCall); err != nil {
 			h, pause = c.next(h), pause/2
 		} else if c.probe(h, key, value); c.random.below(8) == 0 && !c.isCutOff(h) {
 			h = c.next(h)
@@ -178,7 +188,8 @@ func (c *nodeClient) choose() (key, value string) {
 // probe follows an acknowledged write with a read at each node that cannot have heard of it.
 func (c *nodeClient) probe(writer *host, key, value string) {
 	for _, h := range c.hosts {
-		if value != "" && !isWrittenOnce(key) && c.isCut[writer.id][h.id] {
+		cannotHear := c.isCut[writer.id][h.id] || h.isPaused()
+		if value != "" && !isWrittenOnce(key) && cannotHear {
 			h.callOnce(key, "")
 		}
 	}
@@ -192,19 +203,19 @@ type singleCall struct {
 }
 
 func (h *host) callOnce(key, value string) {
-	h.extras++
-	h.clients.spawn("client", (&singleCall{h, checkingClient + h.extras, key, value}).run)
+	h.clients.spawn("client", (&singleCall{h, h.newClientID(), key, value}).run)
 }
 
-func (c *singleCall) run() { c.call(c.client, c.key, c.value, 3) }
+func (w *world) newClientID() int {
+	w.extras++
+	return checkingClient + w.extras
+}
 
-type adminCall struct{ node *Node }
-
-func (a adminCall) run() { a.node.host.Admin(a.node) }
+func (c *singleCall) run() { c.call(c.client, c.key, c.value, usualCall) }
 
 func (w *world) executeOnClients(step *planRule) bool {
 	switch h := w.leader(); {
-	case step.action == "commands" && h.canServe():
+	case step.action == "commands" && h.canServe() && !w.isQuiet:
 		if step.amount == 1 {
 			recordStep(step, "a command goes to node %d", h.id)
 		} else {
@@ -222,9 +233,9 @@ func (w *world) executeOnClients(step *planRule) bool {
 			w.sleep(w.Timeout / 10)
 			w.leader()
 		}
-	case step.action == "admin" && w.Admin != nil && h.canServe():
-		recordStep(step, "Admin runs for node %d", h.id)
-		h.spawnCall("Admin", adminCall{h.node}.run)
+	case step.action == "stop-writes" && w.allows(QuietEndings) && !w.isQuiet:
+		recordStep(step, "from now on, no client writes")
+		w.isOver, w.isQuiet = true, true
 	default:
 		return false
 	}

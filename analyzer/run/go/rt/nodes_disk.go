@@ -252,6 +252,20 @@ func (d *nodeDisk) sync(inode, upTo uint64) {
 	d.files = stillDirty
 }
 
+// dropWrites undoes the unsynced writes of a file, and reports whether there were any. Its truncations stay.
+func (d *nodeDisk) dropWrites(inode, at uint64) (hasDropped bool) {
+	f := d.dirty(inode)
+	if f == nil {
+		return false
+	}
+	f.keepTruncations(d.changes)
+	for log := recent(f.changes, at); len(log) > 0 && pop(&log).undo() == nil; {
+		hasDropped = true
+	}
+	f.setChanges(nil)
+	return hasDropped
+}
+
 func (d *nodeDisk) syncAll() { d.sync(allFiles, d.changes) }
 
 // reset makes everything durable at the end of a process, whose mappings end with it.

@@ -17,7 +17,7 @@ var watchedWorld *world
 
 // fileCall is a system call in progress.
 type fileCall struct {
-	syscall.PeerscopeFileCall
+	*syscall.PeerscopeFileCall
 	world  *world
 	caller *host // nil for the clients and the test.
 	owner  *host // Of the file; nil if that is on no node's disk.
@@ -51,7 +51,14 @@ func (h *host) prepareDirectory() {
 	h.releaseLocksOfC()
 }
 
-func onFileCall(described syscall.PeerscopeFileCall) func(result int, hasFailed bool) {
+// emptyDirectory removes the files of a node that is down.
+func (h *host) emptyDirectory() {
+	defer runtime.PeerscopeBypassDisks(runtime.PeerscopeBypassDisks(true))
+	h.disk.reset()
+	refuseIf(os.RemoveAll(h.disk.data()))
+}
+
+func onFileCall(described *syscall.PeerscopeFileCall) func(result int, hasFailed bool) {
 	w := watchedWorld
 	caller := hostOf(runtime.PeerscopeOwnNode())
 	if rec.isLocked() {
@@ -217,6 +224,10 @@ func (call *fileCall) beginUnknown(path string, file *syscall.Stat_t) {
 }
 
 func (call *fileCall) beginWrite(path string, file *syscall.Stat_t) {
+	call.injectIntoWrite(path)
+	if call.Error != 0 {
+		return
+	}
 	ownFlags, _, _ := syscall.Syscall(syscall.SYS_FCNTL, uintptr(call.Descriptor), syscall.F_GETFL, 0)
 	flags := call.Flags | int(ownFlags)
 	call.isSynced = flags&syscall.O_DSYNC != 0
@@ -415,6 +426,10 @@ func (call *fileCall) syncFile(path string, inode uint64) {
 		h.awaitDisk()
 	}
 	call.announce(&diskChange{kind: syncsFile, path: path})
+	if h == call.caller && h.diskError == syncFails && call.Kind == "sync" {
+		call.failSync(path, inode)
+		return
+	}
 	h.disk.sync(inode, upTo)
 }
 

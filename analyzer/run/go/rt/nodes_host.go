@@ -27,6 +27,7 @@ type host struct {
 	hasLocked  bool // The latest process that has ended has used POSIX locks.
 	applied    uint64
 	fuse       fuse
+	diskError  diskError
 	slowDisk   time.Duration
 }
 
@@ -37,6 +38,8 @@ type nodeProcess struct {
 	simulated runtime.PeerscopeNode
 	host      *host // nil for the clients.
 	isKilled  bool  // By the scenario.
+
+	hasDiskError bool // One of its calls has been failed or shortened.
 }
 
 func init() {
@@ -138,11 +141,36 @@ func (h *host) canServe() bool {
 }
 
 func (h *host) start() {
-	how := "fresh"
-	if h.starts > 0 {
-		how = "restarted"
+	if h.starts == 0 {
+		h.startAs("fresh")
+	} else {
 		h.recordFault("restart", h)
+		h.startAs("restarted")
 	}
+}
+
+// restartEmpty replaces the disk of a node. A second such loss could take the last copy of a write.
+func (h *host) restartEmpty(step *planRule) bool {
+	if !h.SurvivesEmptyDisk || h.hasEmptiedDisk {
+		return false
+	}
+	h.hasEmptiedDisk = true
+	recordStep(step, "node %d restarts with an empty disk", h.id)
+	if h.isUp() {
+		h.crash()
+	}
+	h.emptyDirectory()
+	if h.rafts.servers[h.id].peer != nil {
+		labMu.Lock()
+		h.rafts.uncheck(Current(), lineOf(h.Start), "a node restarts with an empty disk")
+		labMu.Unlock()
+	}
+	h.recordFault("restart", h)
+	h.startAs("fresh")
+	return true
+}
+
+func (h *host) startAs(how string) {
 	p := h.newProcess(h, NewScope(h.driver.Scope.Test, nil, h.id, h.starts))
 	syscall.PeerscopeAssignPid(&p.simulated)
 	p.server = h.rafts.servers[h.id]
@@ -170,6 +198,7 @@ func (h *host) boot() {
 func (h *host) crash() {
 	h.recordFault("crash", h)
 	h.fuse = fuse{}
+	h.diskError = noDiskError
 	if h.losesPower {
 		h.dropUnsent()
 		h.losePower()
@@ -184,6 +213,7 @@ func (p *nodeProcess) kill() {
 
 // release does what the kernel does at the end of a process.
 func (p *nodeProcess) release() {
+	p.resume()
 	p.simulated.CloseSockets()
 	h, how := p.host, "killed"
 	if h == nil {
@@ -224,4 +254,7 @@ func refuseIf(err error) {
 }
 
 // endMain ends the process of a node whose main function has returned.
-func (h *host) endMain() { h.process.exit(0) }
+func (h *host) endMain() {
+	stopAfterDiskError(nil, "main returns")
+	h.process.exit(0)
+}

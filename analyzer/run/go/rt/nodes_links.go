@@ -181,6 +181,9 @@ func (w *world) heal() { w.setCuts([maxNodes][maxNodes]bool{}) }
 
 // isCutOff reports whether a node can exchange messages with fewer than a majority, itself included.
 func (w *world) isCutOff(h *host) bool {
+	if h.isPaused() {
+		return true
+	}
 	reached := 0
 	for other := range w.hosts {
 		if w.worksBothWays(h.id, other) {

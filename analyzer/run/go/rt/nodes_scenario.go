@@ -20,6 +20,7 @@ const (
 	// A scenario ends by itself, so this many timeouts do not count against that of `go test`.
 	longestRun = 1000
 	maxNodes   = 9
+	maxWeight  = 100
 )
 
 // world is a running scenario. Only one goroutine runs at a time, so it needs no lock.
@@ -39,6 +40,7 @@ type world struct {
 	term      int // Of the latest leader that the story has named.
 
 	losesPower, tears bool
+	hasEmptiedDisk    bool
 	keptOrigin        uint64      // The writes of this line are synced at once.
 	diskGaps          table[bool] // Those that have been recorded, by their hash.
 }
@@ -96,6 +98,11 @@ func (s System) problem() string {
 		return fmt.Sprintf("Timeout is %v; expected 1ms to 1m, such as 300 * time.Millisecond", s.Timeout)
 	case syscall.PeerscopeOnFileCall != nil:
 		return "another scenario is running; remove t.Parallel"
+	}
+	for i, operation := range s.Operations {
+		if operation.Name == "" || operation.Run == nil || operation.Weight < 0 || operation.Weight > maxWeight {
+			return fmt.Sprintf("Operations[%d] needs a Name, a Run, and a Weight of at most %d", i, maxWeight)
+		}
 	}
 	return ""
 }
@@ -209,8 +216,10 @@ func (w *world) prepareDisks(step *planRule) {
 func (w *world) execute(step *planRule) bool {
 	h := w.hosts[(w.leader().id+int(step.who))%w.Nodes]
 	return w.executeOnClients(step) ||
+		w.executeOwnAction(step, h) ||
 		w.allows(Partitions) && w.Nodes > 1 && w.partition(step, h) ||
 		w.allows(Delays) && w.slowDown(step, h) ||
+		w.allows(Delays) && w.allows(Pauses) && step.action == "pause" && h.pause(step) ||
 		w.allows(Resets) && step.action == "reset" && w.reset(step, h) ||
 		w.allows(Crashes) && w.executeCrash(step, h)
 }
@@ -252,6 +261,10 @@ func (w *world) executeCrash(step *planRule, h *host) bool {
 		recordStep(step, "node %d will crash while it uses its disk", h.id)
 		w.noteWritesOfC()
 		h.fuse = fuse{calls: int(step.amount), awaitsNewFile: step.action == "crash-on-new-file"}
+	case step.action == "disk-error":
+		return w.allows(DiskErrors) && h.armDiskError(step)
+	case step.action == "empty-disk":
+		return h.restartEmpty(step)
 	default:
 		return false
 	}
@@ -274,6 +287,11 @@ func allowDelays(areAllowed bool) {
 }
 
 func (w *world) endFaults() {
+	for _, h := range w.hosts {
+		h.diskError = noDiskError
+		h.process.resume()
+	}
+	w.crashAfterDiskErrors()
 	w.recordPhase("all faults end")
 	allowDelays(false)
 	w.delays = linkDelays{}

@@ -46,7 +46,11 @@ func endSpin() {
 // noteUncaughtPanic records a panic of the user's code in a goroutine that uninstrumented code has started.
 func noteUncaughtPanic(value interface{}) {
 	site := panicSite()
-	if site == nil || site == &unknownSite || !rec.open || rec.isLocked() {
+	if site == nil || !rec.open || rec.isLocked() {
+		return
+	}
+	if site == &unknownSite {
+		stopAfterDiskError(nil, "a library panics")
 		return
 	}
 	if g := Current(); g.isTooLateToCrash() {

@@ -419,6 +419,7 @@ func (g *G) crash(site *Site, value interface{}) interface{} {
 		// Go offers only the value of the last panic.
 		site, message = first, "a deferred call then panicked again, at "+site.Src+": "+message
 	}
+	stopAfterDiskError(site, "panic: "+message)
 	if g.daemon != nil {
 		defer g.daemon.crash(message)
 	}
@@ -444,6 +445,7 @@ func recordExit(site *Site, code int, why string) {
 	if isSettling {
 		runtime.Goexit() // An untraced process would have exited by now.
 	}
+	stopAfterDiskError(site, why)
 	if code > 0 && g.Scope.Peer != nil {
 		g.recordCrash(site, why, code)
 	}
@@ -477,6 +479,7 @@ func noteUntracedExit(isSuccess bool) {
 	if isSuccess {
 		how = "exit 0"
 	}
+	stopAfterDiskError(nil, how)
 	if g == mainTask && !haveTestsRun && runsOfTest.size > 0 {
 		settle()
 	}

@@ -336,6 +336,9 @@ func withoutLocations(message string) string {
 func (t TracedTest) note(level, text string) string {
 	g, site := Current(), messageSite(t.site)
 	text = strings.TrimSuffix(text, "\n")
+	if level == "error" && isInStart() {
+		stopAfterDiskError(site, text)
+	}
 	if isSimulated && level == "error" {
 		recordSizes(text)
 	}
@@ -353,6 +356,7 @@ func (t TracedTest) note(level, text string) string {
 
 // fatal ends a top-level test at once, so that reports show the state before its deferred cleanup.
 func (t TracedTest) fatal(text string) string {
+	stopAfterDiskError(t.site, text)
 	text = t.note("error", text)
 	g := Current()
 	rec.Lock()

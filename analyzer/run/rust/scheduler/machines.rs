@@ -5,11 +5,13 @@
 //! locks that the whole process shares, such as those of `stdout` and of `parking_lot`. It then never runs again.
 
 mod disk;
+mod disk_errors;
 mod events;
 mod handlers;
 pub(crate) mod host;
 mod locked;
 mod operations;
+mod pauses;
 mod pids;
 mod requests;
 mod survey;
@@ -20,6 +22,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use self::disk::{Disk, Gap};
+use self::disk_errors::DiskError;
 use self::handlers::Handlers;
 use self::host::Handle;
 use self::locked::LockedFiles;
@@ -45,6 +48,7 @@ struct Node {
     /// The longest time that a sync takes.
     sync_ns: u64,
     fuse: Option<Fuse>,
+    disk_error: Option<DiskError>,
 }
 
 /// Crashes a node before one of its next operations on files.
@@ -67,6 +71,10 @@ enum State {
 struct Machine {
     node: usize,
     state: State,
+    /// While it is paused, the threads whose turn has come.
+    held: Option<Vec<ThreadId>>,
+    /// One of its calls has been failed or shortened.
+    has_disk_error: bool,
 }
 
 #[derive(Default)]
@@ -215,6 +223,7 @@ impl Simulation {
     fn crash(&mut self, id: MachineId) {
         let node = self.machines.all[id - 1].node;
         self.machines.nodes[node].fuse = None;
+        self.machines.nodes[node].disk_error = None;
         self.report(Origin::default(), 0, "fault", &[["what", "tcrash"], ["peers", &format!("l{node}")]]);
         self.kill(id);
     }
@@ -222,6 +231,7 @@ impl Simulation {
     fn kill(&mut self, id: MachineId) {
         self.record_for(self.owners.first_leader(), Origin::default(), Kind::Kill, [id as u64, 0, 0]);
         self.machines.all[id - 1].state = State::Killed;
+        self.resume_machine(id);
         let threads = self.threads_of(id);
         self.forget_tasks(&threads);
         // The plan may be holding a thread up inside a shared lock.

@@ -349,6 +349,8 @@ numbered! {
         PathWithoutNode,
         /// No descriptor is left with which to find out whose file a call changes.
         NoDescriptors,
+        /// A node ends the process, which all nodes share, after an error of its disk.
+        ExitAfterDiskError,
     }
 }
 

@@ -76,6 +76,8 @@ pub(crate) enum Timer {
     Machine(usize),
     /// A connection over a cut link may time out.
     Silence,
+    /// A paused node continues.
+    Resume(usize),
 }
 
 pub(crate) enum Next {

@@ -406,6 +406,7 @@ impl Simulation {
         loop {
             match self.queue.next() {
                 Next::Run(id) if id & TASK != 0 => self.release_task(id),
+                Next::Run(id) if self.hold_if_paused(id) => {}
                 Next::Run(id) => {
                     self.running = id;
                     self.enter_machine();
@@ -442,6 +443,7 @@ impl Simulation {
             Timer::Task(task) => self.release_task(task),
             Timer::Socket => self.deliver_late(),
             Timer::Machine(machine) => self.take_down(machine),
+            Timer::Resume(machine) => self.resume_machine(machine),
             Timer::Silence => self.expire_connections(),
         }
         // Each check follows a chain of threads, and one in a few timers is soon enough.

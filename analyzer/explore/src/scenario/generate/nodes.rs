@@ -3,6 +3,7 @@
 use super::{AT_ONCE, Draft, ELECTION, Episode, HEARTBEAT, LEADER, Length, Part};
 use crate::plan::Injection;
 use crate::scenario::Action::{self, *};
+use crate::scenario::Step;
 
 /// The conditions of a whole run, each with its probability in percent.
 const CONDITIONS: [(Action, u64); 6] =
@@ -19,6 +20,16 @@ const EPISODES: [(Episode, u64, f64); 8] = [
     (Draft::crash_at_disk, 35, 3.0),
     (Draft::any_faults, 40, 3.0),
 ];
+
+/// Episodes that interrupt the others, each with the percentage of runs that have it and its most repeats.
+const INTERRUPTIONS: [(Episode, u64, u64); 3] =
+    [(Draft::pause_node, 30, 2), (Draft::fail_disk, 20, 2), (Draft::empty_disk, 30, 1)];
+
+/// The steps after which a node may have to start from its disk.
+const CRASHES: [Action; 6] = [Crash, Restart, RestartAll, CrashOnWrite, CrashOnNewFile, DiskError];
+
+/// The amount of an operation is below this. The driver derives its name and its arguments from that.
+const OPERATION_DRAWS: u64 = 1000;
 
 /// Returns the steps of the scenario with this seed.
 pub fn steps(seed: u64, length: Length) -> Vec<Injection> {
@@ -39,9 +50,19 @@ pub fn steps(seed: u64, length: Length) -> Vec<Injection> {
     if draft.chance(40) {
         draft.add_admin(conditions);
     }
+    for (episode, percent, most) in INTERRUPTIONS {
+        if draft.chance(percent) {
+            (0..=draft.random.below(most)).for_each(|_| draft.interrupt(conditions, episode));
+        }
+    }
+    if draft.chance(25) {
+        draft.stop_writes(conditions);
+    }
+    if draft.chance(70) {
+        draft.add_operations(conditions);
+    }
     // Only a lab has a service that we can ask for a snapshot. A loss of power needs a crash.
-    let has_crash =
-        draft.steps.iter().any(|it| [Crash, Restart, RestartAll, CrashOnWrite, CrashOnNewFile].contains(&it.action));
+    let has_crash = draft.steps.iter().any(|step| CRASHES.contains(&step.action));
     draft.steps.retain(|step| step.action != Snapshot && (has_crash || step.action != PowerLoss));
     draft.finish(Part::Snapshots)
 }
@@ -77,6 +98,63 @@ impl Draft {
         self.add(Commands, LEADER, ELECTION);
         if self.chance(60) {
             self.add(Restart, node, HEARTBEAT);
+        }
+    }
+
+    /// Puts an episode at a random place among the steps from `first` on.
+    fn interrupt(&mut self, first: usize, episode: Episode) {
+        let places = (self.steps.len() - first + 1) as u64;
+        let later = self.steps.split_off(first + self.random.below(places) as usize);
+        episode(self);
+        self.steps.extend(later);
+    }
+
+    /// A pause does most harm in the middle of a request, and if the others move on meanwhile.
+    fn pause_node(&mut self) {
+        const REQUEST_MS: u64 = 6;
+        let node = self.pick(&[LEADER, LEADER, 1, 2]);
+        self.maybe(Commands, REQUEST_MS);
+        self.add(Pause, node, AT_ONCE);
+        self.maybe(AwaitLeader, HEARTBEAT);
+        self.add(Commands, LEADER, ELECTION);
+    }
+
+    /// What a node has written after the error only matters once it reads its files again.
+    fn fail_disk(&mut self) {
+        let node = self.any_peer();
+        self.add(DiskError, node, AT_ONCE);
+        self.add(Commands, LEADER, ELECTION);
+        if self.chance(60) {
+            let restart = self.pick(&[Restart, RestartAll]);
+            self.add(restart, node, HEARTBEAT);
+        }
+    }
+
+    fn empty_disk(&mut self) {
+        let node = self.any_peer();
+        self.add(EmptyDisk, node, ELECTION);
+    }
+
+    /// The last few faults come after the last write.
+    fn stop_writes(&mut self, first: usize) {
+        let later = self.random.below(6) as usize;
+        let later = self.steps.split_off(self.steps.len().saturating_sub(later).max(first));
+        self.add(StopWrites, LEADER, HEARTBEAT);
+        self.steps.extend(later);
+    }
+
+    /// Puts the user's operations between the steps from `first` on, so that they overlap the faults and each other.
+    fn add_operations(&mut self, first: usize) {
+        let percent = self.pick(&[20, 45, 65]);
+        for step in self.steps.split_off(first) {
+            self.steps.push(step);
+            while self.chance(percent) {
+                let action = self.pick(&[Operation, Operation, Operation, OperationBehind]);
+                let who = if action == Operation { self.pick(&[LEADER, LEADER, 1, 2]) } else { LEADER };
+                let amount = self.random.below(OPERATION_DRAWS);
+                let longest_wait = self.pick(&[AT_ONCE, HEARTBEAT, 2 * HEARTBEAT]);
+                self.steps.push(Step { action, who, amount, wait_ms: self.random.below(longest_wait) });
+            }
         }
     }
 
@@ -130,6 +208,7 @@ mod tests {
             assert_eq!(Schedule::parse(&schedule.to_text()), Ok(schedule));
         }
         assert!(actions.is_superset(&[Reset, SlowDisk, RestartAll, CrashOnNewFile, Admin, PowerLoss, OneWay].into()));
+        assert!(actions.is_superset(&[Operation, OperationBehind, Pause, DiskError, EmptyDisk, StopWrites].into()));
         assert!(actions.is_disjoint(&[KeepWrites, Snapshot, FivePeers, Lose].into()));
     }
 }

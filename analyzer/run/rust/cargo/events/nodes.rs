@@ -148,6 +148,9 @@ impl Translator<'_> {
             ("n", number) => number.parse().ok().map(Value::U64),
             ("m", text) => Some(Value::Map(vec![("message", Value::text(text))])),
             ("l", numbers) => Some(Value::List(numbers.split(' ').flat_map(str::parse).map(Value::U64).collect())),
+            ("b", truth) => truth.parse().ok().map(Value::Bool),
+            ("o", _) => Some(Value::Null),
+            ("w", words) => Some(Value::List(words.split(' ').map(word_or_null).collect())),
             (_, text) => {
                 let parts = text.split(AT_LINE).enumerate();
                 some(String::from_iter(
@@ -156,6 +159,10 @@ impl Translator<'_> {
             }
         }
     }
+}
+
+fn word_or_null(word: &str) -> Value {
+    if word.is_empty() { Value::Null } else { Value::text(word) }
 }
 
 fn method(value: u64) -> Option<Value> {

@@ -51,6 +51,9 @@ fn describe(record: &Record) -> Option<String> {
         Refusal::NoDescriptors => {
             "the nodes have run out of file descriptors; close unused files, or raise `ulimit -Hn`".into()
         }
+        Refusal::ExitAfterDiskError => {
+            "a node exits after an error of its disk; let it panic instead, or use `without(Fault::DiskErrors)`".into()
+        }
         Refusal::TooManyThreads => "the program starts more threads than the simulation can record".into(),
     })
 }

@@ -297,6 +297,17 @@ impl Disk {
         self.files.retain(|file| file.is_mapped || !file.log.is_empty());
     }
 
+    /// Takes the unsynced writes of a file back, and returns whether there were any. Its truncations stay.
+    pub(super) fn drop_writes(&mut self, inode: u64, now: u64) -> bool {
+        let Some(file) = self.file(inode) else { return false };
+        file.commit_truncations(NEVER);
+        // A whole loss draws no random number.
+        let lost = file.log.lose(now, Loss::All, &mut Random(0));
+        let dropped = lost.iter().rev().take_while(|(_, undo)| file.undo(undo)).count();
+        file.commit(NEVER);
+        dropped > 0
+    }
+
     /// Follows a rename into or out of the disk. That cannot be taken back, so the names before it stay.
     pub(super) fn note_crossing(&mut self) {
         self.commit_names(NEVER);

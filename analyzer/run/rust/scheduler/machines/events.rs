@@ -80,7 +80,7 @@ fn words(verb: Verb) -> (&'static str, &'static str) {
     }
 }
 
-fn describe(Operation { verb, path, origin, .. }: &Operation) -> String {
+pub(super) fn describe(Operation { verb, path, origin, .. }: &Operation) -> String {
     format!("{} {}{AT_LINE}{}{AT_LINE}", words(*verb).1, short_name(path), origin.caller)
 }
 

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::ffi::CStr;
 
 use super::disk::{Disk, Gap, Name, Synced};
+use super::disk_errors::DiskError;
 use super::host::{self, EXCHANGES, Handle, Status};
 use super::undo::{Content, Operation, Verb};
 use crate::baton::Baton;
@@ -74,6 +75,12 @@ impl Baton {
         };
         // SAFETY: the caller's promise.
         let total = || unsafe { vector_length(b, c) };
+        if matches!(number, WRITE | PWRITE) {
+            // SAFETY: the caller's promise.
+            if let Some(result) = unsafe { self.write_short(number, [a, b, c, d]) } {
+                return result;
+            }
+        }
         match number {
             WRITE => self.write_file(a, None, c as u64, 0, call),
             PWRITE => self.write_file(a, Some(d as u64), c as u64, 0, call),
@@ -116,8 +123,8 @@ impl Baton {
             FCHOWNAT => self.set_attributes(at(a, b), e, call),
             FSYNC | FDATASYNC | SYNCFS if !host::is_open(a) => EBADF,
             FSYNC | FDATASYNC => match file_type(a) {
-                FileType::Regular(inode) => self.sync(Synced::File(inode), &host::path_of(a)),
-                FileType::Directory => self.sync(Synced::NoFile, &host::path_of(a)),
+                FileType::Regular(inode) => self.sync_or_fail(Some(inode), &host::path_of(a)),
+                FileType::Directory => self.sync_or_fail(None, &host::path_of(a)),
                 _ => call(self),
             },
             SYNC | SYNCFS => self.sync_all(),
@@ -206,13 +213,7 @@ impl Baton {
         if !is_own && !self.is_logged(node) {
             return None;
         }
-        let is_directory_of_node = path == self.disk(node).directory;
-        let name = if is_directory_of_node { b"." } else { &path[host::parent(path).len() + 1..] };
-        let site = self.site_for_user().unwrap_or_default();
-        // One call of a library can change many files.
-        let letters = name.iter().rev().filter(|byte| !byte.is_ascii_digit());
-        let line = 1 + letters.fold(site.place.line, |sum, byte| mix(sum, (*byte).into())) % 1000;
-        let operation = Operation { verb, path: name.to_vec(), time: self.stamp(), origin: site.origin, line };
+        let operation = self.operation(node, verb, path);
         if is_own {
             self.crash_if_due(&operation);
         } else {
@@ -220,6 +221,34 @@ impl Baton {
             self.note_gap(Gap::OtherTask);
         }
         self.is_logged(node).then_some(operation)
+    }
+
+    /// Describes a call that the running thread is about to make.
+    pub(super) fn operation(&mut self, node: usize, verb: Verb, path: &[u8]) -> Operation {
+        let is_directory_of_node = path == self.disk(node).directory;
+        let name = if is_directory_of_node { b"." } else { &path[host::parent(path).len() + 1..] };
+        let site = self.site_for_user().unwrap_or_default();
+        // One call of a library can change many files.
+        let letters = name.iter().rev().filter(|byte| !byte.is_ascii_digit());
+        let line = 1 + letters.fold(site.place.line, |sum, byte| mix(sum, (*byte).into())) % 1000;
+        Operation { verb, path: name.to_vec(), time: self.stamp(), origin: site.origin, line }
+    }
+
+    /// Makes a `write` or `pwrite` with only a part of its bytes, if that fault is due.
+    ///
+    /// # Safety
+    /// The arguments must be valid for the call.
+    unsafe fn write_short(&mut self, number: usize, [descriptor, bytes, length, offset]: [usize; 4]) -> Option<isize> {
+        // Most writes end here, without a look at their file.
+        self.due_error(self.node()?)?;
+        let file = self.node_file(descriptor)?;
+        let length = self.shorten_write(file.node, &file.path, length)?;
+        // SAFETY: the caller's promise covers these fewer bytes.
+        let mut call = |_: &mut Baton| unsafe { kernel::call(number, [descriptor, bytes, length, offset]) };
+        let offset = (number == PWRITE).then_some(offset as u64);
+        let result = self.write_file(descriptor, offset, length as u64, 0, &mut call);
+        self.machines.nodes[file.node].disk_error = Some(DiskError::DiskIsFull);
+        Some(result)
     }
 
     /// Without an offset, it is at the descriptor's position. The flags add to those of the descriptor.
@@ -232,6 +261,9 @@ impl Baton {
         call: Call<'_>,
     ) -> isize {
         let Some(file) = self.node_file(descriptor) else { return call(self) };
+        if let Some(error) = self.fail_write(file.node, &file.path) {
+            return error;
+        }
         let (own_flags, position) = host::state_of(descriptor);
         let flags = flags | own_flags;
         // In Linux, `pwrite` appends too.
@@ -456,6 +488,14 @@ impl Baton {
             }
         }
         result
+    }
+
+    /// Without an inode, it syncs a directory.
+    fn sync_or_fail(&mut self, inode: Option<u64>, path: &[u8]) -> isize {
+        match self.owner_of(path) {
+            Some(node) if self.due_error(node) == Some(DiskError::SyncFails) => self.fail_sync(node, path, inode),
+            _ => self.sync(inode.map_or(Synced::NoFile, Synced::File), path),
+        }
     }
 
     /// What other threads write during a sync is not a part of it. A crash comes at its end, so that they can act first.

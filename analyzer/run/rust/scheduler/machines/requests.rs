@@ -1,13 +1,14 @@
 //! Serves the requests of `peerscope::nodes`, which looks the function up by name. They take no step.
 
 use super::disk::Disk;
+use super::disk_errors::DiskError;
 use super::host::{self, Handle};
 use super::operations::WATCHED;
 use super::undo::Loss;
 use super::{Fuse, Machine, Node, State};
 use crate::baton::Baton;
 use crate::kernel::{WORKING_DIRECTORY, array, give_up};
-use crate::protocol::{Kind, Origin, mix};
+use crate::protocol::{Kind, Origin, Refusal, mix};
 use crate::queue::Random;
 use crate::simulation::Simulation;
 
@@ -38,6 +39,12 @@ impl Simulation {
                 self.machines.nodes[first].fuse =
                     (b > 0).then_some(Fuse { operations: b, awaits_new_file: c == 1, previous: None })
             }
+            b"pause" => self.pause_machine(first, b),
+            b"resume" => self.resume_machine(first),
+            b"is-paused" => return self.machines.get(first).is_some_and(|it| it.held.is_some()).into(),
+            b"disk-error" => self.machines.nodes[first].disk_error = (b == 1).then(|| DiskError::from_amount(c)),
+            b"has-disk-error" => return self.machines.get(first).is_some_and(|it| it.has_disk_error).into(),
+            b"refuse-exit" => self.refuse(Refusal::ExitAfterDiskError, 0),
             b"power-loss" => self.machines.loss = (a == 1).then_some(if b == 1 { Loss::Part } else { Loss::All }),
             b"keep-writes" => self.machines.kept_line = a,
             b"sync-time" => self.machines.nodes[first].sync_ns = b,
@@ -75,6 +82,7 @@ impl Simulation {
             random,
             sync_ns: 0,
             fuse: None,
+            disk_error: None,
         });
     }
 
@@ -85,7 +93,7 @@ impl Simulation {
         *directory = open(&disk.directory);
         self.renew_locked_files(self.machines.nodes[node].disk.root.clone());
         self.forget_datagrams(node);
-        self.machines.all.push(Machine { node, state: State::Up });
+        self.machines.all.push(Machine { node, state: State::Up, held: None, has_disk_error: false });
         let id = self.machines.all.len() as u64;
         self.record_for(self.running, Origin::default(), Kind::Boot, [id, node as u64, incarnation]);
         id

@@ -14,6 +14,30 @@ type PeerscopeNode struct {
 	HasSynced bool               // It has called unix.Sync, and the model of its disk does not know that yet.
 	HasLocked bool               // It has taken a POSIX lock with fcntl.
 	values    [16]unsafe.Pointer // See simVariables.
+
+	isPaused bool
+	held     guintptr // The goroutines whose turn has come during the pause, linked by their left.
+}
+
+// Pause denies the node's goroutines their turns until Resume. Its timers still fire.
+func (n *PeerscopeNode) Pause() { n.isPaused = true }
+
+func (n *PeerscopeNode) IsPaused() bool { return n.isPaused }
+
+func (n *PeerscopeNode) hold(gp *g) { gp.sim.left, n.held = n.held, gp.guintptr() }
+
+// Resume lets those goroutines continue, in a random order.
+func (n *PeerscopeNode) Resume() {
+	mp := acquirem() // The collector must not see half a heap.
+	n.isPaused = false
+	for n.held != 0 {
+		gp := n.held.ptr()
+		n.held, gp.sim.left = gp.sim.left, 0
+		gp.sim.due = faketime + simDelay(gp)
+		sim.tests[gp.sim.test].runnable++
+		sim.due = simMerge(sim.due, gp.guintptr())
+	}
+	releasem(mp)
 }
 
 // PeerscopeOwnNode returns the caller's node, or nil.

@@ -233,6 +233,10 @@ func simPick(pp *p) (gp *g, again bool) {
 		casGToWaiting(gp, _Grunnable, waitReasonSelectNoCases)
 		return nil, true
 	}
+	if node := gp.sim.node; node != nil && node.isPaused {
+		node.hold(gp)
+		return nil, true
+	}
 	if !gp.sim.isSettling {
 		simSliceUsed = 0
 	}

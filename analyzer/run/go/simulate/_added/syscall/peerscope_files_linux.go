@@ -29,10 +29,13 @@ type PeerscopeFileCall struct {
 	Size          int64
 	Address       uintptr // In a mapping.
 	Text          string  // The start of what is printed.
+
+	CanBeShort bool  // The hook may lower the Size of this write.
+	Error      Errno // The hook sets it to fail a write or a sync.
 }
 
 // PeerscopeOnFileCall precedes the call, and may block or never return. Its result, unless nil, follows the call.
-var PeerscopeOnFileCall func(PeerscopeFileCall) func(result int, hasFailed bool)
+var PeerscopeOnFileCall func(*PeerscopeFileCall) func(result int, hasFailed bool)
 
 const (
 	simFchmodat2 = 452      // On all architectures.
@@ -221,7 +224,14 @@ func (a *simFileArguments) execute(trap uintptr) (result uintptr, err Errno) {
 	if call.Kind == "" {
 		return a.call(trap)
 	}
-	after := PeerscopeOnFileCall(call)
+	call.CanBeShort = call.Kind == "write" && (trap == SYS_WRITE || trap == SYS_PWRITE64)
+	after := PeerscopeOnFileCall(&call)
+	if call.Error != 0 {
+		return ^uintptr(0), call.Error
+	}
+	if call.CanBeShort {
+		a.numbers[2] = uintptr(call.Size)
+	}
 	result, err = a.call(trap)
 	if after != nil {
 		after(int(result), err != 0)
@@ -260,8 +270,8 @@ func (a *simFileArguments) sync(trap uintptr) Errno {
 		}
 		call = PeerscopeFileCall{Kind: "sync", Descriptor: a.descriptor(0)}
 	}
-	PeerscopeOnFileCall(call)
-	return 0
+	PeerscopeOnFileCall(&call)
+	return call.Error
 }
 
 //go:norace

@@ -1,0 +1,125 @@
+//go:build simulation && linux
+
+// The clients that use Delete and CompareAndSet. They have a key of their own, which the analyzer checks as a register.
+
+package rt
+
+const (
+	registerKey = "z"
+	// A comparison only goes wrong if another client writes meanwhile.
+	registerClients = 2
+)
+
+type registerVerb int
+
+const (
+	readsRegister registerVerb = iota
+	writesRegister
+	deletesRegister
+	swapsRegister
+)
+
+// registerCall is one request of such a client. An empty value stands for an absent key.
+type registerCall struct {
+	request
+	verb       registerVerb
+	expected   string
+	hasSwapped bool
+}
+
+func (c *registerCall) run() {
+	h := c.host
+	Current().isRequested = h.InProcess
+	switch c.verb {
+	case readsRegister:
+		c.result, c.err = h.Get(c.node, registerKey)
+	case writesRegister:
+		c.err = h.Put(c.node, registerKey, c.value)
+	case deletesRegister:
+		c.err = h.Delete(c.node, registerKey)
+	case swapsRegister:
+		c.hasSwapped, c.err = h.CompareAndSet(c.node, registerKey, c.expected, c.value)
+	}
+	c.finish()
+}
+
+func (w *world) startRegisterClients() {
+	if w.Delete == nil && w.CompareAndSet == nil {
+		return
+	}
+	for i := 0; i < registerClients; i++ {
+		id := w.newClientID()
+		w.clients.spawn("client", (&nodeClient{w, id, w.dice("client", id)}).useRegister)
+	}
+}
+
+func (c *nodeClient) useRegister() {
+	for h := c.latest; !c.isOver; c.sleep(c.random.upTo(2 * c.pace)) {
+		hasAnswered := h.canServe() && c.callRegister(h, c.chooseVerb())
+		if !hasAnswered || c.random.below(8) == 0 {
+			h = c.next(h)
+		}
+	}
+}
+
+func (c *nodeClient) chooseVerb() registerVerb {
+	switch draw := c.random.below(8); {
+	case draw < 3 && !c.StaleReads:
+		return readsRegister
+	case draw == 3 && c.Delete != nil:
+		return deletesRegister
+	case draw > 4 && c.CompareAndSet != nil:
+		return swapsRegister
+	}
+	return writesRegister
+}
+
+// callRegister reports whether the node has answered.
+func (c *nodeClient) callRegister(h *host, verb registerVerb) bool {
+	call := &registerCall{request: request{host: h, node: h.node, done: make(chan struct{})}, verb: verb}
+	if verb == writesRegister || verb == swapsRegister {
+		_, call.value = c.newWrite()
+	}
+	call.expected = privateCopy(c.registerValue)
+	c.recordRegisterCall(call)
+	h.spawnCall([...]string{"Get", "Put", "Delete", "CompareAndSet"}[verb], call.run)
+
+	g := Current()
+	result, err := call.await(usualCall * c.Timeout)
+	switch {
+	case err != nil && verb == readsRegister:
+		g.Emit(nil, "op.return", "client", c.id, "outcome", "fail", "server", h.id)
+	case err != nil:
+		g.Emit(nil, "op.return", "client", c.id, "outcome", "unknown", "server", h.id)
+	case verb == readsRegister:
+		g.Emit(nil, "op.return", "client", c.id, "outcome", "ok", "result", orAbsent(result), "server", call.host.id)
+	case verb == swapsRegister:
+		g.Emit(nil, "op.return", "client", c.id, "outcome", "ok", "result", call.hasSwapped, "server", call.host.id)
+	default:
+		g.Emit(nil, "op.return", "client", c.id, "outcome", "ok", "server", call.host.id)
+	}
+	hasWritten := err == nil && verb != readsRegister && (verb != swapsRegister || call.hasSwapped)
+	if hasWritten {
+		c.registerValue = call.value
+	}
+	return err == nil
+}
+
+func (c *nodeClient) recordRegisterCall(call *registerCall) {
+	op, args := "write", orAbsent(call.value)
+	switch call.verb {
+	case readsRegister:
+		op, args = "read", nil
+	case swapsRegister:
+		op, args = "cas", []interface{}{orAbsent(call.expected), call.value}
+	}
+	Current().Emit(nil, "op.call", "client", c.id, "model", "register", "op", op, "key", registerKey, "args", args)
+}
+
+// orAbsent returns what a trace has for a value of the register.
+func orAbsent(value string) interface{} {
+	if value == "" {
+		return nil
+	}
+	return value
+}

@@ -1,0 +1,78 @@
+//! Fails or shortens a call on a node's disk, as `nodes_disk_errors.go` does for Go.
+
+#![forbid(unsafe_code)]
+
+use alloc::format;
+
+use super::events::describe;
+use super::undo::Verb;
+use crate::baton::Baton;
+use crate::kernel::{EIO, ENOSPC};
+use crate::protocol::Origin;
+
+/// Says which of a node's next calls fails.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum DiskError {
+    SyncFails,
+    WriteFails,
+    /// The write after it then fails.
+    WriteIsShort,
+    DiskIsFull,
+}
+
+impl DiskError {
+    /// The amount is that of a step.
+    pub(super) fn from_amount(amount: u64) -> DiskError {
+        match amount {
+            0 => DiskError::SyncFails,
+            1 => DiskError::WriteFails,
+            2 => DiskError::WriteIsShort,
+            _ => DiskError::DiskIsFull,
+        }
+    }
+}
+
+impl Baton {
+    /// The error that is due for a call of the running thread on the disk of `node`.
+    pub(super) fn due_error(&self, node: usize) -> Option<DiskError> {
+        self.machines.nodes[node].disk_error.filter(|_| self.node() == Some(node))
+    }
+
+    /// Returns how many of `length` bytes a write may take.
+    pub(super) fn shorten_write(&mut self, node: usize, path: &[u8], length: usize) -> Option<usize> {
+        if self.due_error(node) != Some(DiskError::WriteIsShort) || length < 2 {
+            return None;
+        }
+        self.note_disk_error(node, Verb::Write, path, &format!("writes only {} of {length} bytes", length / 2));
+        Some(length / 2)
+    }
+
+    /// Returns the result of a write that is to fail.
+    pub(super) fn fail_write(&mut self, node: usize, path: &[u8]) -> Option<isize> {
+        let (result, outcome) = match self.due_error(node)? {
+            DiskError::SyncFails => return None,
+            DiskError::WriteFails => (EIO, "fails with EIO"),
+            DiskError::WriteIsShort | DiskError::DiskIsFull => (ENOSPC, "fails with ENOSPC"),
+        };
+        self.note_disk_error(node, Verb::Write, path, outcome);
+        Some(result)
+    }
+
+    /// Drops the file's unsynced writes. Linux marks their pages as clean, so no later sync writes them.
+    pub(super) fn fail_sync(&mut self, node: usize, path: &[u8], inode: Option<u64>) -> isize {
+        let now = self.queue.now;
+        let has_dropped = inode.is_some_and(|inode| self.machines.nodes[node].disk.drop_writes(inode, now));
+        let loss = if has_dropped { ", and the writes since the last sync are lost" } else { "" };
+        self.note_disk_error(node, Verb::Sync, path, &format!("fails with EIO{loss}"));
+        EIO
+    }
+
+    fn note_disk_error(&mut self, node: usize, verb: Verb, path: &[u8], outcome: &str) {
+        let machine = self.machine_of(self.running);
+        self.machines.all[machine - 1].has_disk_error = true;
+        self.machines.nodes[node].disk_error = None;
+        let operation = self.operation(node, verb, path);
+        let text = format!("tin node {node}, the {} {outcome}", describe(&operation));
+        self.report(Origin::default(), 0, "test.phase", &[["name", &text]]);
+    }
+}

@@ -1,0 +1,204 @@
+//go:build peerscope
+
+// The systems of ../../../verdicts/faults.rs. ../rust/lib.rs has the same ones.
+package probes
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"peerscope/nodes"
+)
+
+var (
+	mu   sync.Mutex
+	data = map[string]string{}
+	seen []string
+)
+
+func see(format string, args ...any) {
+	mu.Lock()
+	defer mu.Unlock()
+	seen = append(seen, fmt.Sprintf(format, args...))
+}
+
+// run writes what the nodes have seen to seen.txt.
+func run(t *testing.T, system nodes.System) {
+	nodes.Scenario(t, system)
+	mu.Lock()
+	defer mu.Unlock()
+	slices.Sort(seen)
+	if err := os.WriteFile("seen.txt", []byte(strings.Join(slices.Compact(seen), ", ")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// system has data that survives everything. Node 0 acknowledges all writes, so the steps count from it.
+func system(start func(n *nodes.Node)) nodes.System {
+	return nodes.System{
+		Start: start,
+		Put: func(n *nodes.Node, key, value string) error {
+			if n.ID != 0 {
+				return errors.New("not node 0")
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			data[key] = value
+			return nil
+		},
+		Get: func(n *nodes.Node, key string) (string, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			return data[key], nil
+		},
+	}
+}
+
+func TestSleeper(t *testing.T) {
+	run(t, system(func(n *nodes.Node) {
+		for {
+			since := time.Now()
+			time.Sleep(10 * time.Millisecond)
+			if gap := time.Since(since); gap > 100*time.Millisecond {
+				see("node %d misses %d00 ms", n.ID, gap.Round(100*time.Millisecond).Milliseconds()/100)
+			}
+		}
+	}))
+}
+
+// appendUntilError appends four bytes to a file of node 0 again and again.
+func appendUntilError(n *nodes.Node) error {
+	if n.ID != 0 {
+		return nil
+	}
+	if n.Restarts > 0 {
+		see("a restart")
+		return nil
+	}
+	file, err := os.OpenFile("log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	synced := 0
+	for err == nil {
+		time.Sleep(200 * time.Millisecond)
+		if _, err = file.WriteString("abcd"); err == nil {
+			err = file.Sync()
+		}
+		if err == nil {
+			synced += 4
+		}
+	}
+	var number syscall.Errno
+	errors.As(err, &number)
+	text, _ := os.ReadFile("log")
+	see("error %d leaves %d bytes", number, len(text)-synced)
+	return err
+}
+
+func TestGivesUp(t *testing.T) { run(t, system(func(n *nodes.Node) { appendUntilError(n) })) }
+
+func TestPanics(t *testing.T) {
+	run(t, system(func(n *nodes.Node) {
+		if err := appendUntilError(n); err != nil {
+			panic(err)
+		}
+	}))
+}
+
+func TestExits(t *testing.T) {
+	run(t, system(func(n *nodes.Node) {
+		if appendUntilError(n) != nil {
+			os.Exit(1)
+		}
+	}))
+}
+
+func TestFatal(t *testing.T) {
+	run(t, system(func(n *nodes.Node) {
+		if err := appendUntilError(n); err != nil {
+			t.Fatal(err)
+		}
+	}))
+}
+
+func keepFile(n *nodes.Node) {
+	if _, err := os.Stat("file"); n.Restarts > 0 {
+		see("node %d has its file: %t", n.ID, err == nil)
+	}
+	os.WriteFile("file", nil, 0o600)
+}
+
+func TestNeedsDisk(t *testing.T) { run(t, system(keepFile)) }
+
+func TestSurvivesEmptyDisk(t *testing.T) {
+	s := system(keepFile)
+	s.SurvivesEmptyDisk = true
+	run(t, s)
+}
+
+// TestLazy has nodes that catch up only with the next write.
+func TestLazy(t *testing.T) {
+	s := system(func(*nodes.Node) {})
+	put := s.Put
+	s.Put = func(n *nodes.Node, key, value string) error {
+		for _, node := range n.All {
+			node.Applied(1, "")
+		}
+		return put(n, key, value)
+	}
+	run(t, s)
+}
+
+func TestOperations(t *testing.T) {
+	s := system(func(*nodes.Node) {})
+	s.Operations = []nodes.Operation{
+		{Name: "look", Weight: 3, Run: func(n *nodes.Node, random *nodes.Random) error {
+			see("look at node %d: %t", n.ID, random.Intn(1<<30) != random.Intn(1<<30))
+			return errors.New("no failure")
+		}},
+		{Name: "check", Run: func(n *nodes.Node, _ *nodes.Random) error {
+			n.Fail("node %d is wrong", n.ID) // the check
+			return nil
+		}},
+	}
+	run(t, s)
+}
+
+func register(deletes, compares bool) nodes.System {
+	s := system(func(*nodes.Node) {})
+	s.Delete = func(_ *nodes.Node, key string) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if deletes {
+			delete(data, key)
+		}
+		return nil
+	}
+	s.CompareAndSet = func(_ *nodes.Node, key, expected, value string) (bool, error) {
+		mu.Lock()
+		current := data[key]
+		mu.Unlock()
+		time.Sleep(100 * time.Millisecond)
+		mu.Lock()
+		defer mu.Unlock()
+		if compares {
+			current = data[key]
+		}
+		if current == expected {
+			data[key] = value
+		}
+		return current == expected, nil
+	}
+	return s
+}
+
+func TestRightRegister(t *testing.T) { run(t, register(true, true)) }
+
+func TestLostDelete(t *testing.T) { run(t, register(false, true)) }
+
+func TestEarlyComparison(t *testing.T) { run(t, register(true, false)) }

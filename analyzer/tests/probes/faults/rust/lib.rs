@@ -1,0 +1,160 @@
+//! The systems of `../../../verdicts/faults.rs`. `../go/probes_test.go` has the same ones.
+
+#![cfg(test)]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::sync::Mutex;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use peerscope::nodes::{Node, System};
+
+static DATA: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
+static SEEN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+fn see(what: String) {
+    SEEN.lock().unwrap().insert(what);
+}
+
+/// Writes what the nodes have seen to `seen.txt`.
+fn run(system: System) {
+    system.run();
+    fs::write("seen.txt", Vec::from_iter(SEEN.lock().unwrap().iter().cloned()).join(", ")).unwrap();
+}
+
+fn put(node: &Node, key: &str, value: &str) -> peerscope::nodes::Result<()> {
+    if node.id() != 0 {
+        return Err("not node 0".into());
+    }
+    DATA.lock()?.insert(key.into(), value.into());
+    Ok(())
+}
+
+/// Its data survives everything. Node 0 acknowledges all writes, so the steps count from it.
+fn system(start: impl Fn(&Node) + Send + Sync + 'static) -> System {
+    System::start(start).put(put).get(|_, key| Ok(DATA.lock()?.get(key).cloned()))
+}
+
+#[test]
+fn sleeper() {
+    run(system(|node| {
+        loop {
+            let since = Instant::now();
+            sleep(Duration::from_millis(10));
+            let gap = since.elapsed().as_millis();
+            if gap > 100 {
+                see(format!("node {} misses {}00 ms", node.id(), (gap + 50) / 100));
+            }
+        }
+    }));
+}
+
+/// Appends four bytes to a file of node 0 again and again.
+fn append_until_error(node: &Node) -> io::Result<()> {
+    if node.id() != 0 {
+        return Ok(());
+    }
+    if node.restarts() > 0 {
+        see("a restart".into());
+        return Ok(());
+    }
+    let mut file = File::options().create(true).append(true).open("log")?;
+    let mut synced = 0;
+    loop {
+        sleep(Duration::from_millis(200));
+        if let Err(error) = file.write_all(b"abcd").and_then(|()| file.sync_all()) {
+            see(format!("error {} leaves {} bytes", error.raw_os_error().unwrap(), fs::read("log")?.len() - synced));
+            return Err(error);
+        }
+        synced += 4;
+    }
+}
+
+#[test]
+fn gives_up() {
+    run(system(|node| _ = append_until_error(node)));
+}
+
+#[test]
+fn panics() {
+    run(system(|node| append_until_error(node).unwrap()));
+}
+
+#[test]
+fn exits() {
+    run(system(|node| append_until_error(node).unwrap_or_else(|_| std::process::exit(1))));
+}
+
+fn keep_file(node: &Node) {
+    if node.restarts() > 0 {
+        see(format!("node {} has its file: {}", node.id(), fs::exists("file").unwrap()));
+    }
+    fs::write("file", "").unwrap();
+}
+
+#[test]
+fn needs_disk() {
+    run(system(keep_file));
+}
+
+#[test]
+fn survives_empty_disk() {
+    run(system(keep_file).survives_empty_disk());
+}
+
+/// Its nodes catch up only with the next write.
+#[test]
+fn lazy() {
+    run(system(|_| {}).put(|node, key, value| {
+        node.all().for_each(|node| node.applied(1, ""));
+        put(node, key, value)
+    }));
+}
+
+#[test]
+fn operations() {
+    let system = system(|_| {}).operation("look", 3, |node, random| {
+        see(format!("look at node {}: {}", node.id(), random.below(1 << 30) != random.below(1 << 30)));
+        Err("no failure".into())
+    });
+    run(system.operation("check", 1, |node, _| {
+        node.fail(format!("node {} is wrong", node.id())); // the check
+        Ok(())
+    }));
+}
+
+fn register(deletes: bool, compares: bool) -> System {
+    let system = system(|_| {}).delete(move |_, key| {
+        if deletes {
+            DATA.lock()?.remove(key);
+        }
+        Ok(())
+    });
+    system.compare_and_set(move |_, key, expected, value| {
+        let earlier = DATA.lock()?.get(key).cloned();
+        sleep(Duration::from_millis(100));
+        let mut data = DATA.lock()?;
+        let current = if compares { data.get(key).cloned() } else { earlier };
+        if current.as_deref() == expected {
+            data.insert(key.into(), value.into());
+        }
+        Ok(current.as_deref() == expected)
+    })
+}
+
+#[test]
+fn right_register() {
+    run(register(true, true));
+}
+
+#[test]
+fn lost_delete() {
+    run(register(false, true));
+}
+
+#[test]
+fn early_comparison() {
+    run(register(true, false));
+}

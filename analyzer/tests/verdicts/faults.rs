@@ -1,0 +1,74 @@
+//! Gives the nodes of Go and of Rust the same pauses, errors of disks, quiet endings and operations.
+//!
+//! The systems are in `../probes/faults`.
+
+use crate::project::{Project, folder};
+
+/// The test, its steps as `ACTION WHO AMOUNT WAIT_MS`, the exit status, and patterns for the report and for `seen.txt`.
+type Case = (&'static str, &'static str, i32, &'static str);
+
+const CASES: [Case; 19] = [
+    ("sleeper", "pause 1 3 2000", 0, "^seen: node 1 misses 900 ms$"),
+    // The end of the faults, or a crash, ends a pause.
+    ("sleeper", "pause 2 8 500", 0, "^seen: node 2 misses 500 ms$"),
+    ("sleeper", "pause 1 3 300, restart 1 0 2000", 0, "not node [02] misses"),
+    ("gives_up", "disk-error 0 0 500", 0, "^seen: a restart, error 5 leaves 4 bytes$"),
+    ("gives_up", "power-loss 0 0 0, disk-error 0 0 500", 0, "^seen: a restart, error 5 leaves 0 bytes$"),
+    ("gives_up", "disk-error 0 1 500", 0, "^seen: a restart, error 5 leaves 0 bytes$"),
+    ("gives_up", "disk-error 0 2 500", 0, "^seen: a restart, error 28 leaves 2 bytes$"),
+    ("gives_up", "disk-error 0 3 500", 0, "^seen: a restart, error 28 leaves 0 bytes$"),
+    ("gives_up", "disk-error 1 1 500", 0, "^seen: $"),
+    ("panics", "disk-error 0 1 500", 0, "^seen: a restart, error 5"),
+    ("needs_disk", "empty-disk 1 0 100", 2, "never fired\n^seen: $"),
+    (
+        "survives_empty_disk",
+        "empty-disk 1 0 9, restart 2 0 9",
+        0,
+        "node 1 has its file: false, node 2 has its file: true",
+    ),
+    ("lazy", "restart 1 0 100", 0, "no errors found"),
+    ("lazy", "stop-writes 0 0 100, restart 1 0 100", 1, "node 1 has applied index 0 of 1"),
+    (
+        "operations",
+        "operation 1 749 9, isolate 2 0 9, operation-behind 0 0 9",
+        0,
+        "^seen: look at node 1: true, look at node 2: true$",
+    ),
+    ("operations", "operation 2 750 9", 1, "node 2 is wrong\n// the check"),
+    ("right_register", "steady-commands 0 30 20000", 0, "no errors found\nnot not checked.*(operation|linear)"),
+    ("lost_delete", "steady-commands 0 30 20000", 1, "root cause: not-linearizable\nregister `z`"),
+    ("early_comparison", "steady-commands 0 30 20000", 1, "root cause: not-linearizable\nregister `z`"),
+];
+
+fn check(project: &Project, environment: &str, filter: &str, (_, steps, status, patterns): Case) {
+    let mut schedule = String::from("version = 13\nseed = 1\nsimulated = true\n");
+    for step in steps.split(", ") {
+        let [action, who, amount, wait] = Vec::from_iter(step.split(' '))[..] else { panic!("invalid step `{step}`") };
+        schedule += &format!("[[step]]\naction = '{action}'\nwho = {who}\namount = {amount}\nwait_ms = {wait}\n");
+    }
+    project.write("steps.toml", &schedule);
+    project.write("seen.txt", "");
+    let test =
+        format!("{environment} peerscope test --simulate --values never --schedule steps.toml -- $TESTS {filter}");
+    project.expect(&format!("{test}; status=$?; echo \"seen: $(cat seen.txt)\"; exit $status"), status, patterns);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn go_has_the_expected_results() {
+    let project = Project::new(folder("../probes/faults/go"));
+    let stops = ["exits", "fatal"].map(|test| (test, "disk-error 0 1 500", 0, "^seen: a restart, error 5"));
+    for case in CASES.into_iter().chain(stops) {
+        check(&project, "", &format!("-run '(?i)^Test{}$'", case.0.replace('_', "")), case);
+    }
+}
+
+#[test]
+#[ignore = "builds the peerscope crate"]
+fn rust_has_the_expected_results() {
+    let (project, environment) = Project::with_nodes("faults");
+    let exit = ("exits", "disk-error 0 1 500", 2, "a node exits after an error of its disk");
+    for case in CASES.into_iter().chain([exit]) {
+        check(&project, &environment, case.0, case);
+    }
+}
