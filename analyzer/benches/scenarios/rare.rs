@@ -1,4 +1,4 @@
-//! Bugs that 0.1.5 shows in fewer than 1 of 200 scenarios. Each is one edit in a Raft of `tests/rafts/`.
+//! Bugs that 0.1.5 shows in about 1 of 150 scenarios, or fewer. Each is one edit in a Raft of `tests/rafts/`.
 
 pub(super) struct RareBug {
     pub(super) name: &'static str,

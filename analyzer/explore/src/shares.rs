@@ -25,6 +25,8 @@ pub struct Share {
     pub is_reserved: bool,
     /// Whether it gets some of its runs in the phase that otherwise has only first runs.
     pub starts_early: bool,
+    /// Whether it leaves the first seconds to other tests, and then catches up.
+    pub starts_late: bool,
     /// Whether other tests wait for its result. Its first run then begins with a long slice.
     pub is_awaited: bool,
     /// First runs begin in this order.
@@ -313,7 +315,11 @@ impl Shares {
         let fitting = self
             .open()
             .filter(|(_, it)| !self.only_first && is_wanted(it) && it.usual().is_some_and(|usual| usual < left));
-        let (test, share) = fitting.min_by(|(_, a), (_, b)| a.priority().total_cmp(&b.priority()))?;
+        let head_start = self.time.mul_f64(tuning::HEAD_START_SHARE).min(tuning::LONGEST_HEAD_START);
+        let is_early = self.time.saturating_sub(left) < head_start;
+        let waits = |it: &Share| is_early && it.starts_late;
+        let order = |a: &Share, b: &Share| waits(a).cmp(&waits(b)).then(a.priority().total_cmp(&b.priority()));
+        let (test, share) = fitting.min_by(|(_, a), (_, b)| order(a, b))?;
         Some(Turn { test, limit: self.outlier_limit(share.usual()?), slice: None })
     }
 
@@ -424,6 +430,22 @@ mod tests {
         shares.add(1.0, Some(MS));
         (0..100).for_each(|_| run(&mut shares, MS));
         assert!(shares.tests[2].finished > 40, "{shares:?}");
+    }
+
+    #[test]
+    fn a_test_that_starts_late_waits_and_then_catches_up() {
+        let mut shares = Shares::new(60_000 * MS, 1);
+        (0..2).for_each(|_| shares.add(1.0, Some(100 * MS)));
+        shares.tests.iter_mut().for_each(|test| test.is_always_new = true);
+        shares.tests[1].starts_late = true;
+        let mut order = Vec::new();
+        for left in (2..=600).rev() {
+            let Some(Grant::Start(turn)) = shares.next(left * 100 * MS) else { panic!("nothing to run") };
+            shares.end(turn, Ending::New, 100 * MS, 100 * MS);
+            order.push(turn.test);
+        }
+        assert_eq!(order.iter().position(|test| *test == 1), Some(150));
+        assert!(shares.tests[0].finished.abs_diff(shares.tests[1].finished) <= 1, "{shares:?}");
     }
 
     #[test]

@@ -154,6 +154,9 @@ pub mod suite {
     pub const SCENARIO_SHARE: f64 = 0.85;
     /// Beside the scenarios of a service, those of its Raft have this weight. They take a fraction of the time each.
     pub const RAFT_OF_SERVICE_WEIGHT: f64 = 1.0 / 3.0;
+    /// Those of its Raft wait for this part of the search, so that they do not delay the common bugs of the service.
+    pub(crate) const HEAD_START_SHARE: f64 = 0.25;
+    pub(crate) const LONGEST_HEAD_START: Duration = Duration::from_secs(15);
     /// This many scenarios are short. They show the common bugs soonest, and long ones show the rare bugs more often.
     pub(crate) const SHORT_SCENARIOS: u64 = 300;
     /// The course's tester gives a cluster this long for an election, so no delay in its tests is longer.

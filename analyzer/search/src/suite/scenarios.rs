@@ -141,6 +141,7 @@ fn update_in_lab(context: &Context<'_>, state: &mut State, index: usize) {
     state.shares.tests[index].guess(LIKELY_TIME);
     let is_own = !is_raft_of_service(&state.tests[index].id);
     state.shares.tests[index].starts_early = context.options.explores_first && is_own;
+    state.shares.tests[index].starts_late = !is_own;
     let is_too_early = finished_part(&state.tests, &state.tests[index].id).is_none();
     let scenario = &mut state.tests[index];
     // An entry that is marked as replaced gets no runs, and is not in the report.
