@@ -57,7 +57,8 @@ fn check(project: &Project, environment: &str, filter: &str, (_, steps, status, 
 #[ignore = "needs Go"]
 fn go_has_the_expected_results() {
     let project = Project::new(folder("../probes/faults/go"));
-    let stops = ["exits", "fatal"].map(|test| (test, "disk-error 0 1 500", 0, "^seen: a restart, error 5"));
+    let stops =
+        ["exits", "library_exits", "fatal"].map(|test| (test, "disk-error 0 1 500", 0, "^seen: a restart, error 5"));
     for case in CASES.into_iter().chain(stops) {
         check(&project, "", &format!("-run '(?i)^Test{}$'", case.0.replace('_', "")), case);
     }

@@ -109,9 +109,21 @@ fn disks_are_in_memory_up_to_a_cap_and_are_removed_after_a_kill() {
 
 #[test]
 #[ignore = "needs Go"]
-fn an_init_function_that_cannot_run_twice_is_a_gap() {
+fn init_functions_that_cannot_run_twice_are_one_gap() {
     let line = "METRIC=requests peerscope test --simulate --seed 1 -- $TESTS -run Machines";
-    Project::new(folder("nodes")).expect(line, 0, "the rest of an init function");
+    let project = Project::new(folder("nodes"));
+    project.expect(line, 0, "the rest of an init function\nnot the rest of \\d+ more");
+    project.write("more.go", "package a\nimport \"expvar\"\nfunc init() { expvar.NewInt(\"more\") }\n");
+    project.expect(line, 0, "the rest of an init function.*name: more., and the rest of 1 more\nnot name: requests");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_raft_that_its_caller_steps_is_a_gap() {
+    let (project, line) = sample_that_starts_with("os.Getwd()");
+    project.write("raft/raft.go", "package raft\ntype machine struct { Term, Vote uint64 }\n");
+    project.write("uses.go", "package main\nimport _ \"example.com/store/raft\"\n");
+    project.expect(line, 0, "the Raft state in `raft.machine` was not recognized");
 }
 
 #[test]

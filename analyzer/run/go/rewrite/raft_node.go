@@ -6,6 +6,7 @@ package main
 import (
 	"fmt"
 	"go/ast"
+	"go/token"
 	"go/types"
 	"strings"
 )
@@ -31,6 +32,8 @@ func ownFields(declared *types.TypeName) (own []*binding) {
 	}
 	return own
 }
+
+const termPattern = `\.(cur\w*)?term$`
 
 var idPatterns = []string{`^rf\.(me|id|self|(my|self|local|node|server|peer)id)$`, `^rf\.(conf|config|cfg|opts|options)\.(local|node)?id$`}
 
@@ -61,6 +64,26 @@ func reportImportedRaft(p *Package) {
 		if declared := inferRaftType(imported); declared != nil {
 			unrecognizedRaft(p, declared, imported.Path()+" is outside your module",
 				"add a copy of it to a go.work, or set `type = \"none\"` under [go] in peerscope.toml")
+		} else if p.inNodes && imported.Name() == "raft" {
+			p.Gap(token.NoPos, "the Raft state in `"+imported.Path()+"` was not recognized: it is outside your module")
+		}
+	}
+}
+
+// reportPassiveRaft reports a gap for a Raft that has no lock or channel, because its caller steps it.
+func reportPassiveRaft(p *Package) {
+	if !p.inNodes || p.Name != "raft" || p.Map["type"] != "" {
+		return
+	}
+	for _, name := range p.Types.Scope().Names() {
+		declared, ok := p.Types.Scope().Lookup(name).(*types.TypeName)
+		if !ok {
+			continue
+		}
+		own := ownFields(declared)
+		if bestMatch(own, isCounter, termPattern) != nil && bestMatch(own, isID, `\.vote(d?for)?$`) != nil {
+			unrecognizedRaft(p, declared, "it has no lock or channel", "if it is a peer, name it as `type` under [go] in peerscope.toml")
+			return
 		}
 	}
 }
@@ -80,7 +103,7 @@ func inferRaftType(pkg *types.Package) (found *types.TypeName) {
 			_, isChannel := field.typ.Underlying().(*types.Chan)
 			isLive = isLive || isChannel || strings.HasSuffix(bareName(field.typ), "Mutex")
 		}
-		term := bestMatch(own, isCounter, `\.(cur\w*)?term$`)
+		term := bestMatch(own, isCounter, termPattern)
 		if !isLive || term == nil || bestMatch(own, anyType, `\.voted?for$`, `\.commitindex$`) == nil {
 			continue
 		}
@@ -100,6 +123,7 @@ func instrumentNode(p *Package) {
 	declared := findRaftType(p)
 	if declared == nil {
 		reportImportedRaft(p)
+		reportPassiveRaft(p)
 		return
 	}
 	m := newMapping(p, declared)

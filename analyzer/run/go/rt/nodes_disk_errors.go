@@ -88,6 +88,15 @@ func stopAfterDiskError(site *Site, why string) {
 	select {} // The recorder may not know that a goroutine of a library belongs to the node.
 }
 
+func init() { runtime.PeerscopeOnProcessExit = stopAtExitOfDependency }
+
+func stopAtExitOfDependency() {
+	// The recorder itself exits only after it has closed the trace.
+	if rec.open {
+		stopAfterDiskError(messageSite(nil), "a dependency called os.Exit")
+	}
+}
+
 // isInStart reports whether the caller runs the function Start of a node.
 func isInStart() bool {
 	h := hostOf(runtime.PeerscopeOwnNode())

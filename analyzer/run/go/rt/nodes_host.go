@@ -107,23 +107,43 @@ func (p *nodeProcess) run(g *G, body func()) {
 
 // initialize gives the running process its own package-level variables.
 func initialize() {
+	var failed failedInitializers
 	for _, path := range declaredPackages {
 		for _, step := range initializers.get(hashString(path)) {
-			repeatInitializer(path, step)
+			failed.repeat(path, step)
 		}
 	}
+	if failed.count == 0 {
+		return
+	}
+	text := fmt.Sprintf("the rest of an init function of %s in each node, because it cannot run twice (%s)", failed.path, failed.why)
+	if failed.count > 1 {
+		text += fmt.Sprintf(", and the rest of %d more", failed.count-1)
+	}
+	Gap(failed.site, text)
 }
 
-func repeatInitializer(path string, step func()) {
-	defer noteFailedInitializer(path)
+// failedInitializers counts the init functions that have panicked, and describes the first.
+type failedInitializers struct {
+	count     int
+	site      *Site
+	path, why string
+}
+
+func (f *failedInitializers) repeat(path string, step func()) {
+	defer f.note(path)
 	step()
 }
 
-// noteFailedInitializer recovers from a second registration with a dependency, whose variables all nodes share.
-func noteFailedInitializer(path string) {
-	if site, value := panicSite(), recover(); value != nil {
-		why := strings.TrimSpace(fmt.Sprint(value))
-		Gap(site, fmt.Sprintf("the rest of an init function of %s in each node, because it cannot run twice (%s)", path, why))
+// note recovers from a second registration with a dependency, whose variables all nodes share.
+func (f *failedInitializers) note(path string) {
+	site, value := panicSite(), recover()
+	if value == nil {
+		return
+	}
+	f.count++
+	if f.count == 1 {
+		f.site, f.path, f.why = site, path, strings.TrimSpace(fmt.Sprint(value))
 	}
 }
 

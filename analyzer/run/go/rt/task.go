@@ -479,7 +479,6 @@ func noteUntracedExit(isSuccess bool) {
 	if isSuccess {
 		how = "exit 0"
 	}
-	stopAfterDiskError(nil, how)
 	if g == mainTask && !haveTestsRun && runsOfTest.size > 0 {
 		settle()
 	}

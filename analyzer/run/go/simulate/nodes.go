@@ -6,6 +6,7 @@ var nodeEdits = []edit{
 	atStart(proc, "goexit1", "simLeaveNode()"),
 	atStart(proc, "execute", "if gp.sim.isUser { simShowVariables(gp.sim.node); simEnterDirectory(gp.sim.node) }"),
 	atStart(proc, "exitsyscall", "simAfterSystemCall()"),
+	atStart("os/proc.go", "Exit", "runtime.PeerscopeBeforeExit()"),
 	atStart("time/sleep.go", "AfterFunc", "f = simInNode(f)"),
 
 	atStart("syscall/env_unix.go", "Getenv", "if own := simVariable(key); own != nil { return own.value, own.isSet }"),

@@ -5,6 +5,7 @@ package probes
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -114,6 +115,14 @@ func TestExits(t *testing.T) {
 	run(t, system(func(n *nodes.Node) {
 		if appendUntilError(n) != nil {
 			os.Exit(1)
+		}
+	}))
+}
+
+func TestLibraryExits(t *testing.T) {
+	run(t, system(func(n *nodes.Node) {
+		if appendUntilError(n) != nil {
+			flag.NewFlagSet("node", flag.ExitOnError).Parse([]string{"-unknown"})
 		}
 	}))
 }

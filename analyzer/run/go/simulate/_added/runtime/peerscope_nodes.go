@@ -60,6 +60,16 @@ func simLeaveNode() {
 	}
 }
 
+// PeerscopeOnProcessExit is set by a scenario. It does not return if only the caller's node ends.
+var PeerscopeOnProcessExit func()
+
+// PeerscopeBeforeExit precedes Go's own hooks, whose lock a goroutine must not keep.
+func PeerscopeBeforeExit() {
+	if PeerscopeOwnNode() != nil {
+		PeerscopeOnProcessExit()
+	}
+}
+
 // PeerscopeSetNode lets the simulator act outside a node for a moment. The goroutine still ends with that node.
 func PeerscopeSetNode(n *PeerscopeNode) {
 	getg().sim.node = n
