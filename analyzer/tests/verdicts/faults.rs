@@ -7,7 +7,7 @@ use crate::project::{Project, folder};
 /// The test, its steps as `ACTION WHO AMOUNT WAIT_MS`, the exit status, and patterns for the report and for `seen.txt`.
 type Case = (&'static str, &'static str, i32, &'static str);
 
-const CASES: [Case; 19] = [
+const CASES: [Case; 25] = [
     ("sleeper", "pause 1 3 2000", 0, "^seen: node 1 misses 900 ms$"),
     // The end of the faults, or a crash, ends a pause.
     ("sleeper", "pause 2 8 500", 0, "^seen: node 2 misses 500 ms$"),
@@ -18,6 +18,9 @@ const CASES: [Case; 19] = [
     ("gives_up", "disk-error 0 2 500", 0, "^seen: a restart, error 28 leaves 2 bytes$"),
     ("gives_up", "disk-error 0 3 500", 0, "^seen: a restart, error 28 leaves 0 bytes$"),
     ("gives_up", "disk-error 1 1 500", 0, "^seen: $"),
+    ("allocates", "disk-error 0 1 500", 0, "^seen: an error$"),
+    ("allocates", "disk-error 0 2 500", 0, "^seen: $"),
+    ("allocates", "disk-error 0 3 500", 0, "^seen: $"),
     ("panics", "disk-error 0 1 500", 0, "^seen: a restart, error 5"),
     ("needs_disk", "empty-disk 1 0 100", 2, "never fired\n^seen: $"),
     (
@@ -35,6 +38,9 @@ const CASES: [Case; 19] = [
         "^seen: look at node 1: true, look at node 2: true$",
     ),
     ("operations", "operation 2 750 9", 1, "node 2 is wrong\n// the check"),
+    ("in_process", "operation 1 0 9", 0, "^seen: it runs$"),
+    ("in_process", "operation 1 0 0, crash 1 0 9", 0, "^seen: $"),
+    ("in_process", "pause 1 3 0, operation 1 0 100, crash 1 0 9", 0, "^seen: $"),
     ("right_register", "steady-commands 0 30 20000", 0, "no errors found\nnot not checked.*(operation|linear)"),
     ("lost_delete", "steady-commands 0 30 20000", 1, "root cause: not-linearizable\nregister `z`"),
     ("early_comparison", "steady-commands 0 30 20000", 1, "root cause: not-linearizable\nregister `z`"),

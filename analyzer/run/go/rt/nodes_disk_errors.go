@@ -32,9 +32,13 @@ func (h *host) armDiskError(step *planRule) bool {
 }
 
 // injectIntoWrite shortens or fails a write of the node's own task, if that is due.
-func (call *fileCall) injectIntoWrite(path string) {
+func (call *fileCall) injectIntoWrite(path string, extendsFile bool) {
 	h := call.owner
 	if h != call.caller || h.diskError < writeFails {
+		return
+	}
+	// Programs allocate their files in advance so that a full disk cannot tear a write.
+	if h.diskError != writeFails && !extendsFile {
 		return
 	}
 	change := &diskChange{kind: writesFile, path: path}

@@ -224,10 +224,6 @@ func (call *fileCall) beginUnknown(path string, file *syscall.Stat_t) {
 }
 
 func (call *fileCall) beginWrite(path string, file *syscall.Stat_t) {
-	call.injectIntoWrite(path)
-	if call.Error != 0 {
-		return
-	}
 	ownFlags, _, _ := syscall.Syscall(syscall.SYS_FCNTL, uintptr(call.Descriptor), syscall.F_GETFL, 0)
 	flags := call.Flags | int(ownFlags)
 	call.isSynced = flags&syscall.O_DSYNC != 0
@@ -238,6 +234,11 @@ func (call *fileCall) beginWrite(path string, file *syscall.Stat_t) {
 		const fromHere = 1
 		c.offset, _ = syscall.Seek(call.Descriptor, 0, fromHere)
 	}
+	call.injectIntoWrite(path, c.offset == atEnd || c.offset+c.size > file.Size)
+	if call.Error != 0 {
+		return
+	}
+	c.size = call.Size
 	call.beginEdit(c, descriptorPath(call.Descriptor), file)
 }
 

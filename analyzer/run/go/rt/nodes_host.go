@@ -98,7 +98,7 @@ func (p *nodeProcess) spawn(name string, body func()) {
 
 func (p *nodeProcess) run(g *G, body func()) {
 	p.simulated.Join()
-	step() // The process may have ended since.
+	step() // Saved schedules count on it.
 	g.Run(body)
 	if p.host != nil && p.host.starter == getg() {
 		select {} // See host.canServe.

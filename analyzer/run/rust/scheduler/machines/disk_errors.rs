@@ -39,8 +39,14 @@ impl Baton {
     }
 
     /// Returns how many of `length` bytes a write may take.
-    pub(super) fn shorten_write(&mut self, node: usize, path: &[u8], length: usize) -> Option<usize> {
-        if self.due_error(node) != Some(DiskError::WriteIsShort) || length < 2 {
+    pub(super) fn shorten_write(
+        &mut self,
+        node: usize,
+        path: &[u8],
+        length: usize,
+        extends_file: bool,
+    ) -> Option<usize> {
+        if self.due_error(node) != Some(DiskError::WriteIsShort) || length < 2 || !extends_file {
             return None;
         }
         self.note_disk_error(node, Verb::Write, path, &format!("writes only {} of {length} bytes", length / 2));
@@ -48,10 +54,12 @@ impl Baton {
     }
 
     /// Returns the result of a write that is to fail.
-    pub(super) fn fail_write(&mut self, node: usize, path: &[u8]) -> Option<isize> {
+    pub(super) fn fail_write(&mut self, node: usize, path: &[u8], extends_file: bool) -> Option<isize> {
         let (result, outcome) = match self.due_error(node)? {
             DiskError::SyncFails => return None,
             DiskError::WriteFails => (EIO, "fails with EIO"),
+            // Programs allocate their files in advance so that a full disk cannot tear a write.
+            _ if !extends_file => return None,
             DiskError::WriteIsShort | DiskError::DiskIsFull => (ENOSPC, "fails with ENOSPC"),
         };
         self.note_disk_error(node, Verb::Write, path, outcome);

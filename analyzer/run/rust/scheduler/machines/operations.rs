@@ -61,6 +61,15 @@ enum Edit {
     Unknown,
 }
 
+/// Returns the offset at which a write begins, and its `flags` together with those of the descriptor.
+fn start_of_write(descriptor: usize, file: &NodeFile, offset: Option<u64>, flags: usize) -> (u64, usize) {
+    let (own_flags, position) = host::state_of(descriptor);
+    let flags = flags | own_flags;
+    // In Linux, `pwrite` appends too.
+    let offset = if flags & APPENDS != 0 { file.status.size } else { offset.unwrap_or(position) };
+    (offset, flags)
+}
+
 impl Baton {
     /// Makes a system call through `call`.
     ///
@@ -242,11 +251,13 @@ impl Baton {
         // Most writes end here, without a look at their file.
         self.due_error(self.node()?)?;
         let file = self.node_file(descriptor)?;
-        let length = self.shorten_write(file.node, &file.path, length)?;
+        let own_offset = (number == PWRITE).then_some(offset as u64);
+        let (start, _) = start_of_write(descriptor, &file, own_offset, 0);
+        let extends_file = start.saturating_add(length as u64) > file.status.size;
+        let length = self.shorten_write(file.node, &file.path, length, extends_file)?;
         // SAFETY: the caller's promise covers these fewer bytes.
         let mut call = |_: &mut Baton| unsafe { kernel::call(number, [descriptor, bytes, length, offset]) };
-        let offset = (number == PWRITE).then_some(offset as u64);
-        let result = self.write_file(descriptor, offset, length as u64, 0, &mut call);
+        let result = self.write_file(descriptor, own_offset, length as u64, 0, &mut call);
         self.machines.nodes[file.node].disk_error = Some(DiskError::DiskIsFull);
         Some(result)
     }
@@ -261,13 +272,11 @@ impl Baton {
         call: Call<'_>,
     ) -> isize {
         let Some(file) = self.node_file(descriptor) else { return call(self) };
-        if let Some(error) = self.fail_write(file.node, &file.path) {
+        let (offset, flags) = start_of_write(descriptor, &file, offset, flags);
+        let extends_file = offset.saturating_add(length) > file.status.size;
+        if let Some(error) = self.fail_write(file.node, &file.path, extends_file) {
             return error;
         }
-        let (own_flags, position) = host::state_of(descriptor);
-        let flags = flags | own_flags;
-        // In Linux, `pwrite` appends too.
-        let offset = if flags & APPENDS != 0 { file.status.size } else { offset.unwrap_or(position) };
         let result = self.edit(&file, Edit::Write { offset, length }, call);
         if result > 0 && flags & SYNCS != 0 {
             self.sync(Synced::File(file.status.inode), &file.path);

@@ -135,6 +135,16 @@ func TestFatal(t *testing.T) {
 	}))
 }
 
+func TestAllocates(t *testing.T) {
+	run(t, system(func(n *nodes.Node) {
+		file, err := os.Create("log")
+		for file.Truncate(100); err == nil; time.Sleep(200 * time.Millisecond) {
+			_, err = file.WriteAt([]byte("abcd"), 0)
+		}
+		see("an error")
+	}))
+}
+
 func keepFile(n *nodes.Node) {
 	if _, err := os.Stat("file"); n.Restarts > 0 {
 		see("node %d has its file: %t", n.ID, err == nil)
@@ -175,6 +185,16 @@ func TestOperations(t *testing.T) {
 			return nil
 		}},
 	}
+	run(t, s)
+}
+
+func TestInProcess(t *testing.T) {
+	s := system(func(n *nodes.Node) { n.State = true })
+	s.InProcess = true
+	s.Operations = []nodes.Operation{{Name: "look", Run: func(*nodes.Node, *nodes.Random) error {
+		see("it runs")
+		return nil
+	}}}
 	run(t, s)
 }
 

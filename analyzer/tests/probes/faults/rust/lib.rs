@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
+use std::os::unix::fs::FileExt;
 use std::sync::Mutex;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -87,6 +88,18 @@ fn exits() {
     run(system(|node| append_until_error(node).unwrap_or_else(|_| std::process::exit(1))));
 }
 
+#[test]
+fn allocates() {
+    run(system(|_| {
+        let file = File::create("log").unwrap();
+        file.set_len(100).unwrap();
+        while file.write_all_at(b"abcd", 0).is_ok() {
+            sleep(Duration::from_millis(200));
+        }
+        see("an error".into());
+    }));
+}
+
 fn keep_file(node: &Node) {
     if node.restarts() > 0 {
         see(format!("node {} has its file: {}", node.id(), fs::exists("file").unwrap()));
@@ -121,6 +134,14 @@ fn operations() {
     });
     run(system.operation("check", 1, |node, _| {
         node.fail(format!("node {} is wrong", node.id())); // the check
+        Ok(())
+    }));
+}
+
+#[test]
+fn in_process() {
+    run(system(|node| node.set_state(true)).in_process().operation("look", 1, |_, _| {
+        see("it runs".into());
         Ok(())
     }));
 }

@@ -45,10 +45,13 @@ func (n *PeerscopeNode) Resume() {
 //go:nosplit
 func PeerscopeOwnNode() *PeerscopeNode { return getg().sim.node }
 
-// Join makes the caller a goroutine of the node.
+// Join makes the caller a goroutine of the node. If that has ended or is paused, the caller loses its turn.
 func (n *PeerscopeNode) Join() {
 	PeerscopeSetNode(n)
 	getg().sim.killed = n.Killed
+	if *n.Killed || n.isPaused {
+		simYield()
+	}
 }
 
 // PeerscopeOnExit is set by a scenario. Each goroutine of a node calls it last.
