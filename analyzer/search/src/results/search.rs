@@ -185,6 +185,11 @@ impl Standing {
 }
 
 impl Test {
+    /// Each failure counts, even if only a replay or an experiment has shown it.
+    pub(super) fn failed_scenarios(&self) -> u64 {
+        self.failed.max(self.failures.len() as u64)
+    }
+
     /// Returns the failures that fail the search, because they are neither old nor accepted.
     pub(crate) fn new_failures(&self) -> impl Iterator<Item = &Found> {
         self.failures.iter().filter(|found| found.standing == Standing::New && self.result.is_failure())

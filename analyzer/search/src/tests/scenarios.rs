@@ -134,6 +134,15 @@ fn a_known_bug_is_counted_without_a_full_run() {
 
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
+fn a_scenario_that_fails_only_in_a_replay_counts_in_each_line() {
+    let mut summary = explore(&Fake::new(&[scenario(fails_after_crash)]));
+    summary.tests[0].failed = 0;
+    let (_, text) = status_and_text(&summary);
+    assert!(text.contains(" ran, and 1 failed;") && text.contains("\n1 of "), "{text}");
+}
+
+#[test]
+#[ignore = "heavy; .ci/run runs it"]
 fn the_report_counts_both_kinds_of_run() {
     let target = Fake::new(&[scenario(passes)]);
     let summary = explore(&target);

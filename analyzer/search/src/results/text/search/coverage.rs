@@ -42,7 +42,8 @@ fn write_scenarios(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> 
         return Ok(());
     }
     for test in summary.scenario_tests() {
-        writeln!(out, "{}: {} of {} failed", names.of(&test.id), test.failed, plural(test.runs, "scenario"))?;
+        let failed = test.failed_scenarios();
+        writeln!(out, "{}: {failed} of {} failed", names.of(&test.id), plural(test.runs.max(failed), "scenario"))?;
     }
     Ok(())
 }
@@ -50,7 +51,7 @@ fn write_scenarios(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> 
 /// Writes how many scenarios have run, and how many of them were not checked in full.
 fn write_kinds_of_run(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let runs: u64 = summary.scenario_tests().map(|test| test.runs).sum();
-    let failed: u64 = summary.scenario_tests().map(|test| test.failed).sum();
+    let failed: u64 = summary.scenario_tests().map(Test::failed_scenarios).sum();
     let lean: u64 = summary.scenario_tests().map(|test| test.lean).sum();
     if runs == 0 {
         return Ok(());

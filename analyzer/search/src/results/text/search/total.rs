@@ -60,8 +60,7 @@ fn count_scenarios(summary: &Summary) -> Option<String> {
     if tests.is_empty() {
         return None;
     }
-    // Each failure counts, even if only a replay or an experiment has shown it.
-    let failed: u64 = tests.iter().map(|test| test.failed.max(test.failures.len() as u64)).sum();
+    let failed: u64 = tests.iter().map(|test| test.failed_scenarios()).sum();
     let runs: u64 = tests.iter().map(|test| test.runs).sum();
     Some(format!("{failed} of {} failed", plural(runs.max(failed), "scenario")))
 }
