@@ -81,6 +81,13 @@ impl World {
             };
             return Err(fail(format!("Get({key:?}) should return {}, but {instead}", quoted(value))));
         }
+        for call in self.optional_calls() {
+            while let Err(error) = self.call_register_anywhere(&call) {
+                if !deadline.retry()? {
+                    return Err(fail(format!("no `{}` succeeds (node {}: {error:.100})", call.name(), self.latest())));
+                }
+            }
+        }
         request("delays", [1]);
         self.start_clients();
         self.sleep(2 * self.system.timeout)
@@ -100,6 +107,7 @@ impl World {
             // The analyzer checks the result.
             let _ = self.call_any(self.latest(), Some(key));
         }
+        self.read_register();
         let written = self.state().written.clone();
         written.iter().try_for_each(|write| self.check_write(write, limit))
     }
@@ -111,13 +119,22 @@ impl World {
 
     /// The index that each member must apply.
     fn goal(&self) -> u64 {
-        let state = self.state();
-        if !state.is_quiet {
-            return state.hosts[state.latest].applied;
+        if !self.state().is_quiet {
+            return self.progress(self.latest());
         }
         // The node that has acknowledged the last write may be behind by now.
-        let members = state.hosts.iter().filter(|host| !host.is_removed);
-        members.map(|host| host.applied).max().unwrap_or(0)
+        let members = self.ids().filter(|node| !self.host(*node).is_removed);
+        let highest = members.map(|node| self.progress(node)).max();
+        // A snapshot can end at an entry without a command, which the other nodes never report.
+        let last_command = self.state().commands.keys().next_back().copied();
+        highest.min(last_command).unwrap_or(0)
+    }
+
+    /// How far a node has applied the log.
+    fn progress(&self, node: usize) -> u64 {
+        let host = self.host(node);
+        // A state machine on the disk applies nothing after a restart, until there is a new write.
+        if self.state().is_quiet && host.applied == 0 { host.applied_before } else { host.applied }
     }
 
     /// Checks that a node runs, and applies all entries up to `goal`.
@@ -130,9 +147,9 @@ impl World {
                     self.system.lines.start,
                     format!("a node does not restart: Start of node {node} has not set its State"),
                 ),
-                host if host.applied < goal => (
+                _ if self.progress(node) < goal => (
                     self.system.lines.run,
-                    format!("a node stays behind: node {node} has applied index {} of {goal},", host.applied),
+                    format!("a node stays behind: node {node} has applied index {} of {goal},", self.progress(node)),
                 ),
                 _ => return Ok(()),
             };
@@ -145,8 +162,9 @@ impl World {
 
     /// Reads an acknowledged write back. If reads may be stale, each node that answers must come to have it.
     fn check_write(&'static self, Written { node: writer, key, value }: &Written, limit: Duration) -> Checked {
-        let readers = if self.system.has_stale_reads { self.ids().collect() } else { vec![self.latest()] };
-        for reader in readers.into_iter().filter(|reader| !self.host(*reader).is_removed) {
+        let (first, count) = if self.system.has_stale_reads { (0, self.system.nodes) } else { (self.latest(), 1) };
+        let members = (first..self.system.nodes).chain(0..first).filter(|node| !self.host(*node).is_removed);
+        for reader in members.take(count) {
             let reply = self.deadline(limit).await_value(reader, [key, value], || self.call_again())?;
             let (node, got) = reply.map_err(|errors| self.no_progress("Get", limit, &errors))?;
             if got != *value && !self.host(node).is_removed {

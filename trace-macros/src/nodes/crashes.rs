@@ -130,6 +130,7 @@ impl World {
         let machine = Machine(request("boot", [id as u64, starts]));
         {
             let host = &mut self.state().hosts[id];
+            host.applied_before = if how == "fresh" { 0 } else { host.applied_before.max(host.applied) };
             *host = Host { machine: Some(machine), starts: starts + 1, handle: None, applied: 0, ..*host };
         }
         let members = Vec::from_iter(self.ids());

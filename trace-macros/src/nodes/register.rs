@@ -8,18 +8,29 @@ use super::operations::Random;
 use super::scheduler::Machine;
 use super::scheduler::Value::{self, Bool, Number, Optional, Optionals, Text};
 use super::system::Result;
-use super::world::World;
+use super::world::{Checked, World};
 
 const KEY: &str = "z";
 /// A comparison only goes wrong if another client writes meanwhile.
 const CLIENTS: usize = 2;
 
 #[derive(Clone)]
-enum Call {
+pub(super) enum Call {
     Read,
     Write(String),
     Delete,
     Swap { expected: Option<String>, value: String },
+}
+
+impl Call {
+    pub(super) fn name(&self) -> &'static str {
+        match self {
+            Call::Read => "get",
+            Call::Write(_) => "put",
+            Call::Delete => "delete",
+            Call::Swap { .. } => "compare_and_set",
+        }
+    }
 }
 
 enum Reply {
@@ -29,8 +40,42 @@ enum Reply {
 }
 
 impl World {
+    fn has_register(&self) -> bool {
+        self.system.delete.is_some() || self.system.compare_and_set.is_some()
+    }
+
+    /// Returns a call of each optional function, to be tried first. Its errors would otherwise pass for those of faults.
+    pub(super) fn optional_calls(&self) -> impl Iterator<Item = Call> + use<> {
+        let delete = self.system.delete.is_some().then_some(Call::Delete);
+        let swap =
+            self.system.compare_and_set.is_some().then(|| Call::Swap { expected: None, value: self.new_value() });
+        delete.into_iter().chain(swap)
+    }
+
+    /// Adds the last value to the history.
+    pub(super) fn read_register(&'static self) {
+        if self.system.has_stale_reads && self.system.delete.is_some() {
+            let gap = Text("whether a deleted key is gone, because reads may be stale");
+            Machine::TEST.emit("log", &[("msg", gap), ("level", Text("warn")), ("topic", Text("coverage"))]);
+        }
+        if self.has_register() && !self.system.has_stale_reads {
+            // The analyzer checks the result.
+            let _ = self.call_register_anywhere(&Call::Read);
+        }
+    }
+
+    /// Tries each node in turn. If none answers, it returns the error of the first.
+    pub(super) fn call_register_anywhere(&'static self, call: &Call) -> Checked {
+        let (client, first) = (self.new_client(), self.latest());
+        let mut outcome = self.call_register(client, first, call.clone());
+        for node in (first + 1..self.system.nodes).chain(0..first) {
+            outcome = outcome.or_else(|error| self.call_register(client, node, call.clone()).map_err(|_| error));
+        }
+        outcome
+    }
+
     pub(super) fn start_register_clients(&'static self) {
-        if self.system.delete.is_none() && self.system.compare_and_set.is_none() {
+        if !self.has_register() {
             return;
         }
         for _ in 0..CLIENTS {
@@ -43,7 +88,7 @@ impl World {
         let mut random = Random::new(client);
         let mut node = self.latest();
         while !self.state().clients_stop {
-            let has_answered = self.call_register(client, node, self.choose_call(&mut random));
+            let has_answered = self.call_register(client, node, self.choose_call(&mut random)).is_ok();
             if !has_answered || random.below(8) == 0 {
                 node = self.next(node);
             }
@@ -63,19 +108,17 @@ impl World {
         }
     }
 
-    /// Returns whether the node has answered.
-    fn call_register(&'static self, client: u64, node: usize, call: Call) -> bool {
-        let Ok(machine) = self.machine_for(node) else { return false };
+    fn call_register(&'static self, client: u64, node: usize, call: Call) -> Checked {
+        let machine = self.machine_for(node)?;
         record_call(client, &call);
         let sent = call.clone();
         let answer = answer_within(machine, "register", self.system.timeout * USUAL_CALL, move || {
             self.ask(node, |node| self.perform_on_register(node, &sent))
         });
-        let Ok((server, reply)) = answer else {
+        let (server, reply) = answer.inspect_err(|_| {
             let outcome = if matches!(call, Call::Read) { "fail" } else { "unknown" };
             record_return(client, node, outcome, None);
-            return false;
-        };
+        })?;
         let result = match &reply {
             Reply::Value(value) => Some(Optional(value.as_deref())),
             Reply::Swapped(has_swapped) => Some(Bool(*has_swapped)),
@@ -89,7 +132,7 @@ impl World {
             (Call::Delete, _) => self.state().register = None,
             _ => {}
         }
-        true
+        Ok(())
     }
 
     fn perform_on_register(&self, node: &Node, call: &Call) -> Result<Reply> {

@@ -52,6 +52,8 @@ pub(super) struct Host {
     pub(super) starts: u64,
     pub(super) handle: Option<&'static (dyn Any + Send + Sync)>,
     pub(super) applied: u64,
+    /// What an earlier process has applied.
+    pub(super) applied_before: u64,
     pub(super) is_removed: bool,
     pub(super) latency: Duration,
     /// A step has asked for these. An older `peerscope` command has neither such steps nor their requests.

@@ -45,9 +45,11 @@ func lineOf(function interface{}) *Site {
 
 func (h *host) checkApplied(index uint64, command string) {
 	first := h.commands.get(index)
-	switch h.applied = index; {
+	h.applied = index
+	switch {
 	case command == "":
 	case first.command == "":
+		h.lastCommand = max(h.lastCommand, index)
 		h.commands.put(index, appliedCommand{command, h.id})
 	case privateCopy(first.command) != command:
 		h.fail(userSite(Current()), "the nodes disagree: node %d applies %.60q at index %d, where node %d has applied %.60q",
@@ -125,6 +127,9 @@ func (w *world) warmUp() {
 			w.fail(site, prefix+"Get(%q) should return %q, but node %d returns %.60q", want.key, want.value, h.id, got)
 		}
 	}
+	if problem := w.tryRegister(d); problem != "" {
+		w.fail(site, prefix+"%s", problem)
+	}
 	w.startClients()
 	w.sleep(2 * w.Timeout)
 }
@@ -146,6 +151,7 @@ func (w *world) checkRecovery(limit time.Duration) {
 	for i := 0; i < len(sharedKeys) && !w.StaleReads && !w.hasFailed; i++ {
 		w.callAny(w.latest, sharedKeys[i], false)
 	}
+	w.readRegister()
 	for _, write := range w.written {
 		w.checkWrite(write, limit)
 	}
@@ -178,34 +184,53 @@ func (w *world) goal() uint64 {
 	highest := uint64(0)
 	for _, h := range w.hosts {
 		if !h.isRemoved {
-			highest = max(highest, h.applied)
+			highest = max(highest, h.progress())
 		}
 	}
-	return highest
+	// A snapshot can end at an entry without a command, which the other nodes never report.
+	return min(highest, w.lastCommand)
+}
+
+// progress returns how far the node has applied the log.
+func (h *host) progress() uint64 {
+	// A state machine on the disk applies nothing after a restart, until there is a new write.
+	if h.isQuiet && h.applied == 0 {
+		return h.appliedBefore
+	}
+	return h.applied
 }
 
 func (h *host) checkCatchUp(goal uint64, limit time.Duration) {
-	for d := h.deadline(limit); !h.isRemoved && (!h.canServe() || h.applied < goal) && d.retry(); {
+	for d := h.deadline(limit); !h.isRemoved && (!h.canServe() || h.progress() < goal) && d.retry(); {
 		h.callAgain()
 	}
 	switch {
 	case h.isRemoved:
 	case !h.canServe():
 		h.fail(lineOf(h.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
-	case h.applied < goal:
+	case h.progress() < goal:
 		h.fail(userSite(h.driver), "a node stays behind: node %d has applied index %d of %d, %v after the last fault",
-			h.id, h.applied, goal, limit)
+			h.id, h.progress(), goal, limit)
 	}
 }
 
 // callAgain helps a node that only learns of the last entry from a later one. In a quiet ending, it only reads.
 func (w *world) callAgain() { w.callAny(w.latest, unwrittenKey, !w.isQuiet) }
 
+// latestMember returns the node that has last acknowledged a write, or the next one that has not been removed.
+func (w *world) latestMember() *host {
+	h := w.latest
+	for i := 0; i < w.Nodes && h.isRemoved; i++ {
+		h = w.next(h)
+	}
+	return h
+}
+
 // checkWrite reads an acknowledged write back. If reads may be stale, each node that answers must come to have it.
 func (w *world) checkWrite(write *request, limit time.Duration) {
 	readers := w.hosts
 	if !w.StaleReads {
-		readers = []*host{w.latest}
+		readers = []*host{w.latestMember()}
 	}
 	key, value := privateCopy(write.key), privateCopy(write.value)
 	for _, reader := range readers {

@@ -252,16 +252,21 @@ func (d *nodeDisk) sync(inode, upTo uint64) {
 	d.files = stillDirty
 }
 
-// dropWrites undoes the unsynced writes of a file, and reports whether there were any. Its truncations stay.
+// dropWrites undoes the unsynced writes of a file, and reports whether there were any. Its truncations and its size stay.
 func (d *nodeDisk) dropWrites(inode, at uint64) (hasDropped bool) {
 	f := d.dirty(inode)
 	if f == nil {
+		return false
+	}
+	var before syscall.Stat_t
+	if syscall.Fstat(f.descriptor, &before) != nil {
 		return false
 	}
 	f.keepTruncations(d.changes)
 	for log := recent(f.changes, at); len(log) > 0 && pop(&log).undo() == nil; {
 		hasDropped = true
 	}
+	_ = syscall.Ftruncate(f.descriptor, before.Size) // A shorter file is only a harsher fault.
 	f.setChanges(nil)
 	return hasDropped
 }

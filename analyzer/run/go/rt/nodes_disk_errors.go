@@ -64,8 +64,39 @@ func (call *fileCall) failSync(path string, inode uint64) {
 	outcome := "fails with EIO"
 	if h.disk.dropWrites(inode, now()) {
 		outcome += ", and the writes since the last sync are lost"
+		h.process.failedSyncs = push(h.process.failedSyncs, failedSync{inode, []int{call.Descriptor}})
 	}
 	h.noteDiskError(&diskChange{kind: syncsFile, path: path}, outcome)
+}
+
+// failedSync has lost writes of a file.
+type failedSync struct {
+	inode uint64
+	told  []int // The descriptors that have got the error.
+}
+
+// repeatSyncError reports lost writes once to each descriptor of their file, as Linux does.
+func (call *fileCall) repeatSyncError(path string, inode uint64) {
+	h := call.owner
+	for i := range h.process.failedSyncs {
+		failed := &h.process.failedSyncs[i]
+		if failed.inode == inode && !failed.hasTold(call.Descriptor) {
+			failed.told = push(failed.told, call.Descriptor)
+			call.Error = syscall.EIO
+		}
+	}
+	if call.Error != 0 {
+		h.noteDiskError(&diskChange{kind: syncsFile, path: path}, "also fails with EIO")
+	}
+}
+
+func (s *failedSync) hasTold(descriptor int) bool {
+	for _, told := range s.told {
+		if told == descriptor {
+			return true
+		}
+	}
+	return false
 }
 
 // noteDiskError does without package fmt, whose buffers the race detector must see.

@@ -432,6 +432,9 @@ func (call *fileCall) syncFile(path string, inode uint64) {
 		return
 	}
 	h.disk.sync(inode, upTo)
+	if h == call.caller && call.Kind == "sync" {
+		call.repeatSyncError(path, inode)
+	}
 }
 
 func (call *fileCall) syncAll() {

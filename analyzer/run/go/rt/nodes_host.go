@@ -29,6 +29,8 @@ type host struct {
 	fuse       fuse
 	diskError  diskError
 	slowDisk   time.Duration
+
+	appliedBefore uint64 // What an earlier process has applied.
 }
 
 // nodeProcess is one incarnation of a node, or the process of all clients.
@@ -40,6 +42,7 @@ type nodeProcess struct {
 	isKilled  bool  // By the scenario.
 
 	hasDiskError bool // One of its calls has been failed or shortened.
+	failedSyncs  []failedSync
 }
 
 func init() {
@@ -180,6 +183,7 @@ func (h *host) restartEmpty(step *planRule) bool {
 		h.crash()
 	}
 	h.emptyDirectory()
+	h.applied, h.appliedBefore = 0, 0
 	if h.rafts.servers[h.id].peer != nil {
 		labMu.Lock()
 		h.rafts.uncheck(Current(), lineOf(h.Start), "a node restarts with an empty disk")
@@ -194,6 +198,7 @@ func (h *host) startAs(how string) {
 	p := h.newProcess(h, NewScope(h.driver.Scope.Test, nil, h.id, h.starts))
 	syscall.PeerscopeAssignPid(&p.simulated)
 	p.server = h.rafts.servers[h.id]
+	h.appliedBefore = max(h.appliedBefore, h.applied)
 	h.process, h.applied = p, 0
 	h.prepareDirectory()
 	h.node = &Node{ID: h.id, Dir: h.disk.data(), All: h.all, Restarts: h.starts, host: h}

@@ -4,6 +4,8 @@
 
 package rt
 
+import "fmt"
+
 const (
 	registerKey = "z"
 	// A comparison only goes wrong if another client writes meanwhile.
@@ -18,6 +20,8 @@ const (
 	deletesRegister
 	swapsRegister
 )
+
+var registerFunctions = [...]string{"Get", "Put", "Delete", "CompareAndSet"}
 
 // registerCall is one request of such a client. An empty value stands for an absent key.
 type registerCall struct {
@@ -43,8 +47,54 @@ func (c *registerCall) run() {
 	c.finish()
 }
 
+func (w *world) hasRegister() bool { return w.Delete != nil || w.CompareAndSet != nil }
+
+// tryRegister returns why Delete or CompareAndSet never succeeds. Their errors would otherwise pass for those of faults.
+func (w *world) tryRegister(d *deadline) (problem string) {
+	for _, verb := range [2]registerVerb{deletesRegister, swapsRegister} {
+		if verb == deletesRegister && w.Delete == nil || verb == swapsRegister && w.CompareAndSet == nil {
+			continue
+		}
+		err := w.callRegisterAnywhere(verb)
+		for err != nil && d.retry() {
+			err = w.callRegisterAnywhere(verb)
+		}
+		if err != nil {
+			return fmt.Sprintf("no %s succeeds (node %d: %.100v)", registerFunctions[verb], w.latest.id, err)
+		}
+	}
+	return ""
+}
+
+// readRegister adds the last value to the history.
+func (w *world) readRegister() {
+	if w.StaleReads && w.Delete != nil {
+		Gap(lineOf(w.Delete), "whether a deleted key is gone, because reads may be stale")
+	}
+	if w.hasRegister() && !w.StaleReads && !w.hasFailed {
+		_ = w.callRegisterAnywhere(readsRegister)
+	}
+}
+
+// callRegisterAnywhere tries each node in turn. If none answers, it returns the error of the first.
+func (w *world) callRegisterAnywhere(verb registerVerb) (first error) {
+	client := &nodeClient{world: w, id: w.newClientID()}
+	h := w.latest
+	for range w.hosts {
+		err := client.callRegister(h, verb)
+		if err == nil {
+			return nil
+		}
+		if first == nil {
+			first = err
+		}
+		h = w.next(h)
+	}
+	return first
+}
+
 func (w *world) startRegisterClients() {
-	if w.Delete == nil && w.CompareAndSet == nil {
+	if !w.hasRegister() {
 		return
 	}
 	for i := 0; i < registerClients; i++ {
@@ -55,7 +105,7 @@ func (w *world) startRegisterClients() {
 
 func (c *nodeClient) useRegister() {
 	for h := c.latest; !c.isOver; c.sleep(c.random.upTo(2 * c.pace)) {
-		hasAnswered := h.canServe() && c.callRegister(h, c.chooseVerb())
+		hasAnswered := c.callRegister(h, c.chooseVerb()) == nil
 		if !hasAnswered || c.random.below(8) == 0 {
 			h = c.next(h)
 		}
@@ -74,15 +124,17 @@ func (c *nodeClient) chooseVerb() registerVerb {
 	return writesRegister
 }
 
-// callRegister reports whether the node has answered.
-func (c *nodeClient) callRegister(h *host, verb registerVerb) bool {
+func (c *nodeClient) callRegister(h *host, verb registerVerb) error {
+	if !h.canServe() {
+		return errDown
+	}
 	call := &registerCall{request: request{host: h, node: h.node, done: make(chan struct{})}, verb: verb}
 	if verb == writesRegister || verb == swapsRegister {
 		_, call.value = c.newWrite()
 	}
 	call.expected = privateCopy(c.registerValue)
 	c.recordRegisterCall(call)
-	h.spawnCall([...]string{"Get", "Put", "Delete", "CompareAndSet"}[verb], call.run)
+	h.spawnCall(registerFunctions[verb], call.run)
 
 	g := Current()
 	result, err := call.await(usualCall * c.Timeout)
@@ -102,7 +154,7 @@ func (c *nodeClient) callRegister(h *host, verb registerVerb) bool {
 	if hasWritten {
 		c.registerValue = call.value
 	}
-	return err == nil
+	return err
 }
 
 func (c *nodeClient) recordRegisterCall(call *registerCall) {

@@ -41,6 +41,7 @@ type world struct {
 
 	losesPower, tears bool
 	hasEmptiedDisk    bool
+	lastCommand       uint64      // The highest index at which a node has applied a command.
 	keptOrigin        uint64      // The writes of this line are synced at once.
 	diskGaps          table[bool] // Those that have been recorded, by their hash.
 }

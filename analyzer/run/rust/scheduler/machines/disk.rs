@@ -297,13 +297,14 @@ impl Disk {
         self.files.retain(|file| file.is_mapped || !file.log.is_empty());
     }
 
-    /// Takes the unsynced writes of a file back, and returns whether there were any. Its truncations stay.
-    pub(super) fn drop_writes(&mut self, inode: u64, now: u64) -> bool {
+    /// Takes the unsynced writes of a file back, and returns whether there were any. Its truncations and its `size` stay.
+    pub(super) fn drop_writes(&mut self, inode: u64, size: u64, now: u64) -> bool {
         let Some(file) = self.file(inode) else { return false };
         file.commit_truncations(NEVER);
         // A whole loss draws no random number.
         let lost = file.log.lose(now, Loss::All, &mut Random(0));
         let dropped = lost.iter().rev().take_while(|(_, undo)| file.undo(undo)).count();
+        file.handle.set_size(size);
         file.commit(NEVER);
         dropped > 0
     }

@@ -2,9 +2,11 @@
 
 #![forbid(unsafe_code)]
 
-use alloc::format;
+use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use super::events::describe;
+use super::host::Status;
 use super::undo::Verb;
 use crate::baton::Baton;
 use crate::kernel::{EIO, ENOSPC};
@@ -30,6 +32,13 @@ impl DiskError {
             _ => DiskError::DiskIsFull,
         }
     }
+}
+
+/// A sync that has lost writes of a file.
+pub(super) struct FailedSync {
+    inode: u64,
+    /// The descriptors that have got the error.
+    told: Vec<usize>,
 }
 
 impl Baton {
@@ -67,12 +76,40 @@ impl Baton {
     }
 
     /// Drops the file's unsynced writes. Linux marks their pages as clean, so no later sync writes them.
-    pub(super) fn fail_sync(&mut self, node: usize, path: &[u8], inode: Option<u64>) -> isize {
+    pub(super) fn fail_sync(&mut self, node: usize, path: &[u8], descriptor: usize) -> isize {
         let now = self.queue.now;
-        let has_dropped = inode.is_some_and(|inode| self.machines.nodes[node].disk.drop_writes(inode, now));
-        let loss = if has_dropped { ", and the writes since the last sync are lost" } else { "" };
-        self.note_disk_error(node, Verb::Sync, path, &format!("fails with EIO{loss}"));
+        let disk = &mut self.machines.nodes[node].disk;
+        let damaged = Status::of(descriptor).filter(|file| disk.drop_writes(file.inode, file.size, now));
+        let mut outcome = "fails with EIO";
+        if let Some(Status { inode, .. }) = damaged {
+            outcome = "fails with EIO, and the writes since the last sync are lost";
+            self.failed_syncs().push(FailedSync { inode, told: vec![descriptor] });
+        }
+        self.note_disk_error(node, Verb::Sync, path, outcome);
         EIO
+    }
+
+    /// Reports lost writes once to each descriptor of their file, as Linux does.
+    pub(super) fn repeat_sync_error(
+        &mut self,
+        node: usize,
+        path: &[u8],
+        inode: u64,
+        descriptor: usize,
+    ) -> Option<isize> {
+        let mut error = None;
+        for failed in self.failed_syncs() {
+            if failed.inode == inode && !failed.told.contains(&descriptor) {
+                failed.told.push(descriptor);
+                error = Some(EIO);
+            }
+        }
+        error.inspect(|_| self.note_disk_error(node, Verb::Sync, path, "also fails with EIO"))
+    }
+
+    fn failed_syncs(&mut self) -> &mut Vec<FailedSync> {
+        let machine = self.machine_of(self.running);
+        &mut self.machines.all[machine - 1].failed_syncs
     }
 
     fn note_disk_error(&mut self, node: usize, verb: Verb, path: &[u8], outcome: &str) {

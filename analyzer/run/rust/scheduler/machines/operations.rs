@@ -132,8 +132,8 @@ impl Baton {
             FCHOWNAT => self.set_attributes(at(a, b), e, call),
             FSYNC | FDATASYNC | SYNCFS if !host::is_open(a) => EBADF,
             FSYNC | FDATASYNC => match file_type(a) {
-                FileType::Regular(inode) => self.sync_or_fail(Some(inode), &host::path_of(a)),
-                FileType::Directory => self.sync_or_fail(None, &host::path_of(a)),
+                FileType::Regular(inode) => self.sync_or_fail(a, Some(inode)),
+                FileType::Directory => self.sync_or_fail(a, None),
                 _ => call(self),
             },
             SYNC | SYNCFS => self.sync_all(),
@@ -500,11 +500,16 @@ impl Baton {
     }
 
     /// Without an inode, it syncs a directory.
-    fn sync_or_fail(&mut self, inode: Option<u64>, path: &[u8]) -> isize {
-        match self.owner_of(path) {
-            Some(node) if self.due_error(node) == Some(DiskError::SyncFails) => self.fail_sync(node, path, inode),
-            _ => self.sync(inode.map_or(Synced::NoFile, Synced::File), path),
+    fn sync_or_fail(&mut self, descriptor: usize, inode: Option<u64>) -> isize {
+        let path = host::path_of(descriptor);
+        let own_node = self.owner_of(&path).filter(|node| self.node() == Some(*node));
+        if let Some(node) = own_node.filter(|node| self.due_error(*node) == Some(DiskError::SyncFails)) {
+            return self.fail_sync(node, &path, descriptor);
         }
+        let result = self.sync(inode.map_or(Synced::NoFile, Synced::File), &path);
+        let error =
+            own_node.zip(inode).and_then(|(node, inode)| self.repeat_sync_error(node, &path, inode, descriptor));
+        error.unwrap_or(result)
     }
 
     /// What other threads write during a sync is not a part of it. A crash comes at its end, so that they can act first.

@@ -1,5 +1,7 @@
 //! Serves the requests of `peerscope::nodes`, which looks the function up by name. They take no step.
 
+use alloc::vec::Vec;
+
 use super::disk::Disk;
 use super::disk_errors::DiskError;
 use super::host::{self, Handle};
@@ -93,7 +95,13 @@ impl Simulation {
         *directory = open(&disk.directory);
         self.renew_locked_files(self.machines.nodes[node].disk.root.clone());
         self.forget_datagrams(node);
-        self.machines.all.push(Machine { node, state: State::Up, held: None, has_disk_error: false });
+        self.machines.all.push(Machine {
+            node,
+            state: State::Up,
+            held: None,
+            has_disk_error: false,
+            failed_syncs: Vec::new(),
+        });
         let id = self.machines.all.len() as u64;
         self.record_for(self.running, Origin::default(), Kind::Boot, [id, node as u64, incarnation]);
         id

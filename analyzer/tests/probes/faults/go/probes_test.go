@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -97,7 +98,8 @@ func appendUntilError(n *nodes.Node) error {
 	var number syscall.Errno
 	errors.As(err, &number)
 	text, _ := os.ReadFile("log")
-	see("error %d leaves %d bytes", number, len(text)-synced)
+	written := strings.TrimRight(string(text), "\x00")
+	see("error %d leaves %d bytes of %d", number, len(written)-synced, len(text)-synced)
 	return err
 }
 
@@ -135,6 +137,15 @@ func TestFatal(t *testing.T) {
 	}))
 }
 
+func TestTwoDescriptors(t *testing.T) {
+	run(t, system(func(n *nodes.Node) {
+		other, _ := os.OpenFile("log", os.O_CREATE|os.O_WRONLY, 0o600)
+		if appendUntilError(n) != nil {
+			see("other syncs fail: %t %t", other.Sync() != nil, other.Sync() != nil)
+		}
+	}))
+}
+
 func TestAllocates(t *testing.T) {
 	run(t, system(func(n *nodes.Node) {
 		file, err := os.Create("log")
@@ -162,13 +173,40 @@ func TestSurvivesEmptyDisk(t *testing.T) {
 
 // TestLazy has nodes that catch up only with the next write.
 func TestLazy(t *testing.T) {
+	var index atomic.Uint64
+	s := system(func(*nodes.Node) {})
+	put := s.Put
+	s.Put = func(n *nodes.Node, key, value string) error {
+		last := index.Add(1)
+		n.All[0].Applied(last, "put")
+		n.All[1].Applied(last-1, "put")
+		n.All[2].Applied(last, "put")
+		return put(n, key, value)
+	}
+	run(t, s)
+}
+
+// TestDurable applies nothing after a restart, and node 0 has a snapshot that ends after the last command.
+func TestDurable(t *testing.T) {
 	s := system(func(*nodes.Node) {})
 	put := s.Put
 	s.Put = func(n *nodes.Node, key, value string) error {
 		for _, node := range n.All {
-			node.Applied(1, "")
+			node.Applied(1, "put")
 		}
+		n.All[0].Applied(2, "")
 		return put(n, key, value)
+	}
+	run(t, s)
+}
+
+func TestRemovalLosesAll(t *testing.T) {
+	s := system(func(*nodes.Node) {})
+	s.Admin = func(n *nodes.Node) {
+		n.SetMember(false)
+		mu.Lock()
+		defer mu.Unlock()
+		delete(data, "k1")
 	}
 	run(t, s)
 }
@@ -227,6 +265,18 @@ func register(deletes, compares bool) nodes.System {
 }
 
 func TestRightRegister(t *testing.T) { run(t, register(true, true)) }
+
+func TestBrokenDelete(t *testing.T) {
+	s := register(true, true)
+	s.Delete = func(*nodes.Node, string) error { return errors.New("unsupported") }
+	run(t, s)
+}
+
+func TestStaleRegister(t *testing.T) {
+	s := register(true, true)
+	s.StaleReads = true
+	run(t, s)
+}
 
 func TestLostDelete(t *testing.T) { run(t, register(false, true)) }
 

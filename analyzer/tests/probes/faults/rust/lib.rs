@@ -7,6 +7,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -66,7 +67,9 @@ fn append_until_error(node: &Node) -> io::Result<()> {
     loop {
         sleep(Duration::from_millis(200));
         if let Err(error) = file.write_all(b"abcd").and_then(|()| file.sync_all()) {
-            see(format!("error {} leaves {} bytes", error.raw_os_error().unwrap(), fs::read("log")?.len() - synced));
+            let rest = fs::read_to_string("log")?.split_off(synced);
+            let written = rest.trim_end_matches('\0').len();
+            see(format!("error {} leaves {written} bytes of {}", error.raw_os_error().unwrap(), rest.len()));
             return Err(error);
         }
         synced += 4;
@@ -86,6 +89,16 @@ fn panics() {
 #[test]
 fn exits() {
     run(system(|node| append_until_error(node).unwrap_or_else(|_| std::process::exit(1))));
+}
+
+#[test]
+fn two_descriptors() {
+    run(system(|node| {
+        let other = File::options().create(true).append(true).open("log").unwrap();
+        if append_until_error(node).is_err() {
+            see(format!("other syncs fail: {} {}", other.sync_all().is_err(), other.sync_all().is_err()));
+        }
+    }));
 }
 
 #[test]
@@ -120,9 +133,29 @@ fn survives_empty_disk() {
 /// Its nodes catch up only with the next write.
 #[test]
 fn lazy() {
-    run(system(|_| {}).put(|node, key, value| {
-        node.all().for_each(|node| node.applied(1, ""));
+    let index = AtomicU64::new(1);
+    run(system(|_| {}).put(move |node, key, value| {
+        let last = index.fetch_add(1, Ordering::Relaxed);
+        node.all().for_each(|node| node.applied(if node.id() == 1 { last - 1 } else { last }, "put"));
         put(node, key, value)
+    }));
+}
+
+/// It applies nothing after a restart, and node 0 has a snapshot that ends after the last command.
+#[test]
+fn durable() {
+    run(system(|_| {}).put(|node, key, value| {
+        node.all().for_each(|node| node.applied(1, "put"));
+        node.all().next().unwrap().applied(2, "");
+        put(node, key, value)
+    }));
+}
+
+#[test]
+fn removal_loses_all() {
+    run(system(|_| {}).admin(|node| {
+        node.set_member(false);
+        DATA.lock().unwrap().remove("k1");
     }));
 }
 
@@ -168,6 +201,16 @@ fn register(deletes: bool, compares: bool) -> System {
 #[test]
 fn right_register() {
     run(register(true, true));
+}
+
+#[test]
+fn broken_delete() {
+    run(register(true, true).delete(|_, _| Err("unsupported".into())));
+}
+
+#[test]
+fn stale_register() {
+    run(register(true, true).stale_reads());
 }
 
 #[test]
