@@ -47,7 +47,8 @@ fn designs_pass_every_test() {
         let clean = r"not ^(error|warning) \[|failed verification";
         lab.run("go vet && peerscope test --simulate --seed 1 -j 1 -- $TESTS", 0, clean);
         if is_thorough() {
-            lab.run("scenarios -n 100", 0, &format!("0 of 100 scenarios failed\n{clean}"));
+            // A service also runs the scenarios of its Raft.
+            lab.run("scenarios -n 100", 0, &format!("^0 of [12]00 scenarios failed\n{clean}"));
         }
     });
 }
