@@ -61,6 +61,8 @@ pub fn steps(seed: u64, length: Length) -> Vec<Injection> {
     if draft.chance(70) {
         draft.add_operations(conditions);
     }
+    // A program that ignores such errors would fail at once, and that would hide the bugs of its protocol.
+    draft.steps.retain(|step| step.action != DiskError || length != Length::Short);
     // Only a lab has a service that we can ask for a snapshot. A loss of power needs a crash.
     let has_crash = draft.steps.iter().any(|step| CRASHES.contains(&step.action));
     draft.steps.retain(|step| step.action != Snapshot && (has_crash || step.action != PowerLoss));
@@ -201,7 +203,7 @@ mod tests {
     #[test]
     fn scenarios_have_each_fault_of_nodes_and_survive_their_files() {
         let mut actions = BTreeSet::new();
-        for drawn in (0..200).map(|seed| steps(seed, Length::Short)) {
+        for drawn in (0..200).map(|seed| steps(seed, Length::Long)) {
             actions
                 .extend(drawn.iter().map(|it| if let Effect::Step(step) = it.effect { step.action } else { panic!() }));
             let schedule = Schedule::of(1, true, &drawn, &|_| None);
@@ -210,5 +212,11 @@ mod tests {
         assert!(actions.is_superset(&[Reset, SlowDisk, RestartAll, CrashOnNewFile, Admin, PowerLoss, OneWay].into()));
         assert!(actions.is_superset(&[Operation, OperationBehind, Pause, DiskError, EmptyDisk, StopWrites].into()));
         assert!(actions.is_disjoint(&[KeepWrites, Snapshot, FivePeers, Lose].into()));
+    }
+
+    #[test]
+    fn short_scenarios_have_no_errors_of_disks() {
+        let mut drawn = (0..200).flat_map(|seed| steps(seed, Length::Short));
+        assert!(!drawn.any(|it| matches!(it.effect, Effect::Step(step) if step.action == DiskError)));
     }
 }
