@@ -66,7 +66,8 @@ impl World {
 
     /// Tries each node in turn. If none answers, it returns the error of the first.
     pub(super) fn call_register_anywhere(&'static self, call: &Call) -> Checked {
-        let (client, first) = (self.new_client(), self.latest());
+        let client = self.new_client();
+        let first = self.latest();
         let mut outcome = self.call_register(client, first, call.clone());
         for node in (first + 1..self.system.nodes).chain(0..first) {
             outcome = outcome.or_else(|error| self.call_register(client, node, call.clone()).map_err(|_| error));

@@ -200,8 +200,13 @@ func (h *host) progress() uint64 {
 	return h.applied
 }
 
+func (h *host) isBehind(goal uint64) bool {
+	hasCaughtUp := h.canServe() && h.progress() >= goal
+	return !h.isRemoved && !hasCaughtUp
+}
+
 func (h *host) checkCatchUp(goal uint64, limit time.Duration) {
-	for d := h.deadline(limit); !h.isRemoved && (!h.canServe() || h.progress() < goal) && d.retry(); {
+	for d := h.deadline(limit); h.isBehind(goal) && d.retry(); {
 		h.callAgain()
 	}
 	switch {

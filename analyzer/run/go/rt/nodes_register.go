@@ -51,10 +51,14 @@ func (w *world) hasRegister() bool { return w.Delete != nil || w.CompareAndSet !
 
 // tryRegister returns why Delete or CompareAndSet never succeeds. Their errors would otherwise pass for those of faults.
 func (w *world) tryRegister(d *deadline) (problem string) {
-	for _, verb := range [2]registerVerb{deletesRegister, swapsRegister} {
-		if verb == deletesRegister && w.Delete == nil || verb == swapsRegister && w.CompareAndSet == nil {
-			continue
-		}
+	var verbs []registerVerb
+	if w.Delete != nil {
+		verbs = append(verbs, deletesRegister)
+	}
+	if w.CompareAndSet != nil {
+		verbs = append(verbs, swapsRegister)
+	}
+	for _, verb := range verbs {
 		err := w.callRegisterAnywhere(verb)
 		for err != nil && d.retry() {
 			err = w.callRegisterAnywhere(verb)
@@ -150,8 +154,8 @@ func (c *nodeClient) callRegister(h *host, verb registerVerb) error {
 	default:
 		g.Emit(nil, "op.return", "client", c.id, "outcome", "ok", "server", call.host.id)
 	}
-	hasWritten := err == nil && verb != readsRegister && (verb != swapsRegister || call.hasSwapped)
-	if hasWritten {
+	alwaysWrites := verb == writesRegister || verb == deletesRegister
+	if err == nil && (alwaysWrites || call.hasSwapped) {
 		c.registerValue = call.value
 	}
 	return err

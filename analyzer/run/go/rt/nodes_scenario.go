@@ -101,7 +101,8 @@ func (s System) problem() string {
 		return "another scenario is running; remove t.Parallel"
 	}
 	for i, operation := range s.Operations {
-		if operation.Name == "" || operation.Run == nil || operation.Weight < 0 || operation.Weight > maxWeight {
+		hasValidWeight := 0 <= operation.Weight && operation.Weight <= maxWeight
+		if operation.Name == "" || operation.Run == nil || !hasValidWeight {
 			return fmt.Sprintf("Operations[%d] needs a Name, a Run, and a Weight of at most %d", i, maxWeight)
 		}
 	}

@@ -44,7 +44,8 @@ pub(super) struct FailedSync {
 impl Baton {
     /// The error that is due for a call of the running thread on the disk of `node`.
     pub(super) fn due_error(&self, node: usize) -> Option<DiskError> {
-        self.machines.nodes[node].disk_error.filter(|_| self.node() == Some(node))
+        let is_own_disk = self.node() == Some(node);
+        if is_own_disk { self.machines.nodes[node].disk_error } else { None }
     }
 
     /// Returns how many of `length` bytes a write may take.
