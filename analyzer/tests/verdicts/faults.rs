@@ -80,7 +80,11 @@ fn go_has_the_expected_results() {
 fn rust_has_the_expected_results() {
     let (project, environment) = Project::with_nodes("faults");
     let exit = ("exits", "disk-error 0 1 500", 2, "a node exits after an error of its disk");
-    for case in CASES.iter().copied().chain([exit]) {
+    let thread = ("thread_of_c", "restart 1 0 100", 0, "^1 passed\nnot Raft");
+    for case in CASES.iter().copied().chain([exit, thread]) {
         check(&project, &environment, case.0, case);
     }
+    project.expect("sed -i s/faults-probes/my-raft/ Cargo.toml", 0, "");
+    let unrecognized = "^not checked: the Raft state in `my-raft` was not recognized";
+    check(&project, &environment, "lazy", ("lazy", "restart 1 0 100", 0, unrecognized));
 }

@@ -163,3 +163,19 @@ fn a_lost_write_is_named_and_its_fix_is_confirmed() {
         "^fixed",
     );
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn requests_and_replies_are_checked_over_any_transport() {
+    let project = Project::new(folder("raft_messages"));
+    let search = |test| format!("{SEARCH} -n 30 --until-failure -- $TESTS -run {test}");
+    let only_gap = "^not checked: whether a peer acts on a stale reply\nnot rules for requests\nnot never record";
+    project.expect(&search("Correct"), 0, &format!("0 of 30 scenarios failed\n{only_gap}"));
+    project.expect(&search("NeedsNoDisk"), 0, only_gap);
+    let skips = r"sends its entries from index \d+ on with prevLogIndex=\d+
+request := &Batch
+not snapshot_index";
+    project.expect(&search("Skips"), 1, skips);
+    project.expect(&search("Keeps"), 1, "conflicting-entry-kept");
+    project.expect(&search("Unsynced"), 1, "answer-before-persist\nhas synced no file since the request\n// stored");
+}

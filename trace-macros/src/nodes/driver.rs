@@ -75,10 +75,8 @@ impl World {
         let Plan { steps, is_from_search, .. } = plan;
         steps.iter().for_each(|step| self.prepare_disks(step));
         let count = self.system.nodes as u64;
-        Machine::TEST.emit(
-            "test.phase",
-            &[("name", Value::Text(&format!("{count} nodes start"))), ("nodes", Value::Number(count))],
-        );
+        let start = if count == 1 { "1 node starts".into() } else { format!("{count} nodes start") };
+        Machine::TEST.emit("test.phase", &[("name", Value::Text(&start)), ("nodes", Value::Number(count))]);
         if !is_from_search {
             let gap = [
                 ("msg", "faults of nodes, which only `peerscope search` injects"),

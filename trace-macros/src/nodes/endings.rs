@@ -32,7 +32,8 @@ pub(super) fn watch(world: World) -> Checked<&'static World> {
 
 fn on_panic(world: &World, info: &PanicHookInfo<'_>) {
     let message = info.payload_as_str().unwrap_or("Box<dyn Any>");
-    let (message, words) = (&message[..message.floor_char_boundary(2000)], message.to_lowercase().replace(' ', ""));
+    let words = message.to_lowercase().replace(' ', "");
+    let message = &format!("{}{}", &message[..message.floor_char_boundary(2000)], place_in_dependency(info));
     let is_survived =
         ERRORS_OF_CONNECTIONS.iter().any(|it| words.contains(it)) && thread::current().name() != Some("start");
     let stopping = world.own_node().filter(|node| !is_survived && world.has_disk_error(*node));
@@ -55,8 +56,17 @@ fn on_panic(world: &World, info: &PanicHookInfo<'_>) {
         world.stop_after_disk_error(node);
     } else if !is_survived {
         machine.emit("task.end", &[("how", Text(&format!("panic: {message}")))]);
-        world.fail(None, message.into());
+        world.fail(None, message.clone());
     }
+}
+
+/// A report shows only lines of the user's code, and the thread of a dependency may have none.
+fn place_in_dependency(info: &PanicHookInfo<'_>) -> String {
+    // Cargo gives the files of the workspace relative paths.
+    let location = info.location().filter(|it| it.file().starts_with('/') && !it.file().starts_with("/rustc/"));
+    let Some(location) = location else { return String::new() };
+    let name = location.file().rsplit('/').next().unwrap_or_default();
+    format!(" (at {name}:{})", location.line())
 }
 
 extern "C" fn on_exit() {

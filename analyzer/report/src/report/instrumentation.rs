@@ -28,7 +28,11 @@ pub const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
 pub const WITH_DELAYS: &str = "liveness and slowness, in a run with injected delays";
 
 /// The gap of a Raft under nodes whose messages were not recognized.
-const WITHOUT_RAFT_MESSAGES: &str = "Raft's rules for requests and replies, which need net/rpc, Raft's names for the methods, and a term that is not in a nested struct";
+const WITHOUT_RAFT_MESSAGES: &str =
+    "Raft's rules for requests and replies, because no message with a term was recognized";
+
+/// The same if the requests and replies were recognized, but not where a reply arrives.
+const WITHOUT_ARRIVALS: &str = "whether a peer acts on a stale reply, because the arrival of replies is not recorded";
 
 /// The start of the gap for a type that looks like Raft's state, but is not recorded.
 const UNRECOGNIZED_RAFT: &str = "the Raft state in `";
@@ -51,6 +55,9 @@ const TIMING: &[&str] = &[
 
 /// The Raft detectors that would take bytes on a connection for messages with empty fields.
 const OF_MESSAGES: &[&str] = &["answer-before-persist", "stale-index-from-reply", "stale-reply-acted-on"];
+
+/// Those of them that check what a peer does with a reply.
+const OF_ARRIVALS: &[&str] = &["stale-index-from-reply", "stale-reply-acted-on"];
 
 /// The key in the header of a trace that only the Rust simulator has written.
 pub const SCHEDULER_ONLY: &str = "scheduler_only";
@@ -95,15 +102,12 @@ pub(super) fn complete(
         options.skip.extend(own.iter().chain(TIMING).map(|name| (*name).to_owned()));
     } else if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
-        let why = WITH_DELAYS.into();
-        gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
+        gaps.push(note(WITH_DELAYS.into()));
     }
-    if scenarios > 0 && !trace.has_terms() {
-        options.skip.push("raft".into());
-    } else if scenarios > 0 && trace.events_with_field(&[Kind::RpcSend, Kind::MsgSend], "msg_term").next().is_none() {
-        options.skip.extend(OF_MESSAGES.iter().map(|name| (*name).to_owned()));
-        let why = WITHOUT_RAFT_MESSAGES.into();
-        gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
+    if scenarios > 0 {
+        let (skipped, why) = unchecked_raft_of_nodes(trace);
+        options.skip.extend(skipped.iter().map(|name| (*name).to_owned()));
+        gaps.extend(why.map(|why| note(why.into())));
     }
     let is_scheduler_only = trace.sources().iter().all(|source| source.header.meta(SCHEDULER_ONLY).is_some());
     if is_scheduler_only && !trace.is_empty() {
@@ -130,6 +134,32 @@ pub(super) fn complete(
     Some(report)
 }
 
+/// Returns the Raft detectors that lack their input in a scenario of nodes, and the gap that says so.
+fn unchecked_raft_of_nodes(trace: &Trace) -> (Vec<&'static str>, Option<&'static str>) {
+    if !trace.has_terms() {
+        return (vec!["raft"], None);
+    }
+    let has = |kinds: &[Kind], field| trace.events_with_field(kinds, field).next().is_some();
+    let arrivals = [Kind::RpcReturn, Kind::MsgRecv];
+    let (mut skipped, why) = if !has(&[Kind::RpcSend, Kind::MsgSend], "msg_term") {
+        (OF_MESSAGES.to_vec(), Some(WITHOUT_RAFT_MESSAGES))
+    } else if !has(&arrivals, "granted") && !has(&arrivals, "success") {
+        (OF_ARRIVALS.to_vec(), Some(WITHOUT_ARRIVALS))
+    } else {
+        (Vec::new(), None)
+    };
+    // A rewritten node records its syncs, but not what they save. The scenario's crashes check the rest.
+    if trace.sources().iter().any(|source| source.is_rewritten()) {
+        skipped.push("persisted-state-lost");
+        skipped.extend((!has(&[Kind::Log], "synced_file")).then_some("answer-before-persist"));
+    }
+    (skipped, why)
+}
+
+fn note(why: String) -> GapNote {
+    GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() }
+}
+
 fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
     // A service's steps are most of the log events, and reading a topic takes time.
     let logs = trace.events_without(&[Kind::Log], "service");
@@ -138,7 +168,6 @@ fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
         Body::Log(log) => Some(template::render(log.msg?, log.args)),
         _ => None,
     });
-    let note = |why| GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() };
     texts.collect::<BTreeSet<_>>().into_iter().map(note)
 }
 

@@ -26,6 +26,7 @@ func (m *stateMapping) instrumentNode() {
 		m.instrumentMethod(fn)
 		m.instrumentBody(fn)
 		m.instrumentStoreCalls(fn)
+		m.instrumentMessages(fn)
 	}
 	m.declareRelays()
 	constructors[0].file.Append(m.accessors() + m.nodeAccessors())
@@ -121,13 +122,17 @@ func (m *stateMapping) instrumentMethod(fn *labFunc) {
 	if m.keys["stopped"] == nil && listed("Stop Shutdown Kill Close", fn.Name.Name) {
 		leave = "Stop()"
 	}
+	if handling := m.handling(fn); handling != "" {
+		leave = handling
+	}
+	verify := ""
 	for i := 0; i < fn.sig.Params().Len(); i++ {
 		v := fn.sig.Params().At(i)
-		if sender := m.senderField(v.Type()); sender != "" && v.Name() != "" && v.Name() != "_" {
-			leave = fmt.Sprintf("Handles(%s, %s, %q).Leave()", fn.site(), v.Name(), sender)
+		if sender := m.senderField(v.Type()); sender != "" && isUsable(v) {
+			verify = fmt.Sprintf("Handles(%s, %s, %q).", fn.site(), v.Name(), sender)
 		}
 	}
-	fn.prepend("defer _ps.EnterNode(%s).%s", recv.Name(), leave)
+	fn.prepend("defer _ps.EnterNode(%s).%s%s", recv.Name(), verify, leave)
 }
 
 // markInterference finds where a test sets the state or makes up a request, which may break Raft's rules on purpose.
@@ -187,6 +192,10 @@ func (m *stateMapping) nodeAccessors() string {
 		loop = fmt.Sprintf("_voters = append(_voters, %s); for %s := range %s { _voters = append(_voters, peer) }",
 			id, m.memberLoop(members.typ), members.expr)
 	}
+	entry := "nil"
+	if log := m.keys["log"]; log != nil && !isMap(log.typ) {
+		entry = log.expr + "[_i]"
+	}
 	return fmt.Sprintf(`
 func (_s *_psState) NeedsNodes() string { return %q }
 
@@ -201,5 +210,8 @@ func (_s *_psState) Members() (_voters, _learners []interface{}) { rf := _s.rf; 
 
 //go:norace
 func (_s *_psState) LastStored() (int, int) { rf := _s.rf; _ = rf; return %s, %s }
-`, m.needsNodes, id, vote, loop, m.number("last_index"), m.number("last_term"))
+
+//go:norace
+func (_s *_psState) WholeEntry(_i int) interface{} { rf := _s.rf; _ = rf; return %s }
+`, m.needsNodes, id, vote, loop, m.number("last_index"), m.number("last_term"), entry)
 }

@@ -23,6 +23,8 @@ func isBytes(t types.Type) bool {
 	return ok && types.Identical(slice.Elem(), types.Typ[types.Byte])
 }
 
+func isSender(t types.Type) bool { return isID(t) || isBytes(t) }
+
 // ownFields lists the fields under a type that its own package declares.
 func ownFields(declared *types.TypeName) (own []*binding) {
 	for _, field := range fieldsOf(declared.Pkg(), &binding{expr: "rf", typ: declared.Type()}) {
@@ -279,7 +281,6 @@ func (m *stateMapping) returnedLiteral(fn *labFunc) ast.Expr {
 // senderField returns the field that names the candidate or the leader, if t is one of Raft's requests.
 func (m *stateMapping) senderField(t types.Type) string {
 	fields := fieldsOf(m.p.Types, &binding{expr: "m", typ: t})
-	isSender := func(t types.Type) bool { return isID(t) || isBytes(t) }
 	sender := bestMatch(fields, isSender, `^m\.(candidate|leader)(id|name|addr)?$`)
 	if sender == nil || !sender.leaf().Exported() || bestMatch(fields, isCounter, `^m\.term$`) == nil ||
 		bestMatch(fields, anyType, `^m\.(prev|last)\w*term$`) == nil {

@@ -116,7 +116,7 @@ func (call *netCall) requestFields(request reflect.Value) (fields []interface{})
 		}
 	}
 	if call.isRaft {
-		call.method = name
+		call.method, hasRaftCalls = name, true
 	} else {
 		fields = nil
 	}

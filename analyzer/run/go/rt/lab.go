@@ -78,11 +78,12 @@ type labPeer struct {
 
 // labTask is the lab state of one goroutine.
 type labTask struct {
-	booted             *labPeer
-	callSite           *Site
-	truncationSite     *Site // the first write that shortened the log, or else the first write to it
-	hasShortenedLog    bool
-	calling, handling  *RPC
+	booted            *labPeer
+	callSite          *Site
+	truncationSite    *Site // the first write that shortened the log, or else the first write to it
+	hasShortenedLog   bool
+	calling, handling *RPC
+	messenger
 	control            *ControlCall // the one that it handles
 	reply              *RPC         // the latest reply, until it is used
 	savedAt            *Site        // a write to disk that preceded the term of its vote

@@ -45,6 +45,7 @@ type logEntry struct {
 	term    int
 	command interface{}
 	digest  interface{}
+	whole   uint64 // In a node, its hashEntry.
 }
 
 type logShadow struct {
@@ -210,7 +211,10 @@ func (p *labPeer) extend(position, length int) []interface{} {
 		if p.Indexed && p.base == 0 && p.has(PartOffset) && index+layout.count(zeroBased) != p.last()+1 {
 			hasOtherIndexes = true
 		}
-		entry := logEntry{term, command, commandDigest(command)}
+		entry := logEntry{term: term, command: command, digest: commandDigest(command)}
+		if p.node != nil && p.node.process != nil {
+			entry.whole = hashEntry(reflect.ValueOf(p.node.WholeEntry(position)))
+		}
 		p.entries, p.hadEntries = push(p.entries, entry), true
 		added = append(added, Fields{"term", term, "digest", entry.digest})
 	}

@@ -93,6 +93,7 @@ type raftShadow struct {
 	missedElections            int  // requests that it sent as a leader that was not recorded
 	lastApplied                int  // the solution's field, at its latest assignment
 	isMadeUp                   bool // a test has assigned its state
+	ledTerms                   table[bool]
 	logShadow
 }
 
@@ -121,12 +122,16 @@ func labSpawn(parent, child *G) {
 	}
 	flushState(parent, false)
 	t, ok := parent.Lab.(*labTask)
+	if ok && t.builtAt != nil {
+		labTaskOf(child).builtAt = t.builtAt
+	}
 	if !ok || t.dirty != 0 {
 		return
 	}
 	// A goroutine that has taken no lock since its reply leaves that reply to the new one.
 	if t.reply != nil && !t.replyWasPassed && !t.reply.seen && parent.Held() <= t.heldAtReply {
-		child.Lab = &labTask{reply: t.reply, replyWasPassed: true}
+		heir := labTaskOf(child)
+		heir.reply, heir.replyWasPassed = t.reply, true
 	}
 	takeReply(parent, nil)
 }
@@ -451,6 +456,9 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 	if role != p.role || newTerm && role == RoleCandidate {
 		if p.elected = role == RoleLeader; p.elected && t.reply != nil && t.reply.isVote() {
 			t.useReply(g, roleSite, "become leader")
+		}
+		if p.elected && p.node != nil {
+			p.ledTerms.put(uint64(term), true)
 		}
 		p.role, roleAgrees[role] = role, true
 		g.Emit(roleSite, "role", "role", roleNames[role])

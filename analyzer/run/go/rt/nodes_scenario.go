@@ -66,7 +66,11 @@ func Scenario(t TB, system System) {
 	for _, step := range steps {
 		w.prepareDisks(step)
 	}
-	w.driver.Emit(nil, "test.phase", "name", strconv.Itoa(w.Nodes)+" nodes start", "nodes", w.Nodes)
+	start := strconv.Itoa(w.Nodes) + " nodes start"
+	if w.Nodes == 1 {
+		start = "1 node starts"
+	}
+	w.driver.Emit(nil, "test.phase", "name", start, "nodes", w.Nodes)
 	excuse(uint64(longestRun * w.Timeout))
 	w.connect()
 	allowDelays(false)

@@ -15,6 +15,8 @@ type NodeState interface {
 	Members() (voters, learners []interface{})
 	// LastStored returns the last entry of a log in a store, as far as fields hold it, and otherwise -1.
 	LastStored() (index, term int)
+	// WholeEntry returns the entry at a position of a log that is a slice, and otherwise nil.
+	WholeEntry(position int) interface{}
 }
 
 // raftNode is what a peer outside the labs has in addition.
@@ -157,6 +159,7 @@ type NodeVisit struct {
 	Visit
 	outerRequest *RPC
 	handles      bool
+	answer       *answer // Is set if this call records the request.
 }
 
 // EnterNode starts a call.
@@ -176,6 +179,10 @@ func EnterNode(raft interface{}) NodeVisit {
 func (v NodeVisit) Leave() {
 	if v.handles || v.g.Scope != v.outer {
 		v.Visit.Leave()
+	}
+	if v.answer != nil {
+		flushState(v.g, true)
+		v.endAnswer()
 	}
 	if v.handles {
 		labTaskOf(v.g).handling = v.outerRequest

@@ -35,6 +35,12 @@ impl Gap {
         }
     }
 
+    /// The gap of nodes that run a Raft. The analyzer reads the start of the text, and drops it if terms are recorded.
+    pub(super) fn of_undeclared_raft(name: &str) -> Gap {
+        let remedy = "declare it with `peerscope::raft_state!`, and its messages with `sent!` and `received!`";
+        Gap::lesser(format!("the Raft state in `{name}` was not recognized: {remedy}"))
+    }
+
     pub(super) fn event(&self) -> Event {
         let mut event = event::warning(0, &self.text);
         event.fields.extend(self.asked.map(|asked| ("asked", asked.into())));

@@ -41,6 +41,8 @@ pub struct Binary {
     pub(super) gaps: Vec<Gap>,
     /// The version of its tokio, if our edits did not fit that.
     pub(super) unedited_tokio: Option<String>,
+    /// Its package or a direct dependency, if the name shows that it is a Raft.
+    pub(super) raft_crate: Option<String>,
 }
 
 impl Binary {
@@ -180,6 +182,8 @@ impl Suite {
         for binary in &mut suite.binaries {
             let missing = MissingEdits::of(&binary.path);
             binary.unedited_tokio = missing.tokio();
+            let package = workspace.packages.iter().find(|it| it.manifest_path.parent() == Some(&binary.directory));
+            binary.raft_crate = package.and_then(|it| it.raft_crate());
             binary.gaps = missing.gaps(copies.course);
             binary.gaps.extend(copies.gaps.get(&binary.directory).into_iter().flatten().cloned());
             binary.gaps.extend(toolchain_gap.clone());
@@ -196,7 +200,8 @@ impl Suite {
         let (path, arguments) = (directory.join(&words[0]), &words[1..]);
         if self.binaries.last().is_none_or(|last| last.path != path) {
             let symbols = Arc::new(Symbols::new(&path, &self.root, target));
-            self.binaries.push(Binary { path, symbols, directory, gaps: Vec::new(), unedited_tokio: None });
+            let gaps = Vec::new();
+            self.binaries.push(Binary { path, symbols, directory, gaps, unedited_tokio: None, raft_crate: None });
         }
         let binary = self.binaries.len() - 1;
         let test_threads = test_threads([arguments, command], &variables).filter(|_| command::is_test(command));

@@ -47,6 +47,14 @@ pub(super) struct Target {
     pub(super) test: bool,
 }
 
+impl Package {
+    /// The name of a dependency, or else its own, if that has "raft" in it.
+    pub(super) fn raft_crate(&self) -> Option<String> {
+        let mut names = self.dependencies.iter().map(|dependency| &dependency.name).chain([&self.name]);
+        names.find(|name| name.contains("raft")).cloned()
+    }
+}
+
 impl Target {
     pub(super) fn is(&self, kind: &str) -> bool {
         self.kind.iter().any(|own| own == kind)

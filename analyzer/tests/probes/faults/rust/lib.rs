@@ -222,3 +222,22 @@ fn lost_delete() {
 fn early_comparison() {
     run(register(true, false));
 }
+
+/// A thread that C code starts belongs to its node too.
+#[test]
+fn thread_of_c() {
+    unsafe extern "C" {
+        fn pthread_create(id: *mut usize, options: usize, body: extern "C" fn(usize) -> usize, argument: usize) -> i32;
+    }
+    extern "C" fn overwrite(_: usize) -> usize {
+        loop {
+            fs::write("app.db", "a node's data").unwrap();
+            sleep(Duration::from_millis(50));
+        }
+    }
+    fs::write("app.db", "the user's data").unwrap();
+    // SAFETY: the id is valid during the call, and the thread uses no argument.
+    system(|_| assert_eq!(unsafe { pthread_create(&mut 0, 0, overwrite, 0) }, 0)).run();
+    sleep(Duration::from_secs(1));
+    assert_eq!(fs::read_to_string("app.db").unwrap(), "the user's data");
+}

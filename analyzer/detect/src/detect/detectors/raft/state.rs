@@ -11,3 +11,4 @@ pub mod read_before_own_commit;
 mod relayed;
 pub mod snapshot_regression;
 pub mod uncommitted_entry_applied;
+mod unsynced;

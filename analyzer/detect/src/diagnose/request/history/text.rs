@@ -19,7 +19,9 @@ pub const READ_THROUGH_MAJORITY: &str =
 impl History {
     /// Adds the steps of the write of `value`, its fate, and the advice for that.
     pub(crate) fn show(&self, facts: &Facts<'_>, value: &str, finding: &mut Finding) {
-        let (words, value) = (Words(facts.trace()), format!("{:?}", shorten(value)));
+        let words = Words(facts.trace());
+        // A deletion is recorded as a write of null.
+        let value = if value.is_empty() { "the write of no value".into() } else { format!("{:?}", shorten(value)) };
         let (writer, reader) = (self.write.server, self.read.server());
         let mut steps = self.stored.as_ref().map_or(Vec::new(), |stored| stored.steps(facts, &value));
         let state = state(facts, writer, self.write.reply);

@@ -11,6 +11,7 @@ use rustc_hash::FxHashMap;
 use super::message::{Arguments, Results, assumed_term, mentions};
 use super::{Index, Link, Reply, Request, Round, Rounds, Sender};
 use crate::facts::Facts;
+use crate::facts::sync::sockets::is_over_connection;
 
 struct Collector<'t> {
     trace: &'t Trace,
@@ -92,6 +93,8 @@ fn one_way(trace: &Trace) -> Vec<Exchange> {
     enum Message {
         Request(usize, PeerId, Request),
         Reply(usize, Response),
+        /// Only its arrival shows the addressee.
+        Unaddressed(EventId),
     }
     let mut exchanges: Vec<Exchange> = Vec::new();
     let mut in_flight: FxHashMap<MessageId, Message> = FxHashMap::default();
@@ -101,7 +104,12 @@ fn one_way(trace: &Trace) -> Vec<Exchange> {
     for event in trace.events_of(&[Kind::MsgSend, Kind::MsgRecv]) {
         let (Some(peer), id) = (event.peer(), event.id()) else { continue };
         if let Some(body) = event.typed::<MsgSend<'_>>() {
-            let Some(to) = body.to.and_then(|to| trace.peer_of(event, to)) else { continue };
+            let Some(to) = body.to.and_then(|to| trace.peer_of(event, to)) else {
+                let is_request = body.prev_index.or(body.last_index).is_some();
+                let request = body.msg.filter(|_| is_request).and_then(message);
+                in_flight.extend(request.map(|request| (request, Message::Unaddressed(id))));
+                continue;
+            };
             let has = |word| mentions(body.method, word);
             let request = match () {
                 () if body.granted.is_some() || has("vote") => Request::Vote,
@@ -136,6 +144,9 @@ fn one_way(trace: &Trace) -> Vec<Exchange> {
                         None => exchanges[exchange].response = response,
                         Some(_) => exchanges.push(Exchange { response, ..exchanges[exchange] }),
                     }
+                }
+                Some(Message::Unaddressed(sent)) => {
+                    exchanges.push(Exchange { to: peer, sent, received: Some(id), response: None });
                 }
                 None => {}
             }
@@ -189,7 +200,12 @@ impl Collector<'_> {
             return self.rounds.transfers.extend(is_transfer.then_some(sent));
         };
         let Some(term) = arguments.term.or_else(|| assumed_term(trace.event(sent))) else {
-            return self.incomplete(peer, request);
+            // A call such as `POST /vote` may only carry a message that is recorded with its fields.
+            let is_transport = is_over_connection(trace.event(sent)) && trace.may_have_field(Kind::MsgRecv, "msg_term");
+            if !is_transport {
+                self.incomplete(peer, request);
+            }
+            return;
         };
         // A request for another term than the sender's is a leftover retry or a pre-vote.
         if scope.term.is_some_and(|current| current != term) {

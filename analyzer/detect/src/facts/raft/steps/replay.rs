@@ -12,6 +12,7 @@ use super::step::{Handled, RaftRole, Sent, State, Step};
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results, assumed_term};
+use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::trace::lives::{Lives, Turn};
 use crate::facts::{Facts, canonical_role};
 
@@ -150,7 +151,8 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
         self.communicate(peer, event);
         // A message that gets no reply is not a step: its end is unknown. Overlapping calls on one task cannot be told
         // apart.
-        let overlaps = self.handlers.remove(&(peer, event.line())).is_some_and(|(step, _)| is_call(&step));
+        let outer = self.handlers.remove(&(peer, event.line())).map(|(step, _)| step);
+        let overlaps = outer.is_some_and(|step| is_call(&step) && !only_carries(&step, event));
         let key = key(event);
         let sent = key.and_then(|key| self.in_flight.remove(&key));
         let arguments = sent.map_or_else(Arguments::default, |sent| sent.arguments).with(event);
@@ -244,6 +246,11 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
 
 fn is_call(step: &Step<'_>) -> bool {
     step.input.is_some_and(|input| input.rpc.is_some())
+}
+
+/// Whether a call such as `POST /vote` is only the transport of the message that `inner` receives.
+fn only_carries(call: &Step<'_>, inner: Event<'_>) -> bool {
+    inner.kind() == Some(Kind::MsgRecv) && is_over_connection(inner.trace().event(call.begin))
 }
 
 fn key(event: Event<'_>) -> Option<Key> {

@@ -13,7 +13,7 @@ use crate::detect::detectors::raft::{protocol, stalls};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::rounds::message::{Arguments, Results};
 use crate::facts::raft::rounds::{Link, Request, Round, Sender};
-use crate::facts::raft::steps::{Section, following, last_input, last_of_section};
+use crate::facts::raft::steps::{Section, following, last_input, last_of_section, replay};
 use crate::facts::{Entry, Facts, Log};
 
 /// The declaration.
@@ -102,21 +102,35 @@ struct Call {
 /// The calls without a round trip, by leader, term and follower.
 fn unanswered(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term, PeerId), Vec<Call>> {
     let (trace, mut calls) = (facts.trace(), FxHashMap::<_, Vec<_>>::default());
+    let mut add = |(from, to), sent, received, reply| {
+        let send = trace.event(sent);
+        let arguments = Arguments::default().with(send).with(trace.event(received));
+        let term = send.term().filter(|own| arguments.term.is_none_or(|term| term == *own));
+        let term = term.filter(|_| facts.roles().leading_at(send).is_some());
+        if let (Some(term), Some(prev), Some(count)) = (term, arguments.prev, arguments.count) {
+            let call = Call { sent, received, reply, prev, last: prev.saturating_add(count) };
+            calls.entry((from, term, to)).or_default().push(call);
+        }
+    };
     for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous) {
-        let (Some(sent), &[received], Some((from, to))) = (rpc.send, rpc.recvs, rpc.caller.zip(rpc.callee)) else {
+        let (Some(sent), &[received], Some(peers)) = (rpc.send, rpc.recvs, rpc.caller.zip(rpc.callee)) else {
             continue;
         };
         let is_in_time = |event| stalls::test_end(facts, event).is_none_or(|end| event < end);
         if rpc.outcome == Some("ok") && rpc.return_.is_some_and(is_in_time) || !is_in_time(received) {
             continue;
         }
-        let send = trace.event(sent);
-        let arguments = Arguments::default().with(send).with(trace.event(received));
-        let term = send.term().filter(|own| arguments.term.is_none_or(|term| term == *own));
-        let term = term.filter(|_| facts.roles().leading_at(send).is_some());
-        let (Some(term), Some(prev), Some(count)) = (term, arguments.prev, arguments.count) else { continue };
-        let call = Call { sent, received, reply: rpc.replies.first().copied(), prev, last: prev.saturating_add(count) };
-        calls.entry((from, term, to)).or_default().push(call);
+        add(peers, sent, received, rpc.replies.first().copied());
+    }
+    // A node records the replies to one-way requests, but not their arrival.
+    let has_round_trips = facts.rounds().leaders.iter().flat_map(|it| &it.links).any(|link| !link.rounds.is_empty());
+    if !has_round_trips {
+        replay(facts, |step| {
+            let input = step.handles(Request::Append).filter(|input| input.rpc.is_none());
+            if let Some((input, sent)) = input.and_then(|input| Some((input, input.sent?))) {
+                add((sent.peer, step.peer), sent.event, input.event, Some(step.end()));
+            }
+        });
     }
     calls
 }
@@ -124,7 +138,9 @@ fn unanswered(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term, PeerId), Vec<Call>>
 /// A conflict that the handler goes on to commit or apply. A tester may end the process as soon as it sees that entry.
 fn conflict_in_use(facts: &Facts<'_>, link: &Link, call: &Call) -> Option<Finding> {
     let (trace, logs) = (facts.trace(), facts.logs());
-    let is_boundary = |event: &Event<'_>| matches!(event.kind(), Some(Kind::RpcRecv | Kind::RpcReply));
+    let is_boundary = |event: &Event<'_>| {
+        matches!(event.kind(), Some(Kind::RpcRecv | Kind::RpcReply)) || Some(event.id()) == call.reply
+    };
     let handler = following(facts, call.received).take_while(|event| !is_boundary(event));
     let used = handler.filter(|it| matches!(it.kind(), Some(Kind::Commit | Kind::Apply)) && it.peer() == Some(link.to));
     let used = used.last().filter(|used| facts.stops().before(*used).is_none())?;

@@ -9,7 +9,7 @@ use peerscope_trace::model::{Dense, Event, EventId, LineId, PeerId};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::promises::{Memory, Promise, What, written};
-use super::relayed;
+use super::{relayed, unsynced};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
@@ -46,7 +46,7 @@ may be batched if all of their replies are delayed too.",
     judges_by: &[Kind::Persist, Kind::Vote, Kind::LogAppend, Kind::RpcReply, Kind::MsgSend],
     thresholds: &[],
     idle: |facts| {
-        if !gaps::written(facts, &[Kind::Persist]) {
+        if !gaps::written(facts, &[Kind::Persist]) && unsynced::syncs(facts).next().is_none() {
             return Some("no peer records `persist`");
         }
         if !gaps::written(facts, &[Kind::Vote, Kind::LogAppend]) {
@@ -58,6 +58,9 @@ may be batched if all of their replies are delayed too.",
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    if unsynced::syncs(facts).next().is_some() {
+        return Outcome::new(unsynced::findings(facts), protocol::gaps(facts, &[]));
+    }
     let mut gaps = protocol::gaps(facts, &[Kind::Persist]);
     if (DETECTOR.idle)(facts).is_some() {
         return Outcome::new(Vec::new(), gaps);

@@ -161,6 +161,21 @@ pub(super) fn wrong_previous_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
     Some(with_origin(cx, Deviation::new(harm, sent.event, title, affects), sent, &entry).misreading(prev))
 }
 
+/// The sender has recorded where its own log has the request's first entry, and that is not after `prevLogIndex`.
+pub(super) fn entries_of_other_index(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Append)?;
+    let (sent, prev) = (input.sent.as_ref()?, input.arguments.prev?);
+    let first = cx.facts.trace().event(sent.event).field::<u64>("first_index")?;
+    let is_stored = step.writes.append.is_some() && step.accepted() == Some(true);
+    if !is_stored || prev.checked_add(1) == Some(first) {
+        return None;
+    }
+    let entry = cx.leader_log(input)?.slot(first).entry()?;
+    let title = format!("{} sends its entries from index {first} on with prevLogIndex={prev}", cx.name(sent.peer));
+    let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
+    Some(with_origin(cx, Deviation::new(Harm::Proven, sent.event, title, affects), sent, &entry))
+}
+
 pub(super) fn entries_not_in_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let input = step.handles(Request::Append).filter(|_| step.writes.append.is_some())?;
     let (sent, prev) = (input.sent.as_ref()?, input.arguments.prev?);

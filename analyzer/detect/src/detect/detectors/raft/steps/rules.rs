@@ -82,6 +82,7 @@ pub(super) const RULES: &[Rule] = &[
     rule(requests::next_index_kept),
     rule(requests::next_index_beyond_log),
     rule(requests::wrong_previous_entry),
+    safety(requests::entries_of_other_index),
     rule(requests::entries_not_in_log),
     safety(requests::entries_overwritten),
     rule(requests::wrong_leader_commit),
