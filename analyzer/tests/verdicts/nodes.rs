@@ -169,7 +169,8 @@ fn a_lost_write_is_named_and_its_fix_is_confirmed() {
 fn requests_and_replies_are_checked_over_any_transport() {
     let project = Project::new(folder("raft_messages"));
     let search = |test| format!("{SEARCH} -n 30 --until-failure -- $TESTS -run {test}");
-    let only_gap = "^not checked: whether a peer acts on a stale reply\nnot rules for requests\nnot never record";
+    let only_gap =
+        "^not checked: whether a peer acts on a stale reply\nnot rules for requests\nnot never record\nnot the senders";
     project.expect(&search("Correct"), 0, &format!("0 of 30 scenarios failed\n{only_gap}"));
     project.expect(&search("NeedsNoDisk"), 0, only_gap);
     let skips = r"sends its entries from index \d+ on with prevLogIndex=\d+

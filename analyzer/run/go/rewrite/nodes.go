@@ -17,7 +17,7 @@ import (
 
 var (
 	// `go mod tidy` and `go mod vendor` ignore a missing package only if its path has no domain.
-	nodesImport    = regexp.MustCompile(`(?m)^(\s*(?:import\s+)?)([\w.]+[ \t]+)?"peerscope(?:\.local)?/nodes"`)
+	nodesImport    = regexp.MustCompile(`(?m)((?:^|import\s*\(|";)\s*(?:import\s+)?)([\w.]+[ \t]+)?"peerscope(?:\.local)?/nodes"`)
 	constraintLine = regexp.MustCompile(`(?m)^(//go:build|// \+build) .*`)
 	nodesTag       = regexp.MustCompile(`\bpeerscope\b`)
 	generatedLine  = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.\r?$`)

@@ -48,31 +48,71 @@ func (m *stateMapping) instrumentMessages(fn *labFunc) {
 	eachPath(fn.Body, func(path []ast.Node) {
 		switch node := path[len(path)-1].(type) {
 		case *ast.CompositeLit:
-			m.markBuilt(fn, node, path[len(path)-2])
+			m.markBuilt(fn, path)
+			m.markEnclosed(fn, node)
 		case *ast.SendStmt:
-			m.markSent(fn, node.Value)
-		case *ast.KeyValueExpr:
-			// The message goes into an envelope.
 			m.markSent(fn, node.Value)
 		case *ast.CallExpr:
 			// The arguments of a deferred call are evaluated before the message is complete.
 			if _, isDeferred := path[len(path)-2].(*ast.DeferStmt); !isDeferred {
 				m.markArguments(fn, node)
+				m.markEncoded(fn, node)
 			}
 		}
 	})
 }
 
-func (m *stateMapping) markBuilt(fn *labFunc, literal *ast.CompositeLit, parent ast.Node) {
+// markBuilt marks the literal at the end of path.
+func (m *stateMapping) markBuilt(fn *labFunc, path []ast.Node) {
+	literal := path[len(path)-1].(*ast.CompositeLit)
 	// Inside another literal, it may lack its type.
 	if literal.Type == nil || len(literal.Elts) == 0 || requestShape(m.p.Info.TypeOf(literal)) == nil {
 		return
 	}
-	var built ast.Node = literal
-	if address, ok := parent.(*ast.UnaryExpr); ok {
-		built = address
+	// The result of a call has no address, so an `&` must be inside it.
+	outermost := len(path) - 1
+	for isAddressOrParentheses(path[outermost-1]) {
+		outermost--
 	}
-	fn.file.Wrap(built, fmt.Sprintf("_ps.Builds(%s, ", fn.file.Site(literal.Pos())), ")")
+	fn.file.Wrap(path[outermost], fmt.Sprintf("_ps.Builds(%s, ", fn.file.Site(literal.Pos())), ")")
+}
+
+func isAddressOrParentheses(node ast.Node) bool {
+	switch node.(type) {
+	case *ast.UnaryExpr, *ast.ParenExpr:
+		return true
+	}
+	return false
+}
+
+// markEnclosed marks a message that goes into an envelope.
+func (m *stateMapping) markEnclosed(fn *labFunc, envelope *ast.CompositeLit) {
+	for _, element := range envelope.Elts {
+		if pair, ok := element.(*ast.KeyValueExpr); ok {
+			element = pair.Value
+		}
+		m.markSent(fn, element)
+	}
+}
+
+// markEncoded marks a request that encodes itself, as in `request.Marshal()`.
+func (m *stateMapping) markEncoded(fn *labFunc, call *ast.CallExpr) {
+	selector, _ := call.Fun.(*ast.SelectorExpr)
+	method, _ := m.p.Info.Uses[calleeIdent(call)].(*types.Func)
+	if selector == nil || method == nil || !m.p.Info.Types[selector.X].IsValue() || !encoderName.MatchString(method.Name()) {
+		return
+	}
+	t := m.p.Info.TypeOf(selector.X)
+	request := requestShape(t)
+	if request == nil {
+		return
+	}
+	// The method may need a pointer.
+	address := ""
+	if pointee(t) == t && m.p.Info.Types[selector.X].Addressable() {
+		address = "&"
+	}
+	fn.file.Wrap(selector.X, fmt.Sprintf("_ps.Sends(%s, %q, %s", fn.file.Site(call.Pos()), request, address), ")")
 }
 
 func (m *stateMapping) markArguments(fn *labFunc, call *ast.CallExpr) {

@@ -24,6 +24,7 @@ var (
 	appendName     = regexp.MustCompile(`(?i)append`)
 	snapshotName   = regexp.MustCompile(`(?i)snap`)
 	replyName      = regexp.MustCompile(`(?i)resp|reply|result`)
+	encoderName    = regexp.MustCompile(`(?i)^(encode|marshal|serialize|writeto|tobytes|bytes)`)
 	verdictPattern = `^m\.(\w*grant\w*|succ\w*|ok|accepted)$`
 )
 
@@ -132,7 +133,7 @@ func replyShape(t types.Type) *shape {
 	s := &shape{method: "Reply"}
 	s.add("msg_term", term)
 	s.add("verdict", verdict)
-	s.add("index", bestMatch(fields, isInteger, `^m\.match(ed)?(index|idx)?$`))
+	s.add("index", bestMatch(fields, isInteger, `^m\.(match(ed)?|last(log)?|acked|durable|synced|stored)?(index|idx)?$`))
 	return s
 }
 

@@ -94,6 +94,7 @@ type raftShadow struct {
 	lastApplied                int  // the solution's field, at its latest assignment
 	isMadeUp                   bool // a test has assigned its state
 	ledTerms                   table[bool]
+	hasUnknownSender           bool // a request has arrived whose send is not recorded
 	logShadow
 }
 
@@ -122,8 +123,8 @@ func labSpawn(parent, child *G) {
 	}
 	flushState(parent, false)
 	t, ok := parent.Lab.(*labTask)
-	if ok && t.builtAt != nil {
-		labTaskOf(child).builtAt = t.builtAt
+	if ok && t.built.site != nil {
+		labTaskOf(child).built = t.built
 	}
 	if !ok || t.dirty != 0 {
 		return

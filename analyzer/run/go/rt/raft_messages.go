@@ -21,12 +21,17 @@ var requestsByContent table[*sentRequests]
 
 // messenger is what one goroutine is doing with messages.
 type messenger struct {
-	builtAt   *Site // The latest request's line. A new goroutine inherits it.
+	built     builtRequest // The latest one. A new goroutine inherits it.
 	sentAt    *Site
 	sentHash  uint64
 	answering *answer
 	// hasAnswered holds from a handler's return until the next message, which is then its reply.
 	hasAnswered bool
+}
+
+type builtRequest struct {
+	site *Site
+	kind reflect.Type
 }
 
 // answer is the handling of one request.
@@ -41,7 +46,7 @@ type answer struct {
 
 // Builds passes on the literal of a request.
 func Builds[T any](site *Site, request T) T {
-	labTaskOf(Current()).builtAt = site
+	labTaskOf(Current()).built = builtRequest{site, indirect(reflect.ValueOf(request)).Type()}
 	return request
 }
 
@@ -103,8 +108,8 @@ func (p *labPeer) sends(g *G, site *Site, m shapedMessage) {
 	if first, isWrong := p.misplacedEntries(m); isWrong {
 		fields = append(fields, "first_index", first)
 	}
-	if t.builtAt != nil {
-		site = t.builtAt
+	if t.built.kind == m.value.Type() {
+		site = t.built.site
 	}
 	emitIn(g, p.scope, site, "msg.send", append(fields, "msg", id)...)
 }
@@ -175,6 +180,9 @@ func (v NodeVisit) Receives(site *Site, request interface{}, shape string) NodeV
 	if sent != nil {
 		from = sent.from
 		fields = append(fields, "from", from)
+	} else if !p.hasUnknownSender {
+		p.hasUnknownSender = true
+		Gap(site, "the senders of some of Raft's requests, because no equal request was seen to leave a leader")
 	}
 	if sent != nil && len(sent.unreceived) > 0 {
 		id = pop(&sent.unreceived)

@@ -168,8 +168,8 @@ func (r *Raft) campaign() {
 	r.save(saved{r.currentTerm + 1, r.id, r.log})
 	r.currentTerm, r.votedFor, r.role, r.heard = r.currentTerm+1, r.id, candidate, time.Now()
 	for _, peer := range r.peers {
-		request := &Election{Header{r.currentTerm}, r.id, r.last()}
-		go r.call(peer, r.currentTerm, envelope{Election: request}, func(isGranted bool) {
+		request := &(Election{Header{r.currentTerm}, r.id, r.last()})
+		go r.call(peer, r.currentTerm, envelope{request, nil}, func(isGranted bool) {
 			if isGranted && r.role == candidate {
 				r.role, r.matchIndex = leader, map[int]int{}
 			}

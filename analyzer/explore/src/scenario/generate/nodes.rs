@@ -55,11 +55,20 @@ pub fn steps(seed: u64, length: Length) -> Vec<Injection> {
             (0..=draft.random.below(most)).for_each(|_| draft.interrupt(conditions, episode));
         }
     }
-    if draft.chance(25) {
+    let is_quiet = draft.chance(25);
+    if is_quiet {
         draft.stop_writes(conditions);
     }
     if draft.chance(70) {
         draft.add_operations(conditions);
+    }
+    for episode in [Draft::crash_in_operation, Draft::operate_while_catching_up] {
+        if length != Length::Short && draft.chance(30) {
+            (0..=draft.random.below(3)).for_each(|_| draft.interrupt(conditions, episode));
+        }
+    }
+    if !is_quiet && draft.chance(12) {
+        draft.miss_last_writes();
     }
     // A program that ignores such errors would fail at once, and that would hide the bugs of its protocol.
     draft.steps.retain(|step| step.action != DiskError || length != Length::Short);
@@ -153,11 +162,53 @@ impl Draft {
             while self.chance(percent) {
                 let action = self.pick(&[Operation, Operation, Operation, OperationBehind]);
                 let who = if action == Operation { self.pick(&[LEADER, LEADER, 1, 2]) } else { LEADER };
-                let amount = self.random.below(OPERATION_DRAWS);
                 let longest_wait = self.pick(&[AT_ONCE, HEARTBEAT, 2 * HEARTBEAT]);
-                self.steps.push(Step { action, who, amount, wait_ms: self.random.below(longest_wait) });
+                self.add_operation(action, who, longest_wait);
             }
         }
+    }
+
+    fn add_operation(&mut self, action: Action, who: u64, longest_wait_ms: u64) {
+        let amount = self.random.below(OPERATION_DRAWS);
+        self.steps.push(Step { action, who, amount, wait_ms: self.random.below(longest_wait_ms) });
+    }
+
+    /// Maintenance such as a compaction has several writes, and a restart must complete or undo it.
+    fn crash_in_operation(&mut self) {
+        const OPERATION_MS: u64 = 20;
+        let (node, restart) = (self.any_peer(), self.pick(&[Restart, RestartAll]));
+        self.add_operation(Operation, node, OPERATION_MS);
+        self.add(restart, node, ELECTION);
+    }
+
+    /// A node that installs a snapshot replaces the files that an operation may be using.
+    fn operate_while_catching_up(&mut self) {
+        let follower = self.follower();
+        self.add(Isolate, follower, AT_ONCE);
+        for _ in 0..6 {
+            self.add(Commands, LEADER, HEARTBEAT);
+        }
+        self.add(Reset, follower, AT_ONCE);
+        self.add(Heal, LEADER, AT_ONCE);
+        for _ in 0..3 {
+            self.add_operation(Operation, follower, HEARTBEAT);
+        }
+        self.add(Commands, LEADER, ELECTION);
+        self.add(Restart, follower, HEARTBEAT);
+    }
+
+    /// A follower has to catch up without a new write, from a leader that may have compacted its log or restarted.
+    fn miss_last_writes(&mut self) {
+        let (follower, fault) = (self.follower(), self.pick(&[Isolate, Crash]));
+        self.add(Heal, LEADER, ELECTION);
+        self.add(fault, follower, AT_ONCE);
+        self.add(Commands, LEADER, 2 * HEARTBEAT);
+        self.add(StopWrites, LEADER, 2 * HEARTBEAT);
+        for _ in 0..=self.random.below(2) {
+            self.add_operation(Operation, LEADER, ELECTION);
+        }
+        let last = self.pick(&[Restart, RestartAll, Heal]);
+        self.add(last, LEADER, HEARTBEAT);
     }
 
     fn any_faults(&mut self) {

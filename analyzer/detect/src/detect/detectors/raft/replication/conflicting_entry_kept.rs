@@ -164,7 +164,10 @@ fn conflict_in_use(facts: &Facts<'_>, link: &Link, call: &Call) -> Option<Findin
     // An event loop may record its changes just after the reply.
     let next = link.rounds[link.rounds.partition_point(|round| round.returned < end)..].iter().find(|it| it.sent > end);
     let later = logs.at(link.to, next.map_or(EventId(trace.len() as u32 - 1), |next| next.replied))?;
-    let is_kept = kept.event < call.sent && later.slot(kept.index).entry() == Some(kept) && !is_replaced;
+    // A rewritten handler records them before its reply. Without round trips, the later log may be from after a restart.
+    let is_final = link.rounds.is_empty() && call.reply.is_some() && trace.source(used.source()).is_rewritten();
+    let stays = is_final || later.slot(kept.index).entry() == Some(kept);
+    let is_kept = kept.event < call.sent && stays && !is_replaced;
     if !is_kept || is_reported || facts.unread_advances().contains(&link.to) || !stalls::is_complete(facts, kept.event)
     {
         return None;

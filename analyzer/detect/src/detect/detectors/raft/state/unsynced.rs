@@ -32,11 +32,11 @@ pub(super) fn findings(facts: &Facts<'_>) -> Vec<Finding> {
     replay(facts, |step| {
         let own = by_peer.get(&Some(step.peer)).map_or(&[][..], Vec::as_slice);
         let next_sync = own.get(own.partition_point(|sync| *sync < step.begin));
-        let has_synced = next_sync.is_some_and(|sync| *sync < step.end());
+        let is_unsynced_at = |event: EventId| next_sync.is_none_or(|sync| *sync > event);
         if step.accepted() == Some(true)
-            && !has_synced
+            && is_unsynced_at(step.end())
             && let Some((request, finding)) = promise(facts, step)
-            && !may_sync_before_sending(facts, step.end())
+            && departure(facts, step.end()).is_some_and(is_unsynced_at)
             && reported.insert((step.peer, request))
         {
             findings.push(finding);
@@ -45,13 +45,17 @@ pub(super) fn findings(facts: &Facts<'_>) -> Vec<Finding> {
     findings
 }
 
-/// A reply is recorded when its handler returns. The caller may sync before it sends that, or leave both to another task.
-fn may_sync_before_sending(facts: &Facts<'_>, reply: EventId) -> bool {
+/// Returns the event at which a reply leaves its node, unless another task sends it.
+///
+/// A one-way reply is recorded when its handler returns. The caller may still wait for a sync before it sends that.
+fn departure(facts: &Facts<'_>, reply: EventId) -> Option<EventId> {
     const EXCHANGES: [Kind; 4] = [Kind::MsgSend, Kind::RpcReply, Kind::MsgRecv, Kind::RpcRecv];
-    const HANDOVERS: [Kind; 3] = [Kind::ChanSend, Kind::CondNotify, Kind::TaskSpawn];
-    let is_one_of = |event: &Event<'_>, kinds: &[Kind]| event.kind().is_some_and(|kind| kinds.contains(&kind));
-    let mut later = following(facts, reply).take_while(|event| !is_one_of(event, &EXCHANGES));
-    later.any(|event| is_one_of(&event, &HANDOVERS) || event.field::<&str>(SYNCED).is_some())
+    if facts.trace().event(reply).kind() == Some(Kind::RpcReply) {
+        return Some(reply);
+    }
+    let next = following(facts, reply).find(|event| event.kind().is_some_and(|kind| EXCHANGES.contains(&kind)))?;
+    let writes_socket = next.kind() == Some(Kind::MsgSend) && next.field::<u64>("bytes").is_some();
+    (writes_socket || next.kind() == Some(Kind::RpcReply)).then_some(next.id())
 }
 
 /// Describes the new state that the step's reply makes known.
@@ -95,7 +99,7 @@ mod tests {
     const REQUEST: &str = r#""kind":"msg.recv","msg":1,"method":"RequestVote","from":0,"msg_term":1"#;
     const VOTE: &str = r#""kind":"vote","for":0"#;
     const REPLY: &str = r#""kind":"msg.send","msg":2,"method":"RequestVoteReply","to":0,"granted":true"#;
-    const BYTES: &str = r#""kind":"msg.send","msg":3,"method":"TCP","to":0"#;
+    const BYTES: &str = r#""kind":"msg.send","msg":3,"method":"TCP","to":0,"bytes":9"#;
 
     fn titles(events: &[&str]) -> Vec<String> {
         let line = |(ts, event)| format!(r#"{{"ts":{ts},"peer":1,"term":1,"task":1,{event}}}"#);
@@ -108,10 +112,12 @@ mod tests {
     #[test]
     fn a_reply_needs_some_sync_between_its_request_and_its_bytes() {
         let unsynced = ["peer 1 grants its vote, but has synced no file since the request arrived"];
-        assert_eq!(titles(&[SYNC, REQUEST, VOTE, REPLY]), unsynced);
+        assert_eq!(titles(&[SYNC, REQUEST, VOTE, REPLY, BYTES]), unsynced);
         assert_eq!(titles(&[REQUEST, VOTE, REPLY, BYTES, SYNC]), unsynced);
-        for right in [[REQUEST, VOTE, SYNC, REPLY], [REQUEST, SYNC, VOTE, REPLY], [REQUEST, VOTE, REPLY, SYNC]] {
-            assert_eq!(titles(&right), [""; 0]);
+        for right in [[VOTE, SYNC, REPLY, BYTES], [SYNC, VOTE, REPLY, BYTES], [VOTE, REPLY, SYNC, BYTES]] {
+            assert_eq!(titles(&[&[REQUEST], &right[..]].concat()), [""; 0]);
         }
+        // Another task sends the reply, at an unknown time.
+        assert_eq!(titles(&[SYNC, REQUEST, VOTE, REPLY]), [""; 0]);
     }
 }

@@ -173,7 +173,10 @@ pub(super) fn entries_of_other_index(cx: &Context<'_, '_>, step: &Step<'_>) -> O
     let entry = cx.leader_log(input)?.slot(first).entry()?;
     let title = format!("{} sends its entries from index {first} on with prevLogIndex={prev}", cx.name(sent.peer));
     let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
-    Some(with_origin(cx, Deviation::new(Harm::Proven, sent.event, title, affects), sent, &entry))
+    // A follower that places each entry by an index of its own takes no harm.
+    let (end, _) = cx.log_after(step)?.end()?;
+    let harm = if prev.checked_add(input.arguments.count?) == Some(end) { Harm::Proven } else { Harm::Possible };
+    Some(with_origin(cx, Deviation::new(harm, sent.event, title, affects), sent, &entry))
 }
 
 pub(super) fn entries_not_in_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -208,7 +211,9 @@ pub(super) fn entries_overwritten(cx: &Context<'_, '_>, step: &Step<'_>) -> Opti
     let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
     let fix = "copy the entries in the critical section that reads currentTerm: a slice of the log changes if the log is \
         overwritten before the request is encoded";
-    let deviation = Deviation::new(Harm::Proven, sent.event, title, affects).advising(cx.is_go(sent.event), fix);
+    // A one-way request is read before it is encoded, so its entries may have been wrong from the start.
+    let shares_slice = cx.is_go(sent.event) && input.rpc.is_some();
+    let deviation = Deviation::new(Harm::Proven, sent.event, title, affects).advising(shares_slice, fix);
     Some(with_origin(cx, deviation, sent, &entry))
 }
 
