@@ -90,11 +90,12 @@ impl From<io::Error> for Failure {
 
 const HELP: &str = "\
 Examples:
+  peerscope test --log --columns -- go test -run 3C
+  peerscope run -o traces -- cargo run
+  peerscope check traces
+  peerscope view traces
   peerscope search -- go test ./...
   peerscope confirm -- go test ./...
-  peerscope test -- go test -run 3C
-  peerscope run -o traces -- cargo test
-  peerscope check traces
 
 Exit status (`search`, `test`, `confirm`, `run`, `soak`, `diff`, `stuck` and `view` describe their own):
   0  no errors found
@@ -102,7 +103,7 @@ Exit status (`search`, `test`, `confirm`, `run`, `soak`, `diff`, `stuck` and `vi
   2  invalid arguments or unreadable input
   3  with --strict: no errors found, but the check has coverage gaps";
 
-/// Find and explain concurrency bugs in flaky Go and Rust tests, Raft labs and recorded traces
+/// Print, check and view the runs of concurrent Go and Rust programs, and search for their rare bugs
 #[derive(clap::Parser)]
 #[command(name = "peerscope", bin_name = "peerscope", version = env!("PEERSCOPE_VERSION"), after_help = HELP)]
 #[command(args_override_self = true, max_term_width = 100)]
@@ -116,23 +117,23 @@ struct Cli {
 
 #[derive(clap::Subcommand)]
 enum Command {
+    Test(test::Args),
+    Run(run::Args),
+    Log(log::Args),
+    Check(check::Args),
+    Stuck(stuck::Args),
+    State(state::Args),
+    Explain(explain::Args),
+    Soak(soak::Args),
+    Diff(diff::Args),
+    View(view::Args),
     Search(search::Args),
     Confirm(confirm::Args),
     Bugs(bugs::Args),
-    Test(test::Args),
-    Run(run::Args),
-    Soak(soak::Args),
-    Check(check::Args),
-    View(view::Args),
     Print(ask::print::Args),
     Lines(ask::lines::Args),
     Follow(ask::follow::Args),
     Why(ask::why::Args),
-    Stuck(stuck::Args),
-    State(state::Args),
-    Log(log::Args),
-    Diff(diff::Args),
-    Explain(explain::Args),
     Stats(stats::Args),
     Export(export::Args),
     Info(info::Args),
@@ -143,10 +144,12 @@ enum Command {
 }
 
 /// The headings of `--help`, each with its first command.
-const GROUPS: [(&str, &str); 5] = [
-    ("search", "Find and fix flaky tests"),
-    ("test", "Record runs"),
-    ("check", "Understand a run"),
+const GROUPS: [(&str, &str); 7] = [
+    ("test", "Record a run, and print its lines"),
+    ("check", "Check runs"),
+    ("view", "View a run"),
+    ("search", "Search for rare failures, by simulating your tests"),
+    ("print", "Ask about a simulated run, from `search` or `test --simulate`"),
     ("stats", "Use a trace in scripts"),
     ("mcp", "Set up"),
 ];
