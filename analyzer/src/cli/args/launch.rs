@@ -128,6 +128,7 @@ pub(crate) struct Pause {
     pub(crate) pause: std::time::Duration,
 }
 
+/// On a busy machine, tests of public libraries really fail with margins of up to about 20 ms. This leaves some room.
 pub(crate) const DEFAULT_PAUSE: &str = "100ms";
 
 pub(crate) fn pause(text: &str) -> Result<std::time::Duration, &'static str> {

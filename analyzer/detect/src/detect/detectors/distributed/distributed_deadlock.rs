@@ -120,7 +120,7 @@ fn peers(hops: &[Hop]) -> Vec<PeerId> {
 fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
     let words = Words(facts.trace());
     let peers = peers(hops);
-    let name = |lock: Option<LockId>| lock.map(|lock| facts.trace().locks().name(lock));
+    let name = |lock: Option<LockId>| lock.map(|lock| facts.trace().shown_name(lock));
     let first = &hops[0];
     let alike =
         hops.iter().all(|hop| hop.method == first.method && hop.lock.is_some() && name(hop.lock) == name(first.lock));
