@@ -228,6 +228,10 @@ pub fn doubt_of_rule(trace: &Trace, timing: Timing) -> Option<Doubt> {
 
 /// The same for the `failure` of a lab's test, after these `delays`.
 fn doubt_in_lab(failure: Event<'_>, message: &str, delays: &[Event<'_>]) -> Option<Doubt> {
+    // A scenario's last checks use the tester's words, but their deadlines only begin after the last delay.
+    if message.contains(" after the last fault") {
+        return None;
+    }
     let mut of_peers = delays.iter().copied().filter(|delay| delay.peer().is_some());
     let needs_speed = match course::classify(message) {
         _ if course::assumes_timing(message) => true,

@@ -111,7 +111,7 @@ fn write_list(bugs: &[&Bug], out: &mut dyn Write) -> io::Result<()> {
         }
     }
     if !folded.is_empty() {
-        let numbers = Vec::from_iter(folded.iter().map(|bug| bug.number.to_string()));
+        let numbers = Vec::from_iter(folded.iter().map(|bug| format!("bug {}", bug.number)));
         writeln!(out, "other failures, which may have the same cause: {}", numbers.join(", "))?;
     }
     Ok(())

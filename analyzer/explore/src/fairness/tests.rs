@@ -157,6 +157,9 @@ fn every_assertion_of_a_lab_counts_unless_it_assumes_timing() {
     let raft = (2, r#""kind":"term","task":2,"peer":0,"term":1"#);
     assert_eq!(doubt(&[raft], "a message of the next edition"), Some(Doubt::Paused));
     assert_eq!(doubt(&[raft], "history is not linearizable"), None);
+    assert_eq!(doubt(&[raft], "one(7) failed to reach agreement"), Some(Doubt::LabTiming));
+    assert_eq!(doubt(&[raft], "failed to reach agreement 30s after the last fault: peer 0 is behind"), None);
+    assert_eq!(doubt(&[raft], "an operation of clerk 1 has not returned 30s after the last fault"), None);
     assert_eq!(doubt(&[], "logs were not trimmed"), Some(Doubt::LabTiming));
     assert_eq!(doubt_in(r#""language":"go","lab":true"#, &[DELAY], &[], "logs were not trimmed"), None);
     assert_eq!(doubt(&[], "server 0 apply out of order 3"), None);

@@ -94,13 +94,13 @@ fn write_beyond_course(outline: &Outline, without_them: Count, indent: &str, out
     }
     let faults = Escaped(outline.beyond_course.join(", or "));
     let result = if without_them.failed > 0 {
-        "The bug also happens without that.".into()
+        " The bug also happens without that.".into()
     } else if without_them.runs == 0 {
-        "Peerscope has not tried these steps without that.".into()
+        String::new()
     } else {
-        format!("Without that, {} of these steps did not show the bug.", plural(without_them.runs, "run"))
+        format!(" Without that, {} of these steps did not show the bug.", plural(without_them.runs, "run"))
     };
-    writeln!(out, "{indent}The course's tester does not produce {faults}. {result}")
+    writeln!(out, "{indent}The course's tester does not produce {faults}.{result}")
 }
 
 /// Writes a failure that our delays may have caused, if `provocation` has one. `prefix` precedes its heading.

@@ -106,7 +106,7 @@ mod tests {
         let lines = Vec::from_iter(events.iter().enumerate().map(line)).join("\n");
         let (trace, problems) = trace_and_problems(&[&format!("{lines}\n{END}")]);
         let findings = detect_all(&trace, &problems).findings.into_iter();
-        findings.filter(|it| it.detector == "answer-before-persist").map(|it| it.title).collect()
+        findings.filter(|it| it.detector == "answer-before-persist").map(|it| it.finding.title).collect()
     }
 
     #[test]
