@@ -280,7 +280,7 @@ fn the_folded_failures_of_a_lab_stay_in_json_in_the_list_and_in_confirm() {
     let report: serde_json::Value = serde_json::from_str(&json).unwrap();
     assert_eq!(["causes", "folded"].map(|key| report[key].as_array().unwrap().len()), [1, 2]);
 
-    lab.expect("peerscope bugs", 0, "^1\\. \nnot ^2\\. \n^other failures.*: 2, 3");
+    lab.expect("peerscope bugs", 0, "^1\\. \nnot ^2\\. \n^other failures.*: bug 2, bug 3");
     lab.expect("peerscope bugs 3", 0, "This is bug 3");
     lab.expect("peerscope bugs --close 1", 0, "^2\\. \n^3\\. \nnot ^other failures");
     lab.expect(&format!("git checkout -q HEAD~ raft && {}", run("confirm -n 30")), 0, "^  2\\. gone\n^  3\\. gone");
