@@ -441,7 +441,9 @@ func (call *fileCall) syncFile(path string, inode uint64) {
 // recordSync lets the analyzer check that a recognized Raft syncs before it replies. Only a loss of power requires that.
 func (h *host) recordSync(path string) {
 	s := h.rafts.servers[h.id]
-	if s.up && s.peer.has(PartTerm) && h.allows(Crashes) && h.allows(PowerLoss) {
+	isRecognized := s.up && s.peer.has(PartTerm)
+	mayLosePower := h.allows(Crashes) && h.allows(PowerLoss)
+	if isRecognized && mayLosePower {
 		g, name := Current(), strings.Trim(h.disk.shortName(path), "`")
 		emitIn(g, s.peer.scope, userSite(g), "log", "msg", "syncs a file", "topic", "state", "synced_file", name)
 	}

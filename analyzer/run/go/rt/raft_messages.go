@@ -65,7 +65,8 @@ func Sends[T any](site *Site, shape string, message T) T {
 // messagingPeer returns the Raft of the goroutine's node, if its messages are recorded here.
 func messagingPeer(g *G) *labPeer {
 	d := g.daemon
-	if hasRaftCalls || d == nil || d.server == nil || !d.server.up || !d.server.peer.has(PartTerm) {
+	runsRaft := d != nil && d.server != nil && d.server.up
+	if hasRaftCalls || !runsRaft || !d.server.peer.has(PartTerm) {
 		return nil
 	}
 	return d.server.peer
@@ -141,7 +142,9 @@ func (p *labPeer) misplacedEntries(m shapedMessage) (index int, isWrong bool) {
 	entries := m.field("count")
 	previous, isKnown := m.number("prev_index")
 	stillLeads := p.role == RoleLeader && p.term == m.term()
-	if m.method != appendMethod || !isKnown || !stillLeads || entries.Len() == 0 || !p.has(PartLog&^p.Stored) {
+	hasEntries := m.method == appendMethod && entries.Len() > 0
+	isComparable := isKnown && stillLeads && p.has(PartLog&^p.Stored)
+	if !hasEntries || !isComparable {
 		return 0, false
 	}
 	first := hashEntry(entries.Index(0))

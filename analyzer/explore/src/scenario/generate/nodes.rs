@@ -176,7 +176,8 @@ impl Draft {
     /// Maintenance such as a compaction has several writes, and a restart must complete or undo it.
     fn crash_in_operation(&mut self) {
         const OPERATION_MS: u64 = 20;
-        let (node, restart) = (self.any_peer(), self.pick(&[Restart, RestartAll]));
+        let node = self.any_peer();
+        let restart = self.pick(&[Restart, RestartAll]);
         self.add_operation(Operation, node, OPERATION_MS);
         self.add(restart, node, ELECTION);
     }
@@ -199,7 +200,8 @@ impl Draft {
 
     /// A follower has to catch up without a new write, from a leader that may have compacted its log or restarted.
     fn miss_last_writes(&mut self) {
-        let (follower, fault) = (self.follower(), self.pick(&[Isolate, Crash]));
+        let follower = self.follower();
+        let fault = self.pick(&[Isolate, Crash]);
         self.add(Heal, LEADER, ELECTION);
         self.add(fault, follower, AT_ONCE);
         self.add(Commands, LEADER, 2 * HEARTBEAT);

@@ -104,7 +104,9 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     }
     events.extend(binary.gaps.iter().map(Gap::event));
     let nodes = &translator.nodes;
-    if let Some(name) = binary.raft_crate.as_ref().filter(|_| nodes.exist) {
+    if nodes.exist
+        && let Some(name) = &binary.raft_crate
+    {
         events.push(Gap::of_undeclared_raft(name).event());
     }
     let peers = if nodes.exist { nodes.contexts() } else { translator.lab.finish(&mut events) };

@@ -106,8 +106,9 @@ fn one_way(trace: &Trace) -> Vec<Exchange> {
         if let Some(body) = event.typed::<MsgSend<'_>>() {
             let Some(to) = body.to.and_then(|to| trace.peer_of(event, to)) else {
                 let is_request = body.prev_index.or(body.last_index).is_some();
-                let request = body.msg.filter(|_| is_request).and_then(message);
-                in_flight.extend(request.map(|request| (request, Message::Unaddressed(id))));
+                if is_request && let Some(request) = body.msg.and_then(message) {
+                    in_flight.insert(request, Message::Unaddressed(id));
+                }
                 continue;
             };
             let has = |word| mentions(body.method, word);

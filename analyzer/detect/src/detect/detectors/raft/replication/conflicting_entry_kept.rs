@@ -106,7 +106,9 @@ fn unanswered(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term, PeerId), Vec<Call>>
         let send = trace.event(sent);
         let arguments = Arguments::default().with(send).with(trace.event(received));
         let term = send.term().filter(|own| arguments.term.is_none_or(|term| term == *own));
-        let term = term.filter(|_| facts.roles().leading_at(send).is_some());
+        if facts.roles().leading_at(send).is_none() {
+            return;
+        }
         if let (Some(term), Some(prev), Some(count)) = (term, arguments.prev, arguments.count) {
             let call = Call { sent, received, reply, prev, last: prev.saturating_add(count) };
             calls.entry((from, term, to)).or_default().push(call);

@@ -60,7 +60,8 @@ fn departure(facts: &Facts<'_>, reply: EventId) -> Option<EventId> {
 
 /// Describes the new state that the step's reply makes known.
 fn promise(facts: &Facts<'_>, step: &Step<'_>) -> Option<(Request, Finding)> {
-    let (trace, reply) = (facts.trace(), step.end());
+    let trace = facts.trace();
+    let reply = step.end();
     let input = step.input?;
     let (change, what, acknowledgement) = match input.request {
         Request::Vote => {

@@ -164,7 +164,8 @@ pub(super) fn wrong_previous_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
 /// The sender has recorded where its own log has the request's first entry, and that is not after `prevLogIndex`.
 pub(super) fn entries_of_other_index(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let input = step.handles(Request::Append)?;
-    let (sent, prev) = (input.sent.as_ref()?, input.arguments.prev?);
+    let sent = input.sent.as_ref()?;
+    let prev = input.arguments.prev?;
     let first = cx.facts.trace().event(sent.event).field::<u64>("first_index")?;
     let is_stored = step.writes.append.is_some() && step.accepted() == Some(true);
     if !is_stored || prev.checked_add(1) == Some(first) {
