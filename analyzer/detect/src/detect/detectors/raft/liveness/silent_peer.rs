@@ -41,7 +41,10 @@ every role but leader, also after a vote, until the peer is killed.",
     needs: &[Need::Roles],
     judges_by: &[Kind::RpcSend, Kind::RpcRecv, Kind::Role, Kind::Fault],
     thresholds: &[],
-    idle: |facts| (!facts.trace().may_have_field(Kind::RpcSend, "msg_term")).then_some("no Raft request is recorded"),
+    idle: |facts| {
+        let has_calls = facts.trace().may_have_field(Kind::RpcSend, "msg_term");
+        (!has_calls).then_some("no Raft request is recorded as a call")
+    },
     run,
 };
 

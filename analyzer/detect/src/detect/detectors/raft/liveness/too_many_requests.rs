@@ -38,7 +38,8 @@ between retries, and let one request carry all new entries.",
     judges_by: KINDS,
     thresholds: &[],
     idle: |facts| {
-        (!facts.trace().may_have_field(Kind::RpcSend, "prev_index")).then_some("no AppendEntries request is recorded")
+        let has_calls = facts.trace().may_have_field(Kind::RpcSend, "prev_index");
+        (!has_calls).then_some("no AppendEntries request is recorded as a call")
     },
     run,
 };
