@@ -5,6 +5,7 @@
 use peerscope_detect::describe::in_term;
 use peerscope_detect::describe::verbs::verb;
 use peerscope_detect::facts::Facts;
+use peerscope_format::print;
 use peerscope_format::value::{Id, Ids, ValueRef};
 use peerscope_format::vocabulary::Body;
 use peerscope_trace::model::{Event, EventId, PeerId};
@@ -49,10 +50,17 @@ pub fn with_own_fields(text: String, event: Event<'_>) -> String {
         Body::Log(line) => line.msg.unwrap_or_default(),
         _ => "",
     };
-    let is_in_template = |name: &str| template::shows(msg, name);
-    let fields = super::field::all(event, false).into_iter().filter(|(name, _)| !is_in_template(name));
-    let fields = fields.map(|(name, value)| without_colors(format!("{name}={value}")));
-    let fields = Vec::from_iter(fields.filter(|field| !text.contains(field)));
+    // A line is shown beside its term.
+    let own_term = event.term().map(|term| format!("{}={term}", print::TERM_FIELD));
+
+    let mut fields = Vec::new();
+    for (name, value) in super::field::all(event, false) {
+        let field = without_colors(format!("{name}={value}"));
+        let is_shown = template::shows(msg, name) || text.contains(&field) || own_term.as_ref() == Some(&field);
+        if !is_shown {
+            fields.push(field);
+        }
+    }
     if fields.is_empty() { text } else { format!("{text} ({})", safe(&fields.join(" "), MAX_TEXT)) }
 }
 
@@ -250,4 +258,23 @@ pub fn fault(what: Option<&str>, peers: Option<Ids<'_>>, detail: Option<ValueRef
         Some(detail) => format!(": {detail}"),
     };
     format!("{}{whom}{detail}", what.map_or_else(|| "fault".into(), name))
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_trace::testing::trace_from_jsonl;
+
+    use super::*;
+
+    #[test]
+    fn a_line_repeats_its_field_term_only_if_its_peer_is_in_another() {
+        let trace = trace_from_jsonl(
+            r#"
+            {"ts":1,"peer":0,"term":1,"kind":"log","msg":"votes","args":{"term":1,"for":2}}
+            {"ts":2,"peer":0,"term":1,"kind":"log","msg":"hears","args":{"term":2}}
+            "#,
+        );
+        let texts = Vec::from_iter(trace.events().map(|event| with_own_fields(describe(event), event)));
+        assert_eq!(texts, ["votes for=2", "hears (term=2)"]);
+    }
 }
