@@ -275,6 +275,6 @@ mod tests {
             "#,
         );
         let texts = Vec::from_iter(trace.events().map(|event| with_own_fields(describe(event), event)));
-        assert_eq!(texts, ["votes for=2", "hears (term=2)"]);
+        assert_eq!(texts, ["votes (for=2)", "hears (term=2)"]);
     }
 }
