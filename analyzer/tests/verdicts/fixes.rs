@@ -92,6 +92,23 @@ fn the_first_line_names_what_is_gone_and_what_remains() {
 
 #[test]
 #[ignore = "needs Go"]
+fn a_new_failure_is_not_hidden_behind_one_that_remains() {
+    let project = Project::new(folder("weakened"));
+    let test = "package a
+        import \"testing\"
+        \nfunc TestOnePrice(t *testing.T) {
+            if Price(1) != 4 { t.Fatal(\"another price\") }
+        }";
+    project.write("one_test.go", test);
+    project.expect("commit", 0, "");
+    project.expect(&format!("peerscope search --seed 1 {LIMITS} -- $TESTS -run 'Price|Tax'"), 1, "This is bug 2");
+    let answer = "^still fails: .*\\(bug 2\\); gone: .*\\(bug 1\\); new: bug 3$\n\
+                  ^also in the new version: test-failed at one_test.go:5\n^  test `TestOnePrice` failed: another price";
+    project.expect(&format!("{FIX_PRICE} && peerscope confirm {LIMITS} -- $TESTS -run 'Price|Tax'"), 1, answer);
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn the_rarer_half_of_a_lost_wakeup_is_found() {
     let confirm =
         "sed -i 's|// FIX ||' mailbox.go && peerscope confirm --seed 1 -j 1 -n 300 --for 60min --values never";

@@ -11,6 +11,7 @@ use peerscope_explore::schedule::Schedule;
 use peerscope_run::supervisor::ns;
 use peerscope_trace::text::duration;
 
+use self::lines::State;
 use super::Exit;
 use super::run::RunResults;
 use crate::Verdict;
@@ -37,7 +38,7 @@ pub struct NewFailure {
 
 impl NewFailure {
     /// Whether the change may have brought it in, because nothing shows it in the old version.
-    fn is_new(&self) -> bool {
+    pub(super) fn is_new(&self) -> bool {
         !self.is_known && self.is_in_old != Some(true)
     }
 }
@@ -142,10 +143,12 @@ impl Answer {
 
     /// Returns the parts of the first line of a report. If a bug is gone, they also name what remains.
     pub(super) fn first_line(&self) -> Vec<Headline> {
-        let not_known = Vec::from_iter(lines::open_and_not_known(self).iter().map(u32::to_string));
+        let not_known = lines::numbers(self, State::NotKnown);
+        let mut named_bug = None;
         let mut parts = Vec::new();
         if let Some(failure) = self.failure() {
             let Subject { cause, bug } = self.subject(failure);
+            named_bug = bug;
             parts.push(Headline { result: self.headline().result, subject: with_number(cause, bug) });
         } else if matches!(self.verdict(), FixVerdict::NotShown(_)) {
             parts.push(self.headline());
@@ -163,9 +166,13 @@ impl Answer {
         } else {
             parts.push(Headline { result: "gone", subject: self.names_of_gone() });
         }
-        if !not_known.is_empty() {
-            let noun = if not_known.len() == 1 { "bug" } else { "bugs" };
-            parts.push(Headline { result: "not known", subject: format!("{noun} {}", not_known.join(", ")) });
+        for (state, result) in [(State::StillThere, "also there"), (State::New, "new"), (State::NotKnown, "not known")]
+        {
+            let mut numbers = lines::numbers(self, state);
+            numbers.retain(|number| Some(*number) != named_bug);
+            if !numbers.is_empty() {
+                parts.push(Headline { result, subject: list_of_bugs(&numbers) });
+            }
         }
         parts
     }
@@ -232,6 +239,12 @@ fn with_number(cause: &str, bug: Option<u32>) -> String {
         Some(number) => format!("{cause} (bug {number})"),
         None => cause.into(),
     }
+}
+
+/// Returns a text such as "bug 2" or "bugs 2, 3".
+fn list_of_bugs(numbers: &[u32]) -> String {
+    let noun = if numbers.len() == 1 { "bug" } else { "bugs" };
+    format!("{noun} {}", Vec::from_iter(numbers.iter().map(u32::to_string)).join(", "))
 }
 
 /// Returns the message of a failure of the old version.

@@ -11,7 +11,7 @@ use crate::judge::fix::{self, Status};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-enum State {
+pub(super) enum State {
     Gone,
     StillThere,
     NotKnown,
@@ -78,9 +78,9 @@ pub(crate) fn of(answer: &Answer) -> Vec<Line> {
     lines
 }
 
-/// Returns the numbers of the open bugs about which the runs show nothing.
-pub(super) fn open_and_not_known(answer: &Answer) -> Vec<u32> {
-    of(answer).into_iter().filter(|line| line.state == State::NotKnown).filter_map(|line| line.number).collect()
+/// Returns the numbers of the listed bugs that are in this `state`.
+pub(super) fn numbers(answer: &Answer, state: State) -> Vec<u32> {
+    of(answer).into_iter().filter(|line| line.state == state).filter_map(|line| line.number).collect()
 }
 
 /// Returns the line of a bug that the new version has shown again.

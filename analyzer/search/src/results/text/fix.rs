@@ -40,6 +40,7 @@ pub(super) fn write(answer: &Answer, length: Length, style: Style, out: &mut dyn
             return writeln!(out, "all details of a bug: peerscope bugs {bug}");
         }
         write_new(failure, style, out)?;
+        write_other_new(answer, failure, out)?;
     }
     write_excused(answer, out)
 }
@@ -128,6 +129,16 @@ fn write_new(failure: &NewFailure, style: Style, out: &mut dyn Write) -> io::Res
         replay.write(out, "")?;
     }
     writeln!(out, "next: peerscope view {}", quoted(folder))
+}
+
+/// Writes the message of each failure that the change may have brought in, apart from the one that is `described`.
+fn write_other_new(answer: &Answer, described: &NewFailure, out: &mut dyn Write) -> io::Result<()> {
+    for failure in answer.failures.iter().filter(|failure| failure.is_new() && failure.cause != described.cause) {
+        writeln!(out, "\nalso in the new version: {}", Escaped(&failure.cause))?;
+        writeln!(out, "  {}", Escaped(clip(failure.verdict.message().unwrap_or_default(), MAX_MESSAGE)))?;
+        writeln!(out, "next: peerscope view {}", quoted(&failure.folder))?;
+    }
+    Ok(())
 }
 
 /// Writes the failures that our delays may have caused.
