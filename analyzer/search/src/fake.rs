@@ -84,6 +84,8 @@ pub(crate) struct FakeTest {
     pub(crate) writes: bool,
     /// The line of `a_test.go` at which it fails, if it does.
     pub failure: fn(&Circumstances) -> Option<u32>,
+    /// The message of that failure.
+    pub(crate) message: Option<String>,
 }
 
 impl FakeTest {
@@ -105,6 +107,7 @@ impl FakeTest {
             is_slowed: false,
             writes: false,
             failure,
+            message: None,
         }
     }
 
@@ -187,7 +190,11 @@ impl FakeTest {
             None if self.is_skipped => "skip",
             None => "pass",
         };
-        events.push(json!({"kind": "test.end", "task": 1, "name": self.top(), "verdict": verdict, "src": failure}));
+        let mut end = json!({"kind": "test.end", "task": 1, "name": self.top(), "verdict": verdict, "src": failure});
+        if let Some(message) = &self.message {
+            end["why"] = json!(message);
+        }
+        events.push(end);
         (events, failure.is_some())
     }
 }

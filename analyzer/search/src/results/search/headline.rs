@@ -106,7 +106,8 @@ fn symptom(test: &Test, run: &Kept) -> Option<String> {
 
 /// Returns the message of one of our own checks that has failed in `run`, with its line if it is a panic.
 fn message_of_own_check(test: &Test, run: &Kept) -> String {
-    let title = title(run);
+    // These messages end with the diagnosis, so they get more room than a title.
+    let title = first_line(run, MAX_MESSAGE);
     let message = title.trim_start_matches(&format!("test `{}` failed: ", test.id));
     match run.verdict.finding() {
         (Some(TASK_PANICKED), Some(line)) if is_proved(test, run) => format!("{message} ({line})"),
@@ -174,7 +175,7 @@ pub(crate) fn counts(test: &Test, found: &Found) -> String {
     }
 
     if found.results.assertions_passed() {
-        text += "; its assertions passed, but a detector found a bug";
+        text += "; in this run its assertions passed, but a detector found a bug";
     }
     text
 }
@@ -202,9 +203,13 @@ fn failed_runs(test: &Test, found: &Found) -> String {
 
 /// Returns the first line of the message of a failure, whether that counts or not. It is escaped.
 pub(crate) fn title(run: &Kept) -> String {
+    first_line(run, MAX_NAME)
+}
+
+fn first_line(run: &Kept, most_characters: usize) -> String {
     let message = run.verdict.message().unwrap_or_default();
     let first_line = message.lines().next().unwrap_or_default();
-    Escaped(clip(first_line, MAX_NAME)).to_string()
+    Escaped(clip(first_line, most_characters)).to_string()
 }
 
 /// Returns the [`headline`] of a failure. If that names no cause, its finding follows it.

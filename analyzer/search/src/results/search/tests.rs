@@ -168,6 +168,7 @@ fn a_broken_rule_is_the_only_entry_of_a_lab_with_unexplained_failures() {
     assert!(status == 1 && text.lines().next().unwrap().contains("two-leaders"), "{text}");
     assert!(text.contains("This is bug 1. It breaks a rule in TestC") && !text.contains("bug 2"), "{text}");
     assert!(text.contains("\nand 3 other failures, in TestA, TestB, TestD; fix this first\n"), "{text}");
+    assert!(text.contains("fix this first\n  for example: test `Test"), "{text}");
     assert!(text.contains("Without added faults, 2 of 4 tests failed: Test"), "{text}");
 }
 
@@ -199,4 +200,13 @@ fn one_of_two_failures_of_a_test_is_not_said_to_be_in_every_run() {
     let (_, text) = search(&Fake::new(&[test]), Duration::from_secs(2));
     assert!(text.contains("a_test.go:10") && text.contains("a_test.go:20"), "{text}");
     assert!(text.starts_with("found in a failing") && !text.contains("fails in every"), "{text}");
+}
+
+#[test]
+fn the_headline_of_a_scenario_keeps_the_end_of_a_long_message() {
+    let message = Some(format!("{}peer 0 stays behind", "a node lacks a write; ".repeat(10)));
+    let test = FakeTest { message, ..FakeTest::new("TestPeerscopeScenario", |_| Some(10)) };
+    let (_, text) = search(&Fake::new(&[test]), Duration::from_secs(2));
+    assert!(text.lines().next().unwrap().ends_with("peer 0 stays behind"), "{text}");
+    assert!(!text.contains('…'), "{text}");
 }

@@ -10,7 +10,7 @@ use peerscope_report::report::escape::{Escaped, clip, quoted};
 use peerscope_report::report::twin::Cause;
 use peerscope_run::captured::OUTPUT;
 
-use super::names::Names;
+use super::names::{Names, quote_one};
 use super::provocation::{self, Role};
 use crate::Verdict;
 use crate::results::limits::{MAX_MESSAGE, MAX_REASON};
@@ -120,7 +120,9 @@ impl<'e> Entry<'e> {
         let title = title(self.run);
         // A title such as "test `a` failed: ..." has the message after the colon.
         let message = title.split_once(": ").map_or(&*title, |(_, message)| message);
-        if headline.contains(message) { Ok(()) } else { writeln!(out, "  {title}") }
+        // The headline may have more of a long message.
+        let is_said = headline.contains(message.trim_end_matches('…'));
+        if is_said { Ok(()) } else { writeln!(out, "  {title}") }
     }
 
     /// Writes a line for each failure of the bug: its test, how often that fails, and its finding. Nothing is said twice.
@@ -156,6 +158,7 @@ impl<'e> Entry<'e> {
         }
         if !self.bug.included.is_empty() {
             writeln!(out, "  the same finding comes with {}", self.names.count_others(&self.bug.included))?;
+            writeln!(out, "    {}", quote_one(&self.bug.included))?;
         }
         Ok(())
     }

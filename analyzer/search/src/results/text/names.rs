@@ -9,7 +9,7 @@ use peerscope_run::target::TestId;
 use crate::results::limits::MAX_NAME;
 use crate::results::search::Summary;
 use crate::results::search::bug::Bug;
-use crate::results::search::headline::plural;
+use crate::results::search::headline::{plural, title};
 
 /// How many tests a count of failures names.
 const MAX_TESTS: usize = 3;
@@ -55,4 +55,11 @@ impl<'s> Names<'s> {
         }
         text
     }
+}
+
+/// Quotes a failure of `bugs` that have no entry. Users look for the failure that they know from their own runs of a test.
+pub(super) fn quote_one(bugs: &[Bug<'_>]) -> String {
+    let failures = bugs.iter().flat_map(|bug| &bug.failures);
+    let most_familiar = failures.min_by_key(|(test, found)| (test.is_scenario, found.results.assertions_passed()));
+    most_familiar.map_or_else(String::new, |(_, found)| format!("for example: {}", title(&found.run)))
 }

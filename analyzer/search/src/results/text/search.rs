@@ -14,7 +14,7 @@ use peerscope_report::report::escape::{Escaped, clip, quoted};
 pub(crate) use self::total::total;
 
 use super::entry::{Detail, Entry};
-use super::names::Names;
+use super::names::{Names, quote_one};
 use crate::bugs::Group;
 use crate::results::limits::{MAX_DESCRIBED_BUGS, MAX_MESSAGE, MAX_NAME};
 use crate::results::search::bug::Bug;
@@ -97,7 +97,8 @@ fn write_folded(listing: &Listing<'_>, names: Names<'_>, out: &mut dyn Write) ->
         return Ok(());
     }
     let entries = if listing.entries.len() == 1 { "this" } else { "the bugs above" };
-    writeln!(out, "and {}; fix {entries} first\n", names.count_others(&listing.folded))
+    writeln!(out, "and {}; fix {entries} first", names.count_others(&listing.folded))?;
+    writeln!(out, "  {}\n", quote_one(&listing.folded))
 }
 
 /// Lists the `bugs` that a short report does not describe, one in a line. In a lab, each group has a heading.
