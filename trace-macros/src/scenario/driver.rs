@@ -397,7 +397,7 @@ impl<C: Cluster + ?Sized> Driver<'_, C> {
         let (applied, peer) = self.slowest();
         let progress = match self.shared.lock().log.len() as u64 {
             all if all == applied => "no peer applies a new command".into(),
-            all => format!("peer {peer} has applied {applied} of {all} entries"),
+            all => format!("the service of peer {peer} has received {applied} of {all} entries"),
         };
         Err(format!("failed to reach agreement {limit:?} after the last fault: {progress}"))
     }

@@ -37,7 +37,7 @@ pub(super) fn advise(facts: &Facts<'_>, all: &mut [Linked]) {
             }
             Some(Check::TornWrite) => {
                 "save the trimmed log and its snapshot in one write, and keep that snapshot in later writes until a newer \
-                 one comes"
+                 one comes; if the snapshot came from a leader, check that it was sent with its own index"
             }
             Some(Check::SnapshotOrder) => DELIVER_IN_ORDER,
             None => continue,

@@ -265,10 +265,13 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
         return;
     }
     let (state, who) = (failure.states.get(peer), Words(trace).peer(peer));
+    let snapshot_index = state.snapshot.map(|(index, _)| index);
+    // A snapshot counts as committed, whatever the program's own commitIndex is.
+    let commit_index = state.commit.filter(|index| Some(*index) > snapshot_index);
     let values = [
-        ("snapshot index", state.snapshot.map(|(index, _)| index)),
+        ("snapshot index", snapshot_index),
         ("last log index", state.log_end),
-        ("commitIndex", state.commit),
+        ("commitIndex", commit_index),
         ("last entry applied", applied.first().and_then(|apply| apply.field("index"))),
     ];
     let values: Vec<_> = values.iter().filter_map(|(name, value)| Some(format!("{name} {}", (*value)?))).collect();
@@ -336,6 +339,23 @@ mod tests {
         ));
         let found = detect_all(&trace, &[]).findings;
         found.into_iter().find(|it| it.detector == TASK_PANICKED).unwrap().finding
+    }
+
+    #[test]
+    fn a_snapshot_is_not_taken_for_the_value_of_commit_index() {
+        let step_of_panic = |commit: &str| {
+            let trace = trace_from_jsonl(&format!(
+                r#"{{"ts":1,"peer":0,"task":2,"kind":"snapshot","last_index":2,"last_term":1,"how":"installed"}}
+                {commit}
+                {{"ts":3,"peer":0,"task":2,"kind":"log","topic":"panic","msg":"index out of range [-1]","src":"a.go:9"}}
+                {{"ts":4,"peer":0,"task":2,"kind":"task.end","how":"panic: index out of range [-1]"}}
+                {{"ts":5,"task":1,"kind":"test.end","verdict":"fail"}}"#
+            ));
+            let found = detect_all(&trace, &[]).findings.into_iter().find(|it| it.detector == TASK_PANICKED).unwrap();
+            found.finding.witnesses.into_iter().map(|it| it.text).find(|it| it.contains("snapshot index 2")).unwrap()
+        };
+        assert!(!step_of_panic("").contains("commitIndex"));
+        assert!(step_of_panic(r#"{"ts":2,"peer":0,"task":2,"kind":"commit","index":3}"#).contains("commitIndex 3"));
     }
 
     #[test]

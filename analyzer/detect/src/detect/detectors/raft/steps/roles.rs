@@ -193,7 +193,7 @@ pub(super) fn vote_not_remembered(cx: &Context<'_, '_>, step: &Step<'_>) -> Opti
     }
     let harm = if cx.leads(candidate, term) { Harm::Unsafe } else { Harm::Possible };
     let title = format!(
-        "{} grants its vote to {} in term {term} without setting votedFor",
+        "{} grants its vote to {} in term {term}, but does not keep it in votedFor",
         cx.name(step.peer),
         cx.name(candidate)
     );

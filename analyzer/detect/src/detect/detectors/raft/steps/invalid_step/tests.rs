@@ -445,7 +445,7 @@ fn a_candidate_does_not_vote_for_itself() {
 
 #[test]
 fn a_granted_vote_is_not_remembered() {
-    check_quiet("error: peer 2 grants its vote to peer 1 in term 3 without setting votedFor", |run, bug| {
+    check_quiet("error: peer 2 grants its vote to peer 1 in term 3, but does not keep it in votedFor", |run, bug| {
         run.act(1, &[term(3), role("candidate"), vote(1)]);
         let persist = ("persist", json!({"durable_term": 3, "vote": (!bug).then_some(1)}));
         run.call(1, 2, last("RequestVote", 3, (2, 1)), &[term(3), persist], granted(true));
