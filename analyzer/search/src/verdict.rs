@@ -28,7 +28,7 @@ pub struct Provocation {
     pub doubt: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) excused_cause: Option<Cause>,
-    /// Of either kind of failure: the number of entries in its schedule, and the first of them in words.
+    /// Of either kind of failure: the number of injections that can have led to it, and the first of them in words.
     pub(crate) needed: usize,
     pub delays: Vec<String>,
     /// The steps of its scenario that lead to the failure.

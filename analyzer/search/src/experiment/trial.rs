@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use peerscope_detect::course;
+use peerscope_detect::detect::registry;
 use peerscope_explore::choices::{Choice, is_at_midnight};
 use peerscope_explore::fairness::{Baseline, Doubt};
 use peerscope_explore::order;
@@ -335,20 +336,25 @@ impl Trial {
         self.fired.iter().map(|it| it.exact.clone()).collect()
     }
 
-    /// The first `count` of the injections that fired, in words, apart from the steps of a scenario. Preemptions come first.
-    pub(crate) fn describe(&self, count: usize) -> Vec<String> {
-        let mut preemptions = Vec::new();
-        let mut delays = Vec::new();
+    /// Returns the injections that can have led to its failure, apart from the steps of a scenario. Preemptions come first.
+    pub(crate) fn possible_causes(&self) -> Vec<(&Trace, Fired)> {
+        let broken_at_ns = self.time_of_broken_rule().unwrap_or(u64::MAX);
+        let mut causes = Vec::new();
         for (trace, _) in self.traces() {
-            for fired in self.fired_in(trace).into_iter().filter(|it| !it.exact.is_step()) {
-                if fired.exact.is_preemption() {
-                    preemptions.push((trace, fired));
-                } else {
-                    delays.push((trace, fired));
-                }
-            }
+            let is_possible = |it: &Fired| !it.exact.is_step() && trace.event(it.event).ts() <= broken_at_ns;
+            causes.extend(self.fired_in(trace).into_iter().filter(is_possible).map(|fired| (trace, fired)));
         }
-        preemptions.iter().chain(&delays).take(count).map(|(trace, it)| order::describe(trace, it)).collect()
+        causes.sort_by_key(|(_, fired)| !fired.exact.is_preemption());
+        causes
+    }
+
+    /// Returns when a safety rule of Raft was broken, if that is its failure. Shrinking can keep a later injection that only
+    /// decides which finding of the run comes first. For a hang or a stall, a later injection can be the cause.
+    fn time_of_broken_rule(&self) -> Option<u64> {
+        let (name, _) = self.cause()?.finding();
+        let detector = registry::find(name?)?;
+        let is_safety_rule = detector.matches("raft") && !detector.matches("raft/liveness");
+        self.time_of_failure().filter(|_| is_safety_rule).map(|(_, ns)| ns)
     }
 }
 
@@ -377,5 +383,7 @@ mod tests {
         let cause = Cause::Found { detector: "double-vote".into(), src: Some("raft.rs:9".into()) };
         trial.failed = Some(Failed { cause, title: String::new(), test: None, doubt: None, limit: None });
         assert_eq!(Vec::from_iter(trial.before_failure().filter_map(|it| it.rule.at)), ["raft.rs:1"]);
+        let possible_causes = trial.possible_causes().into_iter().filter_map(|(_, fired)| fired.exact.rule.at);
+        assert_eq!(Vec::from_iter(possible_causes), ["raft.rs:1"]);
     }
 }

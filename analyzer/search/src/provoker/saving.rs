@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use peerscope_explore::explain;
+use peerscope_explore::order;
 use peerscope_explore::plan::Injection;
 use peerscope_explore::schedule;
 use peerscope_report::report::twin;
@@ -126,16 +127,18 @@ fn describe(attempts: &Attempts<'_>, trial: &Trial, plan: &[Injection], note: &m
         return;
     }
 
-    // `trial.describe` names the order of tasks that a preemption has caused. A search leaves that to its comparison of
+    // `order::describe` names the order of tasks that a preemption has caused. A search leaves that to its comparison of
     // two runs, and only lists the rules here. In a lab, such a comparison is seldom possible.
     let compares_runs = attempts.judge.policy.measures_margins() && !trial.profile.relies_on_detectors;
-    note.delays = if has_exact_schedule(attempts, trial) && !compares_runs {
-        trial.describe(SHOWN)
+    if has_exact_schedule(attempts, trial) && !compares_runs {
+        let causes = trial.possible_causes();
+        note.delays = causes.iter().take(SHOWN).map(|(trace, fired)| order::describe(trace, fired)).collect();
+        note.needed = causes.len();
     } else {
-        injected.iter().take(SHOWN).map(|it| it.to_string()).collect()
-    };
+        note.delays = injected.iter().take(SHOWN).map(|it| it.to_string()).collect();
+        note.needed = injected.len();
+    }
     note.delays.dedup();
-    note.needed = injected.len();
 }
 
 /// Writes the schedule that repeats `trial` with `plan` into the run's directory.
