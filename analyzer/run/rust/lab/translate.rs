@@ -161,7 +161,8 @@ impl Lab {
     /// Marks the rest of each peer's life as unknown.
     pub(in crate::rust) fn overflows(&mut self, actor: Actor) {
         self.events.push(warning(actor.ts, "the end of a run that has too many events"));
-        for peer in (0..self.peers.len()).filter(|peer| !self.peers[*peer].is_stopped) {
+        for (peer, life) in self.peers.iter_mut().enumerate().filter(|(_, life)| !life.is_stopped) {
+            life.steps.abandon();
             self.events.push(Actor { peer, ..actor }.event("lost", "", vec![("why", "too many events".into())]));
         }
     }

@@ -43,11 +43,19 @@ impl Steps {
 
     /// Drops the changes of a step that a crash or the end of the run has cut short, unless they are on disk.
     pub(super) fn cut(&mut self) {
-        if let Some(step) = self.all.last_mut()
-            && self.owner.take().is_some()
-            && !(self.has_released || self.is_exposed)
-        {
-            step.batches.pop_if(|batch| batch.items.iter().all(|item| item.kind != Kind::Persist));
+        self.drop_unfinished_if(|batch| batch.items.iter().all(|item| item.kind != Kind::Persist));
+    }
+
+    /// Drops the changes of a step whose rest was not recorded. Its first half alone can break a rule.
+    pub(super) fn abandon(&mut self) {
+        self.drop_unfinished_if(|_| true);
+    }
+
+    fn drop_unfinished_if(&mut self, condition: impl FnOnce(&mut Batch) -> bool) {
+        let is_open = self.owner.take().is_some();
+        let may_be_seen = self.has_released || self.is_exposed;
+        if let Some(step) = self.all.last_mut().filter(|_| is_open && !may_be_seen) {
+            step.batches.pop_if(condition);
         }
     }
 
@@ -142,5 +150,22 @@ impl Fields {
     /// `None` counts as -1.
     pub(super) fn get(&self, key: Key) -> i64 {
         self.of(key, 0).unwrap_or(-1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn half_a_step_is_kept_after_a_crash_if_it_is_on_disk_and_never_after_an_overflow() {
+        let kept_after = |end: fn(&mut Steps)| {
+            let mut steps = Steps::default();
+            steps.add(Actor::default(), Item { kind: Kind::Persist, numbers: Vec::new(), site: String::new() });
+            end(&mut steps);
+            steps.all[0].batches.len()
+        };
+        assert_eq!(kept_after(Steps::cut), 1);
+        assert_eq!(kept_after(Steps::abandon), 0);
     }
 }
