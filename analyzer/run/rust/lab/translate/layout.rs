@@ -251,6 +251,8 @@ struct Evidence<'a> {
     votes: Tally,
     /// How often a role that is a mere number has had each value, by the role that a request implies.
     numbers: BTreeMap<(i64, i64), usize>,
+    /// The values that the current peer's term has had so far.
+    terms: BTreeSet<i64>,
 }
 
 impl<'a> Evidence<'a> {
@@ -284,6 +286,7 @@ impl<'a> Evidence<'a> {
             messages: Default::default(),
             votes: Tally::default(),
             numbers: BTreeMap::new(),
+            terms: BTreeSet::new(),
         }
     }
 
@@ -298,12 +301,14 @@ impl<'a> Evidence<'a> {
         own.sort_by_key(|(ts, _)| Reverse(*ts));
         let (mut fields, startup) = (Fields::default(), startup(peer, calls));
         let (mut committed, mut applied) = (0, 0);
+        self.terms.clear();
         for (position, step) in peer.steps.all.iter().enumerate() {
             for batch in &step.batches {
                 while let Some((_, call)) = own.pop_if(|(ts, _)| *ts < batch.ts) {
                     self.add_call(&fields, call, peer, peers);
                 }
                 self.add_batch(&mut fields, batch, position < startup);
+                self.terms.insert(fields.get(Key::Term));
                 committed = fields.get(Key::Commit).max(committed);
                 applied = batch.items.iter().rfind(|it| it.kind == Kind::Apply).map_or(applied, |it| it.numbers[0]);
             }
@@ -325,7 +330,9 @@ impl<'a> Evidence<'a> {
         if call.sent.peer != peer.start.peer {
             return;
         }
-        add(Key::Term, is_current);
+        // A task can send a request long after it was built.
+        let is_of_earlier_term = call.argument("msg_term").is_some_and(|term| self.terms.contains(&term));
+        add(Key::Term, is_current || is_of_earlier_term);
         if is_current && fields.get(Key::Role) >= role::NUMBERS {
             let implied = if call.purpose == Purpose::Vote { role::CANDIDATE } else { role::LEADER };
             *self.numbers.entry((implied, fields.get(Key::Role))).or_default() += 1;

@@ -239,6 +239,17 @@ fn a_term_that_requests_contradict_is_not_recorded() {
 }
 
 #[test]
+fn a_late_request_of_an_earlier_term_does_not_contradict_the_mapping() {
+    let mut run = Run::new(false, 0);
+    for term in [1, 2] {
+        run.set(Key::Term, term, "campaign");
+        run.next_step();
+    }
+    run.note(Kind::Send, &[1], &["", "1", "raft.request_vote", "", "Args\tterm: 1"]);
+    assert_eq!(run.events(&["log"]), [""; 0]);
+}
+
+#[test]
 fn changes_of_single_links_become_one_fault() {
     let mut run = Run::new(false, 0);
     for alone in [9, 2, 9] {
