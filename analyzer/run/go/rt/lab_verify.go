@@ -149,7 +149,6 @@ func (v Visit) LeaveStart(index, _ *int, isLeader *bool) {
 	if *p.agreement() && !skipsNoOps {
 		return
 	}
-	why := "Start returned index " + strconv.Itoa(*index) + " for log entry " + strconv.Itoa(appended)
 	switch {
 	case *index == appended:
 		*p.agreement() = true
@@ -157,9 +156,10 @@ func (v Visit) LeaveStart(index, _ *int, isLeader *bool) {
 	case *index > appended && *index <= p.last(): // Start has returned the index of a later call.
 	case skipsNoOps:
 		unverified |= partApply
-		mappingFailure = "applied entries are not recorded: " + why + ", so the service's indexes skip no-op entries"
+		mappingFailure = "applied entries are not recorded, because the indexes that Start returns skip no-op entries"
 		p.server.net.reportFailure(v.site)
 	case *index < t.firstAppended || *index > appended:
+		why := "Start returned index " + strconv.Itoa(*index) + " for log entry " + strconv.Itoa(appended)
 		p.fail(v.g, v.site, indexParts, p.indexKey(), why)
 	}
 }
