@@ -354,7 +354,11 @@ impl Trial {
         let (name, _) = self.cause()?.finding();
         let detector = registry::find(name?)?;
         let is_safety_rule = detector.matches("raft") && !detector.matches("raft/liveness");
-        self.time_of_failure().filter(|_| is_safety_rule).map(|(_, ns)| ns)
+        if !is_safety_rule {
+            return None;
+        }
+        let (_, broken_at_ns) = self.time_of_failure()?;
+        Some(broken_at_ns)
     }
 }
 

@@ -54,7 +54,10 @@ impl Steps {
     fn drop_unfinished_if(&mut self, condition: impl FnOnce(&mut Batch) -> bool) {
         let is_open = self.owner.take().is_some();
         let may_be_seen = self.has_released || self.is_exposed;
-        if let Some(step) = self.all.last_mut().filter(|_| is_open && !may_be_seen) {
+        if !is_open || may_be_seen {
+            return;
+        }
+        if let Some(step) = self.all.last_mut() {
             step.batches.pop_if(condition);
         }
     }
