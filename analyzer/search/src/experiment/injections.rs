@@ -193,8 +193,8 @@ fn describe(attempts: &Attempts<'_>, best: &Trial, measured: Measured) -> Result
     }
 
     let [trace] = &best.outcome.traces[..] else { return Ok(None) };
-    let deciding =
-        Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources };
+    let fired = best.fired_in_time(trace);
+    let deciding = Deciding { trace, fired: &fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources };
     let Some(mut cause) = deciding.cause() else { return Ok(None) };
     // What looks like a race in the program may only be two calls that the test makes in the wrong order.
     if cause.is_race_in_program && cause.kind == CauseKind::Order {

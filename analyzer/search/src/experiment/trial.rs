@@ -26,6 +26,8 @@ const STEPS_PER_DELAY: usize = 3;
 /// The seeds of a search are consecutive, so those of an experiment are this far apart, modulo a prime.
 const SEED_DISTANCE: u64 = 7_777_777;
 const SEED_MODULUS: u64 = 1_000_000_007;
+/// These detectors report some steps only if the test fails afterwards, so a later injection can be needed.
+const NEED_A_FAILED_TEST: [&str; 2] = ["invalid-step", "stale-index-from-reply"];
 
 /// How a trial failed.
 pub(crate) struct Failed {
@@ -338,14 +340,21 @@ impl Trial {
 
     /// Returns the injections that can have led to its failure, apart from the steps of a scenario. Preemptions come first.
     pub(crate) fn possible_causes(&self) -> Vec<(&Trace, Fired)> {
-        let broken_at_ns = self.time_of_broken_rule().unwrap_or(u64::MAX);
         let mut causes = Vec::new();
         for (trace, _) in self.traces() {
-            let is_possible = |it: &Fired| !it.exact.is_step() && trace.event(it.event).ts() <= broken_at_ns;
-            causes.extend(self.fired_in(trace).into_iter().filter(is_possible).map(|fired| (trace, fired)));
+            let injections = self.fired_in_time(trace).into_iter().filter(|it| !it.exact.is_step());
+            causes.extend(injections.map(|fired| (trace, fired)));
         }
         causes.sort_by_key(|(_, fired)| !fired.exact.is_preemption());
         causes
+    }
+
+    /// The part of `fired` whose events are in `trace`, and not too late to have led to its failure.
+    pub(super) fn fired_in_time(&self, trace: &Trace) -> Vec<Fired> {
+        let broken_at_ns = self.time_of_broken_rule().unwrap_or(u64::MAX);
+        let mut fired = self.fired_in(trace);
+        fired.retain(|it| trace.event(it.event).ts() <= broken_at_ns);
+        fired
     }
 
     /// Returns when a safety rule of Raft was broken, if that is its failure. Shrinking can keep a later injection that only
@@ -354,7 +363,7 @@ impl Trial {
         let (name, _) = self.cause()?.finding();
         let detector = registry::find(name?)?;
         let is_safety_rule = detector.matches("raft") && !detector.matches("raft/liveness");
-        if !is_safety_rule {
+        if !is_safety_rule || NEED_A_FAILED_TEST.contains(&detector.name) {
             return None;
         }
         let (_, broken_at_ns) = self.time_of_failure()?;
@@ -389,5 +398,12 @@ mod tests {
         assert_eq!(Vec::from_iter(trial.before_failure().filter_map(|it| it.rule.at)), ["raft.rs:1"]);
         let possible_causes = trial.possible_causes().into_iter().filter_map(|(_, fired)| fired.exact.rule.at);
         assert_eq!(Vec::from_iter(possible_causes), ["raft.rs:1"]);
+
+        // The later delay may be what fails the test, without which this detector would report nothing.
+        let mut findings = trial.outcome.reports.iter_mut().flat_map(|report| &mut report.findings);
+        findings.find(|it| it.detector == "double-vote").unwrap().detector = "invalid-step";
+        let cause = Cause::Found { detector: "invalid-step".into(), src: Some("raft.rs:9".into()) };
+        trial.failed.as_mut().unwrap().cause = cause;
+        assert_eq!(trial.possible_causes().len(), 2);
     }
 }
