@@ -48,6 +48,8 @@ impl Steps {
 
     /// Drops the changes of a step whose rest was not recorded. Its first half alone can break a rule.
     pub(super) fn abandon(&mut self) {
+        // The step may have gone on under another lock.
+        self.has_released = false;
         self.drop_unfinished_if(|_| true);
     }
 
@@ -170,5 +172,15 @@ mod tests {
         };
         assert_eq!(kept_after(Steps::cut), 1);
         assert_eq!(kept_after(Steps::abandon), 0);
+    }
+
+    #[test]
+    fn an_overflow_between_two_locks_drops_the_first_half() {
+        let actor = Actor { lock: Some(1), ..Actor::default() };
+        let mut steps = Steps::default();
+        steps.add(actor, Item { kind: Kind::Set, numbers: Vec::new(), site: String::new() });
+        steps.release(actor.task, 1);
+        steps.abandon();
+        assert!(steps.all[0].batches.is_empty());
     }
 }
