@@ -27,7 +27,7 @@ pub const DETECTOR: Detector = Detector {
     summary: "a peer skips an entry that other peers apply",
     explain: Explain {
         what_it_is: "\
-A peer applies entries out of sequence, so an entry that other peers have applied never reaches its state machine. \
+A peer applies entries out of sequence, so an entry that other peers have applied reaches its state machine late or never. \
 Entries covered by an installed snapshot count as applied.",
         why_it_matters: "\
 The peer's state permanently lacks the effect of a command. Indexes and terms still agree, so the bug appears only \
@@ -36,7 +36,7 @@ when a client reads from this peer.",
   commit_index advances to 6, and another path sets last_applied = commit_index
   peer 2 applies entry 7",
         how_to_fix: "\
-Apply entries in one place: while commitIndex > lastApplied, increment lastApplied and apply log[lastApplied] (Figure \
+Apply entries from one task: while commitIndex > lastApplied, increment lastApplied and apply log[lastApplied] (Figure \
 2, All Servers). Otherwise change lastApplied only when installing a snapshot.",
         trace: include_str!("examples/apply_gap.txt"),
     },
