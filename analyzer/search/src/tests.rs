@@ -333,6 +333,13 @@ fn a_bug_that_remains_does_not_hide_the_fix_of_another() {
         known.saved = known.saved.clone().with_failure(failure);
     }
     assert_eq!(fix::gone(&evidence).next().unwrap().cause, evidence.known[1].cause);
+
+    // The first line names every bug that remains.
+    (evidence.known[0].bug, evidence.known[1].bug) = (Some(1), Some(2));
+    evidence.recurred.clear();
+    let answer = crate::results::fix::Answer { evidence, ..Default::default() };
+    let text = crate::results::text::plain(crate::results::Results::Confirm(&answer));
+    assert!(text.lines().next().unwrap().ends_with("(bug 2); also there: bug 1"), "{text}");
 }
 
 #[test]

@@ -55,3 +55,20 @@ func TestNoneOfSeveralDecodingLinesStandsForTheStateOfANode(t *testing.T) {
 		t.Error("the first of two lines stands for both")
 	}
 }
+
+func TestTheGapForSkippedNoOpsNamesNoIndex(t *testing.T) {
+	defer func(parts Parts, gap string) { unverified, mappingFailure = parts, gap }(unverified, mappingFailure)
+	for _, appended := range []int{2, 3} {
+		unverified, mappingFailure = 0, ""
+		p := &labPeer{server: &labServer{net: &labNet{}}}
+		p.Mapped, p.entries = partApply, []logEntry{{}, {command: 1}, {command: 2}}
+		g := Current()
+		labTaskOf(g).appended = appended
+		index, isLeader := appended-1, true
+		Visit{g: g, outer: g.Scope, peer: p}.LeaveStart(&index, nil, &isLeader)
+		const want = "applied entries are not recorded, because the indexes that Start returns skip no-op entries"
+		if mappingFailure != want || unverified != partApply || !p.server.net.failureReported {
+			t.Errorf("entry %d: gap %q, unverified parts %b", appended, mappingFailure, unverified)
+		}
+	}
+}

@@ -354,11 +354,7 @@ func (s *scenario) recover() {
 		}
 		s.snapshotPeriod = 0 // A peer that gets only snapshots would otherwise seem to catch up.
 	}
-	last := s.slowest()
-	progress := fmt.Sprintf("the service of peer %d has received %d of %d entries", last.id, last.applied, len(s.log))
-	if last.applied == len(s.log) {
-		progress = "no peer applies a new command"
-	}
+	progress := s.describeProgress(&s.slowest().machine)
 	s.fail(nil, "failed to reach agreement %v after the last fault: %s", waited, progress)
 }
 

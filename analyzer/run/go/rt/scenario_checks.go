@@ -167,3 +167,11 @@ func snapshotIndex(snapshot string) (index int, ok bool) {
 	}
 	return index / 2, true
 }
+
+// describeProgress says how far the peers have come, given the one that has applied least.
+func (a *agreement) describeProgress(slowest *machine) string {
+	if slowest.applied == len(a.log) {
+		return "no peer applies a new command"
+	}
+	return fmt.Sprintf("the service of peer %d has received %d of %d entries", slowest.id, slowest.applied, len(a.log))
+}

@@ -67,3 +67,15 @@ func TestScenarioChecksAgreeWithTheVectorsThatRustAlsoReads(t *testing.T) {
 		}
 	}
 }
+
+func TestAStallSaysWhatTheSlowestServiceHasReceived(t *testing.T) {
+	a := &agreement{log: []int{1, 2, 3}}
+	for applied, want := range map[int]string{
+		2: "the service of peer 1 has received 2 of 3 entries",
+		3: "no peer applies a new command",
+	} {
+		if got := a.describeProgress(&machine{id: 1, applied: applied}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -210,3 +210,16 @@ fn the_headline_of_a_scenario_keeps_the_end_of_a_long_message() {
     assert!(text.lines().next().unwrap().ends_with("peer 0 stays behind"), "{text}");
     assert!(!text.contains('…'), "{text}");
 }
+
+#[test]
+fn a_run_that_only_a_detector_fails_says_that_its_assertions_passed() {
+    let more_events = |_| {
+        let leader = |peer| serde_json::json!({"kind": "role", "peer": peer, "term": 1, "role": "leader"});
+        Vec::from([0, 1].map(leader))
+    };
+    let (status, text) = search(&Fake::new(&[FakeTest { more_events, ..passing("TestA") }]), Duration::from_secs(2));
+    assert!(status == 1 && text.contains("; in this run its assertions passed, but a detector found a bug"), "{text}");
+
+    let (_, text) = search(&Fake::new(&[FakeTest::new("TestA", |_| Some(10))]), Duration::from_secs(2));
+    assert!(!text.contains("assertions passed"), "{text}");
+}

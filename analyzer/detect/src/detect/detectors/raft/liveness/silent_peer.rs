@@ -354,6 +354,17 @@ mod tests {
     }
 
     #[test]
+    fn without_calls_the_detectors_of_requests_do_not_apply() {
+        check(
+            r#"{"ts":0,"peer":0,"term":1,"kind":"role","role":"leader"}
+            {"ts":1,"kind":"process.end","how":"exit 0"}
+
+            idle silent-peer: no Raft request is recorded as a call
+            idle too-many-requests: no AppendEntries request is recorded as a call"#,
+        );
+    }
+
+    #[test]
     fn a_disconnected_follower_needs_no_heartbeats() {
         check(&format!("{}\n\nclean silent-peer", edited(r#""what":"connect""#, r#""what":"disconnect""#)));
     }
