@@ -10,6 +10,8 @@ func TestATestOfNodesIsBuiltForMacOSSoThatItCanBeRefused(t *testing.T) {
 	skipIfShort(t)
 	t.Setenv("GOOS", "darwin")
 	t.Setenv("CGO_ENABLED", "0")
+	// The rewriter runs once in a process, so it leaves its overlay of nodes in a global.
+	t.Cleanup(func() { kept.path, kept.Replace = "", nil })
 	f := &fixture{t: t, dir: "../../../../samples/go-store", out: t.TempDir(), options: options{simulated: true}}
 	f.rewrite()
 	if files := f.output(f.env, "list", "-f", "{{.TestImports}}"); !strings.Contains(files, "peerscope.local/rt") {
