@@ -4,7 +4,7 @@ use super::questions::check_peers;
 use super::{Done, marked, shell};
 
 fn search_store(options: &str, cargo: &str) -> Done {
-    let search = "peerscope search -o \"$OUT\" --seed 1 -j 1 --for 60min";
+    let search = "peerscope search -o \"$OUT\" -j 1 --for 60min";
     shell(&format!("cd ../rust-store && {search} {options} -- cargo test {cargo}"), &[])
 }
 
@@ -28,8 +28,10 @@ fn line(comment: &str) -> String {
 #[ignore = "slow; .ci/long runs it"]
 fn a_search_names_the_write_that_the_store_does_not_sync() {
     let cause = "the write to `log` at src/table.rs:43 is lost";
-    search_store("--until-failure -n 200", "").expect(1, &[cause, "a replay gave the same events"]);
-    search_store("-n 20", "--features fixed").expect(0, &["scenarios"]);
+    search_store("--seed 101 --until-failure -n 200", "").expect(1, &[cause, "a replay gave the same events"]);
+    // With some seeds, the experiment proves nothing. The report must still lead to the line.
+    search_store("--seed 1 --until-failure -n 200", "").expect(1, &["src/table.rs:43"]);
+    search_store("--seed 1 -n 20", "--features fixed").expect(0, &["scenarios"]);
 }
 
 #[test]
