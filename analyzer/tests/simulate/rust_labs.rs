@@ -46,8 +46,8 @@ fn unedited_labs_get_the_right_blame() {
         }
         if let Some(runs) = case.get("scenarios") {
             let search = "peerscope search -o \"$OUT\" --scenarios only --until-failure --seed 1 -j 1 --for 60min";
-            let summary =
-                if case.is_design() { &format!("0 of {runs} scenarios failed") } else { "fails in a scenario" };
+            let clean = format!("No failure in {runs} scenarios of raft::");
+            let summary = if case.is_design() { &clean } else { "fails in a scenario" };
             // A search shares its time between tests, so the first of two to fail would depend on the machine.
             let has_raft_bug = !case.is_design() && !case.name.starts_with("kvraft/");
             let filter = if has_raft_bug { "-- --skip kvraft" } else { "" };
