@@ -77,7 +77,7 @@ func (kv *KVServer) Command(op *Op, reply *Reply) {
 		command.Kind = Put
 	}
 	if bug == "kv-no-client" {
-		command.Client = 0 // finding: kv-no-client
+		command.Client = 0
 	}
 	reply.Err = "ErrWrongLeader"
 	done := make(chan result, 1)
