@@ -103,6 +103,8 @@ pub(crate) struct Run {
     pub(crate) jsonl: String,
     /// The rules that were broken, by the names of their detectors.
     pub(crate) broken: BTreeSet<&'static str>,
+    /// Whether a peer voted for a stale log in a term that had no leader yet.
+    pub(crate) has_stale_vote_in_time: bool,
     /// The number of completed client operations, for tests of the simulator itself.
     pub(crate) served: usize,
 }

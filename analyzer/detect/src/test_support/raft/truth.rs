@@ -33,6 +33,8 @@ pub(super) enum Cause {
 #[derive(Debug, Default)]
 pub(crate) struct Truth {
     pub(crate) broken: BTreeSet<&'static str>,
+    /// Whether a peer voted for a stale log in a term that had no leader yet.
+    pub(crate) has_stale_vote_in_time: bool,
     /// By term and voter: the candidates that it voted for.
     votes: BTreeMap<(u64, usize), BTreeSet<usize>>,
     /// By term: the leader, and its log when it was elected.
@@ -69,6 +71,7 @@ impl Truth {
         let is_second = all.len() > 1;
         self.note("double-vote", is_second);
         self.note("vote-for-stale-log", is_behind);
+        self.has_stale_vote_in_time |= is_behind && !self.leaders.contains_key(&term);
     }
 
     pub(super) fn leads(&mut self, peer: usize, term: u64, log: &Log) {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::log::{Config, Request, What};
 use super::peer::{Peer, Role, list};
 use super::scene::{Happening, Scene};
+use super::truth::Truth;
 use super::{Fault, Run, Style};
 
 /// The number of peers, including those that are not members.
@@ -75,7 +76,8 @@ impl World {
             self.happen(what);
         }
         self.scene.emit(format_args!(""), format_args!(r#""process.end","how":"exit 0""#));
-        Run { jsonl: self.scene.jsonl, broken: self.scene.truth.broken, served: self.served }
+        let Truth { broken, has_stale_vote_in_time, .. } = self.scene.truth;
+        Run { jsonl: self.scene.jsonl, broken, has_stale_vote_in_time, served: self.served }
     }
 
     fn happen(&mut self, what: Happening) {
