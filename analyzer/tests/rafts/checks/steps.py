@@ -32,6 +32,8 @@ SETS_TERM = re.compile(rf"{TERM}(\+\+|[\w., ]* = )|&{TERM}")
 TESTER = re.compile(r"config\.go|api\.go|\w+_test\.go")
 # A handler's statements are nanoseconds apart in a simulation, and two handlers much more.
 SAME_STEP_NS = 1_000_000
+# The notes with which `print` says that it has only a part of a long run.
+INCOMPLETE = re.compile(r"executions may be missing|only \d+ of the \d+ statements")
 
 
 @dataclass(frozen=True)
@@ -120,6 +122,11 @@ def numbers_by_event(peerscope: Peerscope, package: Path, run: str) -> dict[int,
     return numbers
 
 
+def is_incomplete(printed: Json) -> bool:
+    """Whether `print` has left out rows, so that a missing one says nothing about a step."""
+    return any(INCOMPLETE.match(note) for note in printed["notes"])
+
+
 def check_run(peerscope: Peerscope, package: Path, run: str, has_numbers: bool) -> Iterator[tuple[Json, Comparison]]:
     steps = {
         step["event"]: step
@@ -130,7 +137,11 @@ def check_run(peerscope: Peerscope, package: Path, run: str, has_numbers: bool) 
     if not steps:
         return
     lines = {*map(line_of, steps.values()), *lines_that_set_the_term(package)}
-    rows = peerscope.report(package, "print", run, *sorted(lines))["executions"]
+    printed = peerscope.report(package, "print", run, *sorted(lines))
+    if is_incomplete(printed):
+        print(f"{run}: not compared, because the run is too long for `print`", flush=True)
+        return
+    rows = printed["executions"]
     numbers = numbers_by_event(peerscope, package, run) if has_numbers else {}
     for event, step in steps.items():
         for comparison in compare(step, numbers.get(event, set()), rows):

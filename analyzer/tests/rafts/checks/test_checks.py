@@ -6,7 +6,7 @@ import pytest
 
 import score
 from edits import OPERATORS, edits
-from steps import compare
+from steps import compare, is_incomplete
 from styles import STYLES
 from subjects import CORPUS, SUBJECTS, Json
 
@@ -72,3 +72,10 @@ def test_a_step_is_contradicted_by_another_peer_time_field_or_number() -> None:
     assert contradicted(ts=0) == ["it ran at that time"]
     assert contradicted(name="rf.matchIndex[1]") == ["the line wrote that field"]
     assert contradicted(text="4") == ["the line wrote that number"]
+
+
+def test_only_a_note_on_missing_rows_excuses_a_run() -> None:
+    assert is_incomplete({"notes": ["executions may be missing, because the run is too long to record them all"]})
+    assert is_incomplete({"notes": ["only 5 of the 90 statements that ran on these lines have recorded values"]})
+    assert not is_incomplete({"notes": ["a run that does not end by itself is not compared with its replay"]})
+    assert not is_incomplete({"notes": []})
