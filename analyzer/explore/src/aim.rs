@@ -75,6 +75,8 @@ pub struct Aim {
     with_old_calls: Vec<String>,
     /// By line, the longest wait that the old version had there. It is `None` in the old version itself.
     old_waits: Option<BTreeMap<String, u64>>,
+    /// The lines at which the new version waits for time alone, as far as its runs have shown that.
+    sleeps: BTreeSet<String>,
     /// Whether any run of the old version has reached its end.
     has_old_passed: bool,
     has_same_program: bool,
@@ -123,6 +125,7 @@ impl Aim {
             added,
             with_old_calls: waits::lines_with_old_calls(change),
             old_waits: None,
+            sleeps: BTreeSet::new(),
             has_old_passed: false,
             has_same_program: change.has_same_program(),
             has_same_tests: !change.edits_tests(),
@@ -439,6 +442,27 @@ mod tests {
         assert_eq!(lengths(&wait_at(2)), [100, 500]);
         assert_eq!(lengths(&seen(&[r#""kind":"cond.wait","task":1,"cond":1,"src":"a.go:2","for":7"#])), [14, 70]);
         assert!(lengths(&wait_at(8)).is_empty(), "the change has not added that wait");
+    }
+
+    #[test]
+    fn after_a_pause_a_longer_sleep_is_outlasted_and_a_longer_timeout_is_not() {
+        let new = OLD.replace("check()", "check(50)");
+        let sources = |_: &str| Some(new.clone());
+        let mut aim = aim_at(&new).after_waits(&Schedule::of(0, true, &[], &sources), true, &sources);
+        aim.entries[0].injection.effect = Effect::Pause;
+        let lengths = |end_of_wait: u64, verdict: &str| {
+            let mut seen = Seen::default();
+            seen.add(&peerscope_trace::testing::trace_from_jsonl(&format!(
+                r#"{{"ts":0,"kind":"chan.recv","task":1,"chan":1,"src":"a.go:2","for":50}}
+                   {{"ts":{end_of_wait},"kind":"chan.received","task":1,"chan":1}}
+                   {{"ts":99,"kind":"test.end","task":1,"verdict":"{verdict}"}}"#
+            )));
+            let aim = aim.clone().with_sleeps_of(&seen);
+            aim.lengths_of_pauses(&aim.waits_of_change(&seen, &sources))
+        };
+        assert_eq!(lengths(50, "pass"), [100, 500]);
+        assert!(lengths(49, "pass").is_empty(), "the wait has ended early");
+        assert!(lengths(50, "fail").is_empty(), "a timeout also runs out in a failure");
     }
 
     #[test]

@@ -21,6 +21,8 @@ pub struct Seen {
     pub(super) sleeps: BTreeMap<String, u64>,
     /// The same for timers, and the deadlines of contexts.
     pub(super) timers: BTreeMap<String, u64>,
+    /// The lines whose sleep or timer has run to its end in a test that passed. A timeout ends sooner if all goes well.
+    pub(super) waited_out: BTreeSet<String>,
     /// The lines that compare times, or in Rust read the clock.
     pub(super) clocks: BTreeSet<String>,
     /// For each rule that has lacked its events or their fields in every run, the gap that says so.
@@ -69,6 +71,7 @@ impl Seen {
         }
         timers.extend(trace.events_of(&WAITS_WITH_TIMEOUT).filter_map(|wait| wait.src().zip(wait.field("for"))));
         self.clocks.extend(clocks.into_iter().map(str::to_owned));
+        self.waited_out.extend(lines_waited_out(trace).into_iter().map(str::to_owned));
         for (all, waits) in [(&mut self.sleeps, sleeps), (&mut self.timers, timers)] {
             for (src, ns) in waits {
                 all.entry(src.to_owned()).and_modify(|longest| *longest = ns.max(*longest)).or_insert(ns);
@@ -85,4 +88,20 @@ impl Seen {
     pub(super) fn among<'l>(&self, lines: impl IntoIterator<Item = &'l String>) -> Vec<&'l String> {
         lines.into_iter().filter(|line| self.lines.contains_key(*line)).collect()
     }
+}
+
+/// Returns the lines at which a task has waited for the whole length of a sleep or a timer, if all tests of `trace` passed.
+fn lines_waited_out(trace: &Trace) -> FxHashSet<&str> {
+    let ends = || trace.events_of(&[Kind::TestEnd]);
+    let has_failed = ends().any(|end| end.field("verdict") == Some("fail"));
+    let Some(end) = ends().last().filter(|_| !has_failed) else { return FxHashSet::default() };
+
+    let is_waited_out = |wait: &Event<'_>| {
+        let next = trace.next_in_line(wait.id()).map(|id| trace.event(id));
+        let (Some(next), Some(length_ns)) = (next, wait.field::<u64>("for")) else { return false };
+        next.id() < end.id() && next.ts() >= wait.ts().saturating_add(length_ns)
+    };
+    let waits = trace.events_of(&[Kind::Sleep]).chain(trace.events_of(&WAITS_WITH_TIMEOUT)).filter(is_waited_out);
+    let timers = trace.events_of(&[Kind::TimerFire]).filter(|fire| fire.id() < end.id());
+    waits.chain(timers).filter_map(|event| event.src()).collect()
 }

@@ -82,6 +82,17 @@ impl Aim {
         Aim { old_waits: Some(old_waits), has_old_passed, ..self }
     }
 
+    /// Adds which waits of the new version are sleeps, and not timeouts, according to the runs that have been `seen`.
+    pub fn with_sleeps_of(self, seen: &Seen) -> Aim {
+        Aim { sleeps: seen.waited_out.clone(), ..self }
+    }
+
+    /// Whether the old version has failed only after a pause. A longer timeout is then a fix, and `--pause` says how long is
+    /// enough.
+    pub fn needed_pause(&self) -> bool {
+        self.entries.iter().any(|entry| entry.injection.is_pause())
+    }
+
     /// Returns the one of `lines` that the change has made of a line with the text `old`, unless it has removed that.
     fn edit_of<'l>(&self, old: &str, lines: &'l [String], sources: Sources<'_>) -> Option<&'l String> {
         let edited = lines.iter().filter(|line| self.added.contains(*line));
@@ -113,13 +124,12 @@ impl Aim {
 
     /// Returns the longest pause that the new version must survive because of these `waits`. It is 0 without any.
     pub fn longest_pause_ns(&self, waits: &[AddedWait]) -> u64 {
-        // If the old version failed only after a pause, a longer wait is the fix. `--pause` says how long is enough.
-        if self.entries.iter().any(|entry| entry.injection.is_pause()) {
-            return 0;
-        }
+        // Unlike a longer timeout, a longer sleep never fixes a race.
+        let may_hide_race = |wait: &&AddedWait| !self.needed_pause() || self.sleeps.contains(&wait.at);
         // An old version that always fails may only have ended before it got to a wait.
         let is_surely_added = |wait: &&AddedWait| wait.is_edited || wait.before_ns.is_some() || self.has_old_passed;
-        let longest_ns = waits.iter().filter(is_surely_added).map(|wait| wait.ns).max().unwrap_or(0);
+        let longest_ns =
+            waits.iter().filter(may_hide_race).filter(is_surely_added).map(|wait| wait.ns).max().unwrap_or(0);
         // A scenario goes on while a task is paused, and would end without it.
         let is_scenario = self.entries.iter().any(|entry| entry.injection.is_step());
         let limit_ns = if is_scenario { LONGEST_HOLD_NS } else { MAX_PAUSE_NS };

@@ -285,6 +285,7 @@ impl<'a> Runs<'a> {
         }
         let time_for_each = self.comparison.time.mul_f64(tuning::PAUSES_SHARE) / seemingly_gone.len().max(1) as u32;
         for aim in seemingly_gone {
+            let aim = &aim.clone().with_sleeps_of(self.series.provoker.search().seen());
             let lengths = aim.lengths_of_pauses(&evidence.added_waits);
             if lengths.is_empty() {
                 continue;

@@ -126,7 +126,7 @@ impl Judge {
         // Every test must survive a short pause. A fix must also survive one that outlasts a wait which it has added.
         let mut expected = self.expected.iter().filter(|aim| aim.is_same(detector, src));
         self.has_only_short_pauses(trial, &failed.cause)
-            || expected.any(|aim| only_outlasts_added_wait(trial, aim, sources))
+            || expected.any(|aim| only_outlasts_added_wait(trial, aim, limit, sources))
     }
 
     /// Whether the delays of `trial` add up to no more than the policy allows, or than a saved failure with this `cause` had.
@@ -240,7 +240,11 @@ impl Judge {
 
 /// Whether the delays of `trial` are just long enough to outlast a wait that the change has added, without outlasting the
 /// test's own timers. That wait has then only made the known failure `aim` rarer, and has not fixed it.
-fn only_outlasts_added_wait(trial: &Trial, aim: &Aim, sources: Sources<'_>) -> bool {
+fn only_outlasts_added_wait(trial: &Trial, aim: &Aim, limit: &Doubt, sources: Sources<'_>) -> bool {
+    // The pause was meant for a sleep, but has outlasted the timeout that is the fix.
+    if aim.needed_pause() && matches!(limit, Doubt::Timeout(_) | Doubt::Deadline(_)) {
+        return false;
+    }
     let mut seen = Seen::default();
     for (trace, _) in trial.traces() {
         seen.add(trace);
