@@ -66,10 +66,10 @@ impl World {
         // The lower streams are those of the clients.
         let mut random = Random::new(u64::MAX - step.amount);
         machine.spawn("operation", move || {
-            if let Err(error) = run(&Node { world: self, id }, &mut random) {
-                let text = format!("operation `{name}` returns an error: {:.200}", error.to_string());
-                Machine::own()
-                    .emit("log", &[("msg", Text(&text)), ("level", Text("warn")), ("topic", Text("operation"))]);
+            record(name, "trace", "begun", "begins");
+            match run(&Node { world: self, id }, &mut random) {
+                Ok(()) => record(name, "trace", "ok", "succeeds"),
+                Err(error) => record(name, "warn", "error", &format!("returns an error: {:.200}", error.to_string())),
             }
         });
         true
@@ -83,6 +83,13 @@ impl World {
         let slowest = running().filter(|node| *node != leader).min_by_key(|node| self.host(*node).applied);
         cut_off.or(slowest).unwrap_or(leader)
     }
+}
+
+/// Records a step of the operation with this `name`, so that a search can tell which operations never succeed.
+fn record(name: &str, level: &str, outcome: &str, what: &str) {
+    let text = format!("operation `{name}` {what}");
+    let fields = [("msg", &*text), ("level", level), ("topic", "operation"), ("operation", name), ("outcome", outcome)];
+    Machine::own().emit("log", &fields.map(|(key, value)| (key, Text(value))));
 }
 
 impl System {

@@ -19,10 +19,19 @@ type ownCall struct {
 func (c *ownCall) runAdmin() { c.node.host.Admin(c.node) }
 
 func (c *ownCall) runOperation() {
+	c.record("trace", "begun", "begins")
 	if err := c.operation.Run(c.node, &c.random); err != nil {
-		text := fmt.Sprintf("operation `%s` returns an error: %.200v", c.operation.Name, err)
-		Current().Emit(nil, "log", "msg", text, "level", "warn", "topic", "operation")
+		c.record("warn", "error", fmt.Sprintf("returns an error: %.200v", err))
+		return
 	}
+	c.record("trace", "ok", "succeeds")
+}
+
+// record lets a search tell which operations never succeed.
+func (c *ownCall) record(level, outcome, what string) {
+	name := c.operation.Name
+	text := fmt.Sprintf("operation `%s` %s", name, what)
+	Current().Emit(nil, "log", "msg", text, "level", level, "topic", "operation", "operation", name, "outcome", outcome)
 }
 
 func (w *world) executeOwnAction(step *planRule, h *host) bool {

@@ -62,6 +62,7 @@ fn enter_gaps_of_faults(state: &mut State) {
         // A failure already answers the search, but a pass must say which faults it has not faced.
         if test.has_nodes() && test.result() == TestResult::Passed {
             test.lost.enter_untried_faults(&test.id, &mut state.gaps);
+            test.operations.enter_gaps(&test.id, &mut state.gaps);
         }
     }
 }

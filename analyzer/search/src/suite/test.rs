@@ -6,6 +6,7 @@ pub(super) mod agenda;
 pub(super) mod beside;
 pub(super) mod failures;
 pub(super) mod observations;
+mod operations;
 mod screening;
 pub(super) mod suspects;
 
@@ -24,6 +25,7 @@ use peerscope_report::report::verdicts::Verdict;
 use peerscope_run::simulation::refusal;
 use peerscope_run::target::TestId;
 
+use self::operations::Operations;
 use self::screening::Screening;
 use super::focus::Relation;
 use super::kind::RunKind;
@@ -83,6 +85,7 @@ pub struct Searched {
     pub(super) history: History,
     pub(crate) sightings: Sightings,
     pub(crate) screening: Screening,
+    pub(super) operations: Operations,
     /// Which second opinions suit it.
     pub(super) situation: Situation,
     /// The seed and the plan with which it has just failed in a batch.
@@ -150,6 +153,7 @@ impl Searched {
             history: History::default(),
             sightings: Sightings::default(),
             screening: Screening::default(),
+            operations: Operations::default(),
             situation: Situation::default(),
             suspected: None,
             needs_own_process: false,

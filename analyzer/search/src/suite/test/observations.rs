@@ -38,6 +38,10 @@ pub(in crate::suite) fn observe(test: &mut Searched, kind: RunKind, done: &Done)
         test.obstacle = obstacle(test, done);
     }
 
+    if outcome.has_nodes {
+        outcome.traces.iter().for_each(|trace| test.operations.add(trace));
+    }
+
     let mut ending = Ending::Familiar;
     // Each scenario counts as new anyway.
     if test.is_scenario() && test.role == Role::Test {
