@@ -16,6 +16,7 @@ use peerscope_run::{Error, Observer, cache};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::runs::Runs;
+use super::identity::Owner;
 use super::saved::{self, Examination, Saved};
 use super::{identity, schedules};
 
@@ -39,7 +40,7 @@ impl Group {
         match self {
             Group::FailsTest => "Fails a test of the lab",
             Group::BreaksRule => "Breaks a rule during the lab's tests",
-            Group::NeedsFaults => "Seen only in scenarios, or with faults that Peerscope added",
+            Group::NeedsFaults => "Found in scenarios, or with faults that Peerscope added",
         }
     }
 }
@@ -222,16 +223,16 @@ impl Located {
         let detector = now.detector.as_deref();
         let line = now.at.as_deref();
         let has_same_root_cause = self.aim.is_same(detector, line);
+        let has_same_deciding_choice = now.decided_by.is_some() && now.decided_by == before.decided_by;
         if self.is_same_test(new) {
             // One deciding choice, such as a pause at some line, can make several assertions of a test fail.
-            let has_same_deciding_choice = now.decided_by.is_some() && now.decided_by == before.decided_by;
             has_same_root_cause || has_same_deciding_choice
         } else if self.is_in_other_package(new) {
             // Packages share only the bugs of their Raft.
             has_same_root_cause && identity::blames_raft(detector, line)
         } else {
-            // Without a line, two tests need not fail for the same reason.
-            has_same_root_cause && line.is_some()
+            let shares_bug = Owner::of(before).shares_bug(&Owner::of(now), detector, line);
+            has_same_root_cause && (shares_bug || has_same_deciding_choice)
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use peerscope_detect::detect::finding::TEST_FAILED;
 use peerscope_detect::detect::registry;
 use peerscope_explore::aim::Aim;
 use peerscope_explore::schedule::{Failure, Package};
@@ -86,8 +87,9 @@ impl Owner {
         }
         // Subtests run the code of their parent.
         let is_other_test = self.parent_test().zip(other.parent_test()).is_some_and(|(own, other)| own != other);
-        // Without a line, two tests need not fail for the same reason.
-        line.is_some() || !is_other_test
+        // Two tests need not fail for the same reason, even if they share an assertion.
+        let names_defect = line.is_some() && detector != Some(TEST_FAILED);
+        names_defect || !is_other_test
     }
 }
 
@@ -185,13 +187,14 @@ mod tests {
     }
 
     #[test]
-    fn a_bug_belongs_to_a_package_and_without_a_line_to_a_test() {
+    fn a_bug_belongs_to_a_package_and_without_a_blamed_line_to_a_test() {
         let own = owner(Some("a"), "TestA");
         let others = [(Some("a"), "TestA/row"), (Some("a"), "TestB"), (Some("b"), "TestA"), (None, "TestA")]
             .map(|it| owner(it.0, it.1));
         let shared = |detector, line| others.each_ref().map(|other| own.shares_bug(other, Some(detector), line));
         assert_eq!(shared("not-linearizable", None), [true, false, false, true]);
-        assert_eq!(shared("test-failed", Some("check.go:3")), [true, true, false, true]);
+        assert_eq!(shared("test-failed", Some("check.go:3")), [true, false, false, true]);
+        assert_eq!(shared("data-race", Some("cache.go:3")), [true, true, false, true]);
         assert_eq!(shared("double-vote", Some("raft.go:3")), [true; 4]);
     }
 }

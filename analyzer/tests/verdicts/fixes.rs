@@ -114,3 +114,39 @@ fn the_rarer_half_of_a_lost_wakeup_is_found() {
         "sed -i 's|// FIX ||' mailbox.go && peerscope confirm --seed 1 -j 1 -n 300 --for 60min --values never";
     Project::new(folder("partial_fix")).expect(&format!("{confirm} -- $TESTS"), 1, "^still fails: \nnot ^fixed");
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn a_longer_sleep_in_the_program_is_no_fix_but_a_longer_timeout_is() {
+    let project = Project::new(folder("longer_wait"));
+    let confirm = |edit: &str, test: &str| {
+        format!(
+            "git checkout -q . && sed -i '{edit}' load.go && peerscope confirm --seed 1 {LIMITS} -- $TESTS -run {test}"
+        )
+    };
+    let longer = "s/= time.Millisecond/= 300 * time.Millisecond/";
+    project.expect(&confirm(longer, "Sleep"), 1, "^still fails: ");
+    project.expect(&confirm(longer, "Timer"), 1, "^still fails: ");
+    project.expect(&confirm(longer, "Timeout"), 0, "^fixed: ");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn two_defects_behind_one_assertion_have_a_number_each() {
+    let project = Project::new(folder("weakened"));
+    let test = "package a
+        import \"testing\"
+        \nfunc TestSharedPrice(t *testing.T) { same(t, Price(2), 6) }
+        \nfunc TestSharedOther(t *testing.T) { same(t, 1, 2) }
+        \nfunc same(t *testing.T, got, want int) {
+            if got != want { t.Fatal(got) }
+        }";
+    project.write("shared_test.go", test);
+    project.expect("commit", 0, "");
+    let run = |command| format!("peerscope {command} {LIMITS} -- $TESTS -run Shared");
+    for _ in 0..2 {
+        project.expect(&run("search"), 1, "This is bug [12]\nanother defect, bug [12]");
+    }
+    let answer = r"^fixed: .*\(bug [12]\); still fails: .*\(bug [12]\)$";
+    project.expect(&format!("{FIX_PRICE} && {}", run("confirm")), 1, answer);
+}

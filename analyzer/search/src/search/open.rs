@@ -150,7 +150,7 @@ fn note_missed(summary: &mut Summary, list: &mut List, seen: &[u32]) {
 
 /// Returns the entry of `bug` for the list. The failure that is the quickest to repeat comes first.
 fn entry(bug: &Bug<'_>, options: &str, circumstances: &str) -> bugs::Bug {
-    let mut failures = bug.failures.clone();
+    let mut failures = bug.own_failures();
     failures.sort_by_key(|(test, found)| time_per_failure(test, found));
     let failures = failures.iter().map(|(test, found)| occurrence(test, found, options, circumstances)).collect();
 

@@ -77,7 +77,7 @@ fn cause(bug: &Bug<'_>) -> Value {
         "headline": headline(test, &found.run),
         "folder": found.run.folder.to_string_lossy(),
         "tests": Vec::from_iter(bug.tests().into_iter().map(name_of_test)),
-        "included": Vec::from_iter(bug.included.iter().map(cause)),
+        "included": Vec::from_iter(bug.included.iter().chain(&bug.similar).map(cause)),
     })
 }
 

@@ -1,6 +1,7 @@
 //! One bug of a search, with all its failures.
 
 use std::collections::BTreeMap;
+use std::ptr;
 
 use super::impact::Impact;
 use super::{Found, Test};
@@ -13,6 +14,8 @@ pub(crate) struct Bug<'s> {
     pub(crate) number: u32,
     /// In a lab: what it does to the course's tests.
     pub(crate) impact: Option<Impact>,
+    /// The bugs among its `failures` that only resemble the first one. Each may be another defect, and so has its own number.
+    pub(crate) similar: Vec<Bug<'s>>,
     /// The bugs whose runs all have its finding too. They have no entry of their own.
     pub(crate) included: Vec<Bug<'s>>,
 }
@@ -21,6 +24,16 @@ impl<'s> Bug<'s> {
     /// Returns its clearest failure.
     pub(crate) fn first(&self) -> (&'s Test, &'s Found) {
         self.failures[0]
+    }
+
+    /// Returns the similar bug to which one of its failures belongs, if any.
+    pub(crate) fn similar_with(&self, found: &Found) -> Option<&Bug<'s>> {
+        self.similar.iter().find(|bug| bug.failures.iter().any(|(_, other)| ptr::eq(*other, found)))
+    }
+
+    /// Returns the failures that have its own number.
+    pub(crate) fn own_failures(&self) -> Vec<(&'s Test, &'s Found)> {
+        self.failures.iter().copied().filter(|(_, found)| self.similar_with(found).is_none()).collect()
     }
 
     /// In a lab, returns the group of bugs that do the same to the course's tests.

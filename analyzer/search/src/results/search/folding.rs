@@ -42,7 +42,9 @@ impl<'s> Listing<'s> {
     /// Returns the entries, and then the bugs without one.
     pub(crate) fn all(&self) -> Vec<&Bug<'s>> {
         let included = self.entries.iter().flat_map(|entry| &entry.included);
-        self.entries.iter().chain(included).chain(&self.folded).collect()
+        let distinct = self.entries.iter().chain(included).chain(&self.folded);
+        let similar = distinct.clone().flat_map(|bug| &bug.similar);
+        distinct.chain(similar).collect()
     }
 
     /// Numbers the bugs as in the project's list, or else by their position in [`Listing::all`].
@@ -53,9 +55,15 @@ impl<'s> Listing<'s> {
             let (_, found) = bug.first();
             bug.number = found.number.unwrap_or(position);
         };
-        self.entries.iter_mut().for_each(&mut number);
-        self.entries.iter_mut().flat_map(|entry| &mut entry.included).for_each(&mut number);
-        self.folded.iter_mut().for_each(&mut number);
+        self.for_each_distinct(&mut number);
+        self.for_each_distinct(&mut |bug| bug.similar.iter_mut().for_each(&mut number));
+    }
+
+    /// Visits the bugs in the order of [`Listing::all`], without the similar ones.
+    fn for_each_distinct(&mut self, visit: &mut impl FnMut(&mut Bug<'s>)) {
+        self.entries.iter_mut().for_each(&mut *visit);
+        self.entries.iter_mut().flat_map(|entry| &mut entry.included).for_each(&mut *visit);
+        self.folded.iter_mut().for_each(visit);
     }
 }
 

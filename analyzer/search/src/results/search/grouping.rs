@@ -6,12 +6,14 @@ use super::bug::Bug;
 use super::folding::Listing;
 use super::impact::Impact;
 use super::proof::is_stall;
-use super::{Summary, keys};
+use super::{Found, Summary, Test, keys};
 use crate::verdict::margin_ns;
 use crate::{Verdict, schedules};
 
+type Failure<'s> = (&'s Test, &'s Found);
+
 /// Returns the bugs that the new failures of a search show, the worst first.
-pub(crate) fn of(summary: &Summary) -> Listing<'_> {
+pub(crate) fn of<'s>(summary: &'s Summary) -> Listing<'s> {
     // 1. List the failures, the clearest first.
     let mut failures = Vec::new();
     for test in &summary.tests {
@@ -23,25 +25,42 @@ pub(crate) fn of(summary: &Summary) -> Listing<'_> {
 
     // 2. Join those that share a key, such as the line that a detector blames.
     let sources = schedules::sources(summary.source_root.as_deref());
-    let keys = failures.iter().map(|(test, found)| keys::of(&test.id, found, &sources));
-    let firsts = first_of_groups(keys);
-    let mut groups = BTreeMap::<usize, Vec<_>>::new();
-    for (failure, first) in failures.into_iter().zip(firsts) {
-        groups.entry(first).or_default().push(failure);
+    let keys_of = |(test, found): Failure<'s>| keys::of(&test.id, found, &sources);
+    let firm_keys_of = |failure @ (test, _): Failure<'s>| {
+        keys_of(failure).into_iter().filter(move |(_, key)| !key.is_only_a_hint(test.is_lab))
+    };
+    let mut bugs = Vec::new();
+    for failures in groups(&failures, keys_of) {
+        let others = groups(&failures, firm_keys_of).into_iter().skip(1);
+        let similar = others.map(|failures| bug_of(summary, failures)).collect();
+        bugs.push(Bug { similar, ..bug_of(summary, failures) });
     }
 
     // 3. In a lab, order the bugs by what they do to the course's tests.
-    let mut bugs = Vec::new();
-    for failures in groups.into_values() {
-        let impact = Impact::of(summary, &failures);
-        bugs.push(Bug { failures, impact, number: 0, included: Vec::new() });
-    }
     bugs.sort_by_key(Bug::group);
 
     // 4. Choose those that get an entry.
     let mut listing = Listing::of(bugs);
     listing.number();
     listing
+}
+
+fn bug_of<'s>(summary: &Summary, failures: Vec<Failure<'s>>) -> Bug<'s> {
+    let impact = Impact::of(summary, &failures);
+    Bug { failures, impact, number: 0, similar: Vec::new(), included: Vec::new() }
+}
+
+/// Joins the `failures` that share a key, and keeps their order.
+fn groups<'s, Keys>(failures: &[Failure<'s>], keys_of: impl Fn(Failure<'s>) -> Keys) -> Vec<Vec<Failure<'s>>>
+where
+    Keys: IntoIterator<Item: Ord>,
+{
+    let firsts = first_of_groups(failures.iter().copied().map(keys_of));
+    let mut groups = BTreeMap::<usize, Vec<_>>::new();
+    for (failure, first) in failures.iter().zip(firsts) {
+        groups.entry(first).or_default().push(*failure);
+    }
+    groups.into_values().collect()
 }
 
 /// Each item is a list of keys. Returns for each item the index of the first one that shares a key with it, directly or

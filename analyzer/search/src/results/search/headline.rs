@@ -86,7 +86,9 @@ fn frequency(test: &Test, run: &Kept) -> String {
         let simulated = if run.verdict.is_proved() { "" } else { simulated };
         format!("found in a failing{simulated} test")
     } else if test.failed == test.runs {
-        format!("fails in every{simulated} run{in_real_time}")
+        // A run that was set aside may have passed.
+        let that_finished = if test.set_aside > 0 { " that finished" } else { "" };
+        format!("fails in every{simulated} run{in_real_time}{that_finished}")
     } else {
         "has never passed by itself".into()
     }
@@ -151,19 +153,6 @@ fn is_own_check(test: &Test, run: &Kept) -> bool {
 pub(crate) fn counts(test: &Test, found: &Found) -> String {
     let mut text = failed_runs(test, found);
 
-    let ways = test.failures.len() as u64;
-    // Replays and experiments can show more failures than there are failed runs, and the text would then contradict itself.
-    if ways > 1 && ways <= test.failed {
-        text += &format!(", in {ways} ways");
-    }
-
-    // If one run can show several bugs, not every failed run need have this one.
-    let has_other_bugs = !found.run.verdict.beside.is_empty();
-    let runs_with_bug = test.sightings.of(&found.run.verdict).runs;
-    if has_other_bugs && runs_with_bug > 0 && runs_with_bug < test.failed {
-        text += &format!(", {runs_with_bug} of them with this bug");
-    }
-
     // If all those runs have failed, the reader needs to know why the test is called flaky.
     if test.result == TestResult::Flaky && test.failed == test.runs {
         let plain = test.plain_runs;
@@ -180,7 +169,7 @@ pub(crate) fn counts(test: &Test, found: &Found) -> String {
     text
 }
 
-/// Says in how many runs `test` has failed, or else where the failure `found` has happened.
+/// Says in how many runs `test` has had the failure `found`, or else where that has happened.
 fn failed_runs(test: &Test, found: &Found) -> String {
     let needs_other_tests = found.saved.failure().is_some_and(|failure| !failure.others.is_empty());
     let plain = test.plain_runs;
@@ -193,6 +182,15 @@ fn failed_runs(test: &Test, found: &Found) -> String {
     }
 
     let runs = plural(test.runs, "run");
+    let has_other_failures = test.failures.len() > 1 || !found.run.verdict.beside.is_empty();
+    let own = test.sightings.of(&found.run.verdict).runs;
+    if has_other_failures && own < test.failed {
+        let others = test.failed - own;
+        return match own {
+            0 => format!("failed in this way only in a replay or an experiment; {others} of {runs} failed otherwise"),
+            _ => format!("{own} of {runs} failed in this way, and {others} otherwise"),
+        };
+    }
     match test.failed {
         0 if needs_other_tests => format!("failed among other tests, but not in its own {runs}"),
         0 => format!("failed in a replay or an experiment, but not in its own {runs}"),

@@ -69,8 +69,7 @@ impl Impact {
 
     /// Returns the impact of `failures` that no plain run has had.
     ///
-    /// It speaks of the failure and not of the bug, which may also be behind another entry or a warning. A scenario can
-    /// also fail before its first fault.
+    /// It gives only counts, because the same defect may be behind another entry or a warning.
     fn only_in_our_runs(summary: &Summary, failures: &[(&Test, &Found)]) -> Impact {
         let in_scenarios = failures.iter().filter(|(test, _)| test.id.is_scenario()).count();
         let how = match in_scenarios {
@@ -78,12 +77,13 @@ impl Impact {
             _ if in_scenarios == failures.len() => "in Peerscope's scenarios",
             _ => "in Peerscope's scenarios or with its faults",
         };
-        let mut sentence = format!("So far, this failure has happened only {how}");
+        let mut sentence = format!("It was found {how}.");
         let runs: u64 = lab_tests(summary).map(|test| test.sightings.unfaulted.runs).sum();
+        let failed: u64 = lab_tests(summary).map(|test| test.sightings.unfaulted.failed).sum();
         if runs > 0 {
-            sentence += &format!(", and not in {} of the lab's tests", plural(runs, "plain run"));
+            sentence += &format!(" The lab's tests failed in {failed} of {}.", plural(runs, "plain run"));
         }
-        Impact { group: Group::NeedsFaults, evidence: String::new(), sentence: sentence + "." }
+        Impact { group: Group::NeedsFaults, evidence: String::new(), sentence }
     }
 }
 

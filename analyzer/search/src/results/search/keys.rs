@@ -1,4 +1,4 @@
-//! The keys of a failure. Two failures that share any key belong to one bug.
+//! The keys of a failure. Two failures that share any key belong to one entry of the report.
 
 use std::collections::BTreeSet;
 
@@ -22,6 +22,8 @@ use crate::{Verdict, identity};
 pub(super) enum Key<'s> {
     /// A finding with its line.
     Finding(String),
+    /// A failed assertion that several tests share, as in a helper.
+    Assertion(&'s str),
     /// A broken rule of Raft: its detector, and the file and the name of the function.
     Rule(&'static str, String, String),
     /// The line of a broken rule. If a task also blocks or panics there, that is another bug.
@@ -57,6 +59,16 @@ pub(super) enum Key<'s> {
 type KeyInPackage<'s> = (Option<&'s str>, Key<'s>);
 
 impl<'s> Key<'s> {
+    /// Whether two defects can well have this key. Failures that share only such keys have one entry, but two numbers.
+    pub(super) fn is_only_a_hint(&self, is_lab: bool) -> bool {
+        match self {
+            Key::Rule(..) => true,
+            // All tests of a lab run one solution, and most of them fail at the same few lines of the tester.
+            Key::Assertion(_) => !is_lab,
+            _ => false,
+        }
+    }
+
     /// Limits this key to the package of `test`. A bug of the Raft is not limited, because other packages share it.
     fn within(self, test: &'s TestId) -> KeyInPackage<'s> {
         match self {
@@ -173,7 +185,7 @@ fn main_key<'s>(test: &TestId, verdict: &'s Verdict, sources: Sources<'_>) -> Ke
     let Some(line) = line else { return Key::Test(test.clone(), verdict.cause()) };
     // Without a detector's proof, the line only shows where the test noticed the failure, so the key has the whole cause.
     if !verdict.is_proved() && !test.is_scenario() {
-        return Key::Finding(verdict.cause());
+        return if name == Some(TEST_FAILED) { Key::Assertion(line) } else { Key::Finding(verdict.cause()) };
     }
 
     // One wrong line can break several rules, so these keys lack the detector.

@@ -200,6 +200,21 @@ fn one_of_two_failures_of_a_test_is_not_said_to_be_in_every_run() {
     let (_, text) = search(&Fake::new(&[test]), Duration::from_secs(2));
     assert!(text.contains("a_test.go:10") && text.contains("a_test.go:20"), "{text}");
     assert!(text.starts_with("found in a failing") && !text.contains("fails in every"), "{text}");
+
+    // Each entry has its own count, and together they have all runs.
+    let counts = Vec::from_iter(text.lines().filter_map(|line| line.strip_prefix("  TestA (")));
+    let numbers = |line: &str| Vec::from_iter(line.split(' ').filter_map(|word| word.parse::<u64>().ok()));
+    let [first, second] = [counts[0], counts[1]].map(numbers);
+    assert!(counts[0].contains("runs failed in this way, and"), "{text}");
+    assert_eq!(first, [second[2], first[0] + second[0], second[0]], "{text}");
+}
+
+#[test]
+fn two_tests_that_fail_at_a_shared_assertion_have_one_entry_and_two_numbers() {
+    let tests = ["TestA", "TestB"].map(|name| FakeTest::new(name, |_| Some(10)));
+    let (_, text) = search(&Fake::new(&tests), Duration::from_secs(2));
+    assert_eq!(text.matches("This is bug").count(), 1, "{text}");
+    assert!(text.contains("This is bug 1") && text.contains("; this may be another defect, bug 2\n"), "{text}");
 }
 
 #[test]

@@ -133,8 +133,9 @@ impl<'e> Entry<'e> {
         let mut previous_test = None;
         for (test, found) in failures.iter().take(most) {
             let cause = found.run.verdict.cause();
+            let other_number = self.other_number(found);
             if previous_test == Some(&test.id) {
-                writeln!(out, "  it also shows there as {}", Escaped(cause))?;
+                writeln!(out, "  it also shows there as {}{other_number}", Escaped(cause))?;
                 continue;
             }
             previous_test = Some(&test.id);
@@ -151,7 +152,7 @@ impl<'e> Entry<'e> {
                 write!(out, ": {}", Escaped(&cause))?;
                 already_said.push(cause);
             }
-            writeln!(out)?;
+            writeln!(out, "{other_number}")?;
         }
         if failures.len() > most {
             writeln!(out, "  and {} (see --format json)", plural((failures.len() - most) as u64, "more failure"))?;
@@ -161,6 +162,16 @@ impl<'e> Entry<'e> {
             writeln!(out, "    {}", quote_one(&self.bug.included))?;
         }
         Ok(())
+    }
+
+    /// Returns the end of the line of a failure that only resembles the first one, and so has a number of its own.
+    fn other_number(&self, found: &Found) -> String {
+        match (self.bug.similar_with(found), self.detail) {
+            (None, _) => String::new(),
+            // The list has not given the report its numbers yet.
+            (Some(_), Detail::Whole { .. }) => "; this may be another defect".into(),
+            (Some(similar), _) => format!("; this may be another defect, bug {}", similar.number),
+        }
     }
 
     /// Writes what the failure needs: a choice, delays, or the steps of a scenario.
