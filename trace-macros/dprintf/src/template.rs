@@ -32,7 +32,9 @@ impl Place {
     pub(crate) fn recorded_format(&self) -> Option<String> {
         let [Format::Text(format)] = &self.format[..] else { return None };
         let depends_on_type = format.trim_end_matches('?').ends_with(['x', 'X', 'o', 'b', 'e', 'E', 'p']);
-        let is_plain = !depends_on_type && !format.contains(['{', '}']);
+        // `{token:.4}` prints only the start of a string, so the trace must not have the rest.
+        let has_precision = format[fill_length(format)..].contains('.');
+        let is_plain = !depends_on_type && !has_precision && !format.contains(['{', '}']);
         is_plain.then(|| if format.is_empty() { "{}".to_owned() } else { format!("{{:{format}}}") })
     }
 

@@ -1,12 +1,12 @@
 //! Finds the scalar fields of a message, without visiting entries or snapshots.
 
-use std::fmt::{Debug, Error};
+use std::fmt::{Debug, Display, Error};
 
 use peerscope::raft::transport::Fields;
 use serde::ser::{Impossible, Serialize, SerializeStruct, Serializer};
 
-pub(crate) fn of(message: &impl Serialize) -> Fields {
-    let mut visitor = Visitor::default();
+pub(crate) fn of(message: &(impl Serialize + Debug)) -> Fields {
+    let mut visitor = Visitor { fields: Fields::default(), name: "", message, printed: None };
     if peerscope::is_recording() {
         // An error skips a value that is not needed.
         let _ = message.serialize(&mut visitor);
@@ -14,22 +14,38 @@ pub(crate) fn of(message: &impl Serialize) -> Fields {
     visitor.fields
 }
 
-#[derive(Default)]
-struct Visitor {
+/// A smaller number is no secret, and is mostly a term or an index.
+const SMALL_NUMBERS: u64 = 256;
+
+struct Visitor<'m> {
     fields: Fields,
     /// The name of the field being visited; empty for the message itself.
     name: &'static str,
+    message: &'m dyn Debug,
+    /// The `Debug` text of the message, once a field has needed it.
+    printed: Option<String>,
 }
 
-impl Visitor {
-    fn number(&mut self, value: impl TryInto<u64> + Copy + Debug) -> Result<(), Error> {
+impl Visitor<'_> {
+    /// Whether the program would print `value`. A type must serialize a secret that its `Debug` hides.
+    fn is_printed(&mut self, value: impl Display) -> bool {
+        let printed = self.printed.get_or_insert_with(|| format!("{:?}", self.message));
+        printed.contains(&value.to_string().escape_debug().to_string())
+    }
+
+    fn number(&mut self, value: impl TryInto<u64> + Copy + Debug + Display) -> Result<(), Error> {
         let Ok(number) = value.try_into() else { return self.other(value) };
-        self.fields.number(self.name, number);
+        let is_of_raft = ["term", "index", "idx", "commit"].iter().any(|word| self.name.contains(word));
+        if number < SMALL_NUMBERS || is_of_raft || self.is_printed(number) {
+            self.fields.number(self.name, number);
+        }
         Ok(())
     }
 
-    fn other(&mut self, value: impl Debug) -> Result<(), Error> {
-        self.fields.other(self.name, value);
+    fn other(&mut self, value: impl Debug + Display) -> Result<(), Error> {
+        if self.is_printed(&value) {
+            self.fields.other(self.name, value);
+        }
         Ok(())
     }
 }
@@ -45,7 +61,7 @@ macro_rules! skip {
     ($ok:ty: $($method:ident($($type:ty),*))*) => { $(fn $method(self, $(_: $type),*) -> Result<$ok, Error> { Err(Error) })* };
 }
 
-impl Serializer for &mut Visitor {
+impl Serializer for &mut Visitor<'_> {
     type Ok = ();
     type Error = Error;
     type SerializeSeq = Skipped;
@@ -100,7 +116,7 @@ impl Serializer for &mut Visitor {
     }
 }
 
-impl SerializeStruct for &mut Visitor {
+impl SerializeStruct for &mut Visitor<'_> {
     type Ok = ();
     type Error = Error;
 
@@ -111,5 +127,43 @@ impl SerializeStruct for &mut Visitor {
 
     fn end(self) -> Result<(), Error> {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fmt;
+
+    use serde::Serialize;
+
+    use super::*;
+
+    #[derive(Serialize)]
+    struct Secret<T>(T);
+
+    impl<T> Debug for Secret<T> {
+        fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+            out.write_str("***")
+        }
+    }
+
+    #[derive(Debug, Serialize)]
+    struct Login {
+        user: &'static str,
+        password: Secret<&'static str>,
+        pin: Secret<u32>,
+        attempt: u32,
+    }
+
+    #[test]
+    fn a_field_that_debug_hides_is_not_recorded() {
+        let login = Login { user: "alice", password: Secret("hunter2"), pin: Secret(4711), attempt: 1000 };
+        let mut visitor = Visitor { fields: Fields::default(), name: "", message: &login, printed: None };
+        login.serialize(&mut visitor).unwrap();
+
+        let mut expected = Fields::default();
+        expected.other("user", "alice");
+        expected.number("attempt", 1000);
+        assert_eq!(visitor.fields, expected);
     }
 }

@@ -18,7 +18,7 @@ func TestLinesOfDebugFunctions(t *testing.T) {
 	for source, texts := range map[string][3]string{
 		`"as %v`:   {took, took, took},
 		`"holds`:   {"holds [{1 a} {1 b} {2 c} {2 d}]", "holds [{1 a} {1 b} {2 c} {2 d}]", "holds [len 4]"},
-		`"journal`: {`journal (1 "a")(1 "b")`, `journal (1 "a")(1 "b")`, "journal [{1 a} {1 b}]"},
+		`"journal`: {`journal (1 "a")(1 "b")`, `journal (1 "a")(1 "b")`, `journal (1 "a")(1 "b")`},
 		`"votes`:   {"votes map[1:false 2:true]", "votes map[1:false 2:true]", "votes <map[int]bool>"},
 	} {
 		for i, events := range [][]traceEvent{printed, asked, searched} {

@@ -29,13 +29,23 @@ var slogEdits = map[string][][2]string{
 		{`l\.Handler\(\)\.(Enabled|Handle)\(`, `l.handler.${1}(`},
 		{`\z`, slogHooks},
 	},
+	"handler.go": {
+		{`^type commonHandler struct \{`, `$0 peerscope any;`},
+		{`return &commonHandler\{`, `$0 peerscope: h.peerscope,`},
+		{`^type handleState struct \{`, `$0 peerscope peerscopeFormatted;`},
+		{`state := h2\.newHandleState\(.*\)`, `$0; defer state.peerscopeKeep(h2)`},
+		{`state\.appendAttr\(String\(key, msg\)\)`, `state.peerscope = peerscopeFormatted{}; $0; r.Message = state.peerscopeMessage()`},
+		{`state\.appendNonBuiltIns\(r\)`, `state.peerscope = peerscopeFormatted{}; $0; state.peerscopePrinted(r)`},
+		{`s\.openGroup\(a\.Key\)`, `$0; defer s.peerscopeSetGroups(s.peerscope.groups); s.peerscope.groups += a.Key + "."`},
+		{`s\.appendValue\(a\.Value\)`, `peerscopeStart := len(*s.buf); $0; s.peerscopeAdd(a, peerscopeStart)`},
+	},
 	"record.go": {
 		{`^type Record struct \{`, `$0 peerscope *struct{};`},
 		{`^func NewRecord\(.*pc uintptr\) Record \{\s*return Record\{`, `$0 peerscope: peerscopeMark(pc),`},
 	},
 }
 
-// slogHooks is the counterpart of slog.go in the runtime, which explains each method.
+// slogHooks is the counterpart of slog.go and slog_printed.go in the runtime, which explain each method.
 const slogHooks = `
 //go:linkname peerscopeHooks peerscope.slog
 var peerscopeHooks any
@@ -50,15 +60,36 @@ type peerscopeRecorder interface {
 	With(attrs, from, to any, group string, pairs []any) any
 	Handler(handler, attrs any)
 	Hidden(valuer any) any
-	Begin(pc uintptr, attrs any, level int, message string, pairs []any) any
+	Begin(pc uintptr, handler, attrs any, level int, message string, pairs []any) any
 	BeginBridged(handler any, message string) any
 	End(line any)
 	Mark(pc uintptr) *struct{}
+	Formatted(attrs any, isJSON bool, pairs []any, texts []string) any
+	Printed(mark *struct{}, message string, attrs any)
 }
 
 type peerscopeExports struct{}
 
 func (peerscopeExports) Pairs(attrs any) []any { return peerscopePairs(nil, "", attrs.([]Attr)) }
+
+func (peerscopeExports) NilValuer() any { return (*LogValuer)(nil) }
+
+func (peerscopeExports) Style(handler any) int {
+	const printsText, printsJSON, mayChangeAttrs = 0, 1, 2
+	switch h := handler.(type) {
+	case *defaultHandler:
+		return printsText
+	case *TextHandler:
+		if h.opts.ReplaceAttr == nil {
+			return printsText
+		}
+	case *JSONHandler:
+		if h.opts.ReplaceAttr == nil {
+			return printsJSON
+		}
+	}
+	return mayChangeAttrs
+}
 
 func (peerscopeExports) Open(record any) (*struct{}, uintptr, int, string, []any) {
 	r := record.(Record)
@@ -111,7 +142,7 @@ func (l *Logger) peerscopeBegin(level Level, msg string, args []any, attrs []Att
 	var pc [1]uintptr
 	runtime.Callers(4, pc[:])
 	pairs := peerscopePairs(nil, "", argsToAttrSlice(args))
-	return hooks.Begin(pc[0], l.peerscope, int(level), msg, peerscopePairs(pairs, "", attrs))
+	return hooks.Begin(pc[0], l.handler, l.peerscope, int(level), msg, peerscopePairs(pairs, "", attrs))
 }
 
 func (w *handlerWriter) peerscopeBegin(text []byte) any {
@@ -122,6 +153,45 @@ func (w *handlerWriter) peerscopeBegin(text []byte) any {
 }
 
 func (w *handlerWriter) PeerscopeHandler() any { return w.h }
+
+type peerscopeFormatted struct {
+	groups string
+	pairs  []any
+	texts  []string
+}
+
+func (s *handleState) peerscopeSetGroups(groups string) { s.peerscope.groups = groups }
+
+func (s *handleState) peerscopeAdd(a Attr, start int) {
+	if peerscopeHooks == nil {
+		return
+	}
+	key := ""
+	for _, group := range s.h.groups {
+		key += group + "."
+	}
+	s.peerscope.pairs = append(s.peerscope.pairs, key+s.peerscope.groups+a.Key, a.Value.Any())
+	s.peerscope.texts = append(s.peerscope.texts, string((*s.buf)[start:]))
+}
+
+func (s *handleState) peerscopeMessage() (message string) {
+	if len(s.peerscope.pairs) > 0 {
+		message, _ = s.peerscope.pairs[1].(string)
+	}
+	return message
+}
+
+func (s *handleState) peerscopeKeep(h *commonHandler) {
+	if hooks, ok := peerscopeHooks.(peerscopeRecorder); ok {
+		h.peerscope = hooks.Formatted(h.peerscope, h.json, s.peerscope.pairs, s.peerscope.texts)
+	}
+}
+
+func (s *handleState) peerscopePrinted(r Record) {
+	if hooks, ok := peerscopeHooks.(peerscopeRecorder); ok {
+		hooks.Printed(r.peerscope, r.Message, hooks.Formatted(s.h.peerscope, s.h.json, s.peerscope.pairs, s.peerscope.texts))
+	}
+}
 
 func peerscopeEnd(line any) {
 	if line != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"go/build"
 	"os"
 	"path/filepath"
@@ -51,6 +52,34 @@ func TestSlogLinesPassAnyHandlerOnce(t *testing.T) {
 		expectEvents(t, events, 1, line)
 	}
 	expectEvents(t, events, len(lines), traceEvent{"kind": "log"})
+}
+
+func TestSlogLinesShowNoMoreThanTheProgramPrints(t *testing.T) {
+	f := newFixture(t, "testdata/redacted")
+	events := f.sameOutput()
+	const hidden, notPrinted = "[redacted][... not read]", "<not printed>[... not read]"
+	lines := map[string]traceEvent{
+		`"by type"`:          {"args": "user:alice,password:" + hidden + ",key:" + hidden},
+		`"nested"`:           {"args": "login:login{User:alice Password:<main.secret> Attempt:1000}[... not read]"},
+		`"disabled type"`:    {"args": "user:alice,password:" + hidden + ",key:<main.key>[... not read]"},
+		`"skipped by json"`:  {"args": "account:account{Name:alice Hash:<string> salt:<string>}[... not read]"},
+		`"replaced"`:         {"args": "token:" + hidden + ",user:alice,g.token:" + hidden + ",g.n:1000"},
+		`"removed"`:          {"args": "drop:" + notPrinted + ",user:alice"},
+		`"disabled replace"`: {"args": "token:" + notPrinted + ",n:3"},
+		`"wrapped"`:          {"args": "token:" + hidden + ",user:alice"},
+		`"own handler"`:      {"args": "token:" + notPrinted + ",n:3"},
+		`"message "`:         {"msg": "message [redacted]"},
+		`"disabled "`:        {"msg": notPrinted},
+		`"bridged "`:         {"msg": "bridged [redacted]"},
+		`"silent `:           {"msg": "silent alice [redacted] <main.formatted>"},
+	}
+	for code, line := range lines {
+		line["src"] = f.lineOf("main.go", code)
+		expectEvents(t, events, 1, line)
+	}
+	if text := fmt.Sprint(events); strings.Contains(text, "hunter2") {
+		t.Errorf("the trace has the secret: %s", text)
+	}
 }
 
 func TestUnseenSlogLinesAreNoted(t *testing.T) {

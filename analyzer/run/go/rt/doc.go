@@ -25,6 +25,7 @@
 //	Goroutines and tests  task, getg_*, testing, examples, selection, census, leaks
 //	Synchronization       object, weak, noweak, lock*, channel, pairing, sync, pool, time, deadlines
 //	Log lines             log*, slog*, echoes
+//	Secrets               redaction, secrets*
 //	Injections            plan, provoke, points, arrivals, pauses, choose, choices, dependencies, overtaking, watch
 //	The simulator         simulation, realtime, hooks, callers, blame, noblame
 //	Sockets and RPCs      socket*, network_faults, servers, services, calls*, netrpc, constants

@@ -29,6 +29,8 @@ func DeclareConstant(field string, value int64, name string) {
 // summary is a scalar itself, "LENGTH:…TAIL" for a long string, and "#DIGEST" for other values. It is nil if unknown.
 func summary(v reflect.Value) interface{} {
 	switch {
+	case isRedactedField(v):
+		return nil
 	case v.CanInt():
 		return v.Int()
 	case v.CanUint():
@@ -135,6 +137,7 @@ func withLeaves(fields Fields, v reflect.Value, depth int, isCommand bool) Field
 		var value interface{}
 		switch kind := field.Kind(); {
 		case !field.IsValid() || isOpaque(field):
+		case kind > reflect.Uint64 && isRedactedField(v.Field(i)):
 		case kind == reflect.Struct && depth < maxLeafDepth:
 			if isCommand && v.Field(i).Kind() == reflect.Interface {
 				fields = push(push(fields, interface{}(name)), interface{}(field.Type().Name()))

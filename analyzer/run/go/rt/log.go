@@ -68,9 +68,9 @@ var writerField, hasWriterField = reflect.TypeOf((*log.Logger)(nil)).Elem().Fiel
 // slogBridge is the writer of a logger from slog.NewLogLogger, or of the default one after slog.SetDefault.
 type slogBridge interface{ PeerscopeHandler() interface{} }
 
-// handlerAttrs returns the attributes of the handler of log/slog that the logger writes to, if any.
-func (l TracedLogger) handlerAttrs() *slogAttrs {
-	if !hasWriterField {
+// handler returns the handler of log/slog that the logger writes to, if any.
+func (l TracedLogger) handler() interface{} {
+	if !hasWriterField || slogPackage() == nil {
 		return nil
 	}
 	// Without the logger's lock, only the type of the writer is safe to use.
@@ -81,7 +81,7 @@ func (l TracedLogger) handlerAttrs() *slogAttrs {
 	if !ok {
 		return nil
 	}
-	return attrsOfHandler(bridge.PeerscopeHandler(), 0)
+	return bridge.PeerscopeHandler()
 }
 
 // recordPrinted records a line that the logger is about to print.
@@ -94,9 +94,19 @@ func (l TracedLogger) recordPrinted(level, text string) {
 	if g.repeatsLine(text) {
 		return
 	}
-	if attrs := l.handlerAttrs(); attrs != nil {
-		recordLine(g, l.site, level, strings.TrimRight(text, "\n"), attrs)
-	} else {
+	handler := l.handler()
+	var attrs *slogAttrs
+	if handler != nil {
+		attrs = attrsOfHandler(handler, 0)
+	}
+	switch message := strings.TrimRight(text, "\n"); {
+	case handler != nil && styleOf(handler) == mayChangeAttrs:
+		line := enterLine(g, message, attrs, true)
+		line.pending = &pendingLine{site: l.site, level: level, style: mayChangeAttrs}
+		line.awaitsBridge = true
+	case attrs != nil:
+		recordLine(g, l.site, level, message, attrs)
+	default:
 		g.recordText(l.site, level, "", text)
 	}
 	awaitEcho(g, text)

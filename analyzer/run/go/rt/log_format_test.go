@@ -52,10 +52,9 @@ func TestASilentLineSurvivesAnyValue(t *testing.T) {
 		t.Errorf("got %d bytes", len(got))
 	}
 	// The method of ring is not declared, that of shade panics, and real time leaves maps and inner pointers alone.
-	r := &ring{seen: map[int][]string{}}
-	r.next = r
-	got := formatLine("%v, %v", []interface{}{shade(2), r}, true)
-	if !strings.HasPrefix(got, "<rt.shade>, &{") || !strings.HasSuffix(got, " <map[int][]string> <*rt.ring>}") {
+	r := &ring{}
+	got := formatLine("%v, %v, %v", []interface{}{shade(2), r, logged{[]interface{}{map[int]int{}, &swatch{}}}}, true)
+	if got != "<rt.shade>, <*rt.ring>, {[<map[int]int> <*rt.swatch>]}" {
 		t.Errorf("got %s", got)
 	}
 }

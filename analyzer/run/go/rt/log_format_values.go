@@ -58,9 +58,9 @@ func (f *Formatter) ownText(t reflect.Type, at unsafe.Pointer) (string, bool) {
 	if t == durationType {
 		return (*(*time.Duration)(at)).String(), true
 	}
-	// Only numbers, booleans and strings are sure to be quick.
+	// Only the method of a number, a boolean or a string is sure to read nothing else.
 	isScalar := t.Kind() < reflect.Array || t.Kind() == reflect.String
-	if method := stringCopies.get(typeKey(t)); method != nil && (isScalar || f.isThorough) && f.methods < maxText {
+	if method := stringCopies.get(typeKey(t)); method != nil && (isScalar || f.mayFollow()) && f.methods < maxText {
 		f.methods++
 		return method.call(f, at), true
 	}
@@ -96,6 +96,12 @@ func (f *Formatter) value(t reflect.Type, at unsafe.Pointer, where nesting) {
 			f.string(text)
 			return
 		}
+	}
+	isNil := t.Kind() == reflect.Pointer && *(*unsafe.Pointer)(at) == nil
+	if !where.isPrivate && !isNil && f.formatsItself(t) {
+		// The method may be there to hide the value.
+		f.placeholder(t)
+		return
 	}
 	f.depth++
 	switch t.Kind() {
@@ -178,11 +184,15 @@ func (f *Formatter) pointer(t reflect.Type, target unsafe.Pointer, where nesting
 		f.pad("<nil>")
 	case t.Kind() != reflect.Pointer || !isReadable || structOf(t.Elem()).isPlumbing:
 		f.placeholder(t)
+	case t.Elem().Kind() == reflect.String:
+		f.placeholder(t) // Some programs hide a string behind its address.
+	case !where.isArgument && (hasOwnFormat(t) || hasOwnFormat(t.Elem())):
+		f.placeholder(t) // The program would print only the address.
 	case !f.isThorough && structOf(t.Elem()).hasLock:
 		f.placeholder(t) // A whole peer is large.
 	default:
 		f.put("&")
-		f.value(t.Elem(), target, where.inside())
+		f.value(t.Elem(), target, nesting{})
 	}
 }
 

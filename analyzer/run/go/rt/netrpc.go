@@ -96,6 +96,7 @@ func withMessage(fields []interface{}, name interface{}, message reflect.Value) 
 func messageValue(message reflect.Value) interface{} {
 	v := indirect(message)
 	switch {
+	case isRedactedField(message):
 	case v.Kind() == reflect.Struct:
 		return withLeaves(nil, v, 0, true)
 	case v.Kind() <= reflect.Uint64 && v.IsValid() || v.Kind() == reflect.String:

@@ -32,6 +32,11 @@ func shortened(text string, limit int) string {
 // incomplete returns at most limit bytes that start like text, and end with notRead.
 func incomplete(text string, limit int) string { return startOf(text, limit-len(notRead)) + notRead }
 
+func isIncomplete(value interface{}) bool {
+	text, _ := value.(string)
+	return strings.HasSuffix(text, notRead)
+}
+
 // startOf returns a private copy of at most size bytes. It splits no character.
 func startOf(text string, size int) string {
 	if len(text) <= size {

@@ -1,8 +1,8 @@
 // Records the program's lines of package log/slog, at every level. The attributes `topic` and `peer` give a line its
 // topic and its peer.
 //
-// A line is recorded where it enters: at a method of Logger, or at a call of a handler. It then stays the current line
-// of its goroutine while the handlers run, so that what they do with it is not recorded again.
+// A line begins where it enters: at a method of Logger, or at a call of a handler. It then stays the current line of its
+// goroutine while the handlers run, so that it is recorded once. slog_printed.go decides when, and with which values.
 
 package rt
 
@@ -22,6 +22,8 @@ type slogHooks struct{}
 // attribute in a group is "group.key".
 type slogExports interface {
 	Pairs(attrs interface{}) []interface{}
+	Style(handler interface{}) int
+	NilValuer() interface{}
 	Open(record interface{}) (mark *struct{}, pc uintptr, level int, message string, pairs []interface{})
 }
 
@@ -46,7 +48,7 @@ func slogPackage() slogExports {
 	return exports
 }
 
-// slogLine is a recorded line that one goroutine is handling.
+// slogLine is a line that one goroutine is handling.
 type slogLine struct {
 	g       *G
 	outer   *slogLine
@@ -54,6 +56,12 @@ type slogLine struct {
 	attrs   *slogAttrs
 	// isEnabled means that a record was made, so the line may be printed. Its echo is then awaited.
 	isEnabled bool
+	// pending is nil once the line is recorded. The recorder's lock guards it.
+	pending *pendingLine
+	// original is the line that a handler passes on as this one.
+	original *slogLine
+	// awaitsBridge means that package log is about to pass the line to a handler.
+	awaitsBridge bool
 }
 
 // recordOrigin is shared by the copies of a slog.Record.
@@ -115,6 +123,7 @@ func enterLine(g *G, message string, attrs *slogAttrs, isEnabled bool) *slogLine
 
 func (line *slogLine) end() {
 	if line != nil {
+		line.record()
 		line.g.line = line.outer
 	}
 }
@@ -154,7 +163,7 @@ func (slogHooks) Hidden(valuer interface{}) interface{} {
 }
 
 // Begin is called by each method of Logger that logs. End gets its result after the handler has returned.
-func (slogHooks) Begin(pc uintptr, attrs interface{}, level int, message string, pairs []interface{}) interface{} {
+func (slogHooks) Begin(pc uintptr, handler, attrs interface{}, level int, message string, pairs []interface{}) interface{} {
 	rec.Lock()
 	g := knownTask()
 	rec.Unlock()
@@ -166,7 +175,7 @@ func (slogHooks) Begin(pc uintptr, attrs interface{}, level int, message string,
 	if g != nil && g.deferredAt != nil {
 		site = g.deferredAt
 	}
-	return beginLine(site, asSlogAttrs(attrs), level, message, pairs)
+	return beginLine(site, styleOf(handler), asSlogAttrs(attrs), level, message, pairs)
 }
 
 // BeginBridged is called when a log.Logger passes a line to a handler. That is recorded as a line of package log.
@@ -176,6 +185,10 @@ func (slogHooks) BeginBridged(handler interface{}, message string) interface{} {
 	rec.Unlock()
 	if g == nil {
 		return nil
+	}
+	if line := g.line; line != nil && line.awaitsBridge {
+		line.awaitsBridge = false
+		return line
 	}
 	return enterLine(g, strings.TrimSuffix(message, "\n"), attrsOfHandler(handler, 0), true)
 }
@@ -231,22 +244,22 @@ func slogSite(pc uintptr) *Site {
 	return site
 }
 
-// beginLine records a line, and makes it the current one. The site of a dependency's line is nil. Such a line is only
+// beginLine makes a line the current one. The site of a dependency's line is nil. Such a line is only
 // recorded if it has a topic, as when the dependency logs for the program.
-func beginLine(site *Site, inherited *slogAttrs, level int, message string, pairs []interface{}) *slogLine {
+func beginLine(site *Site, style handlerStyle, inherited *slogAttrs, level int, message string, pairs []interface{}) *slogLine {
 	if site == nil {
 		if !hasTopic(inherited, pairs) {
+			if style == mayChangeAttrs {
+				message = constantMessage(message)
+			}
 			noteLineOfDependency(message, inherited, pairs)
 			return nil
 		}
 		site = innermostUserSite()
 	}
-	g := Current()
-	attrs := inherited.with("", pairs)
-	recordLine(g, site, slogLevel(level), message, attrs)
-	// The level may be disabled, so what the goroutine prints next need not be this line.
-	latestLog = -1
-	return enterLine(g, message, attrs, false)
+	line := enterLine(Current(), message, inherited.with("", pairs, style), false)
+	line.pending = &pendingLine{site: site, level: slogLevel(level), style: style}
+	return line
 }
 
 // dependencyLines has the hashes of the messages that are noted.
@@ -315,7 +328,8 @@ func recordLine(g *G, site *Site, level, message string, attrs *slogAttrs) {
 			topic = userTopic(text)
 			continue
 		}
-		if key == "peer" {
+		// Different peers can have the same replacement.
+		if key == "peer" && !isIncomplete(value) {
 			peer = value
 		}
 		args = append(args, key, value)

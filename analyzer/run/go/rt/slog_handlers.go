@@ -18,7 +18,7 @@ type slogAttrs struct {
 }
 
 // with opens a group unless that is empty, and adds alternating keys and values.
-func (a *slogAttrs) with(group string, pairs []interface{}) *slogAttrs {
+func (a *slogAttrs) with(group string, pairs []interface{}, style handlerStyle) *slogAttrs {
 	next := &slogAttrs{}
 	if a != nil {
 		next.prefix = a.prefix
@@ -32,7 +32,7 @@ func (a *slogAttrs) with(group string, pairs []interface{}) *slogAttrs {
 		next.prefix += group + "."
 	}
 	for i := 0; i < len(pairs); i += 2 {
-		next.set(next.prefix+pairs[i].(string), attributeValue(pairs[i+1]))
+		next.set(next.prefix+pairs[i].(string), attributeValue(pairs[i+1], style))
 	}
 	return next
 }
@@ -57,7 +57,7 @@ func (a *slogAttrs) index(key string) int {
 
 // derive returns the attributes of the handler to, which WithAttrs or WithGroup of the handler from has returned.
 func (a *slogAttrs) derive(from, to interface{}, group string, pairs []interface{}) *slogAttrs {
-	next := a.with(group, pairs)
+	next := a.with(group, pairs, styleOf(to))
 	next.isDetached = next.isDetached || dataWord(from) == dataWord(to)
 	return next
 }
@@ -183,7 +183,7 @@ func (t TracedHandler[C, R, A, H]) Handle(ctx C, record R) error {
 	return t.handler.Handle(ctx, record)
 }
 
-// beginHandling records a line, unless a logger or an outer handler already has.
+// beginHandling begins a line, unless a logger or an outer handler already has.
 func beginHandling(call *Site, handler, record interface{}) *slogLine {
 	mark, pc, level, message, pairs := slogPackage().Open(record)
 	origin := (*recordOrigin)(unsafe.Pointer(mark))
@@ -198,13 +198,15 @@ func beginHandling(call *Site, handler, record interface{}) *slogLine {
 			noteUnseenFields(attrs.pairs, line.attrs, addedByHandler)
 		}
 		// A handler may have passed the record to another goroutine.
-		return enterLine(Current(), message, line.attrs, true)
+		passed := enterLine(Current(), message, line.attrs, true)
+		passed.original = line
+		return passed
 	}
 	site := call
 	if pc != 0 {
 		site = slogSite(pc)
 	}
-	line = beginLine(site, attrs, level, message, pairs)
+	line = beginLine(site, styleOf(handler), attrs, level, message, pairs)
 	if line != nil && origin != nil {
 		origin.line = line
 		if origin.isAtCall {
@@ -215,7 +217,7 @@ func beginHandling(call *Site, handler, record interface{}) *slogLine {
 	return line
 }
 
-const addedByHandler = "a handler adds it after the line is recorded; pass it with the line, or to Logger.With"
+const addedByHandler = "a handler adds it, which a disabled line does not reach; pass it with the line, or to Logger.With"
 
 // SlogEnabled is called with the result of each call of Enabled with which the program decides whether to log.
 func SlogEnabled(isEnabled bool) bool {

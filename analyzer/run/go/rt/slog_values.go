@@ -26,13 +26,14 @@ const (
 var timeType = reflect.TypeOf(time.Time{})
 
 // attributeValue returns nil, a number, a boolean or a text.
-func attributeValue(value interface{}) interface{} {
+func attributeValue(value interface{}, style handlerStyle) interface{} {
 	if t, ok := value.(time.Time); ok {
 		return t.UTC().Format(time.RFC3339Nano)
 	}
 	switch v := reflect.ValueOf(value); {
 	case value == nil, v.Kind() == reflect.Pointer && v.IsNil():
 		return nil
+	case isRedacted(v), v.CanFloat() && hasOwnFormat(v.Type()):
 	case v.CanInt():
 		return v.Int()
 	case v.CanUint():
@@ -47,11 +48,11 @@ func attributeValue(value interface{}) interface{} {
 		return stringAsText(value.(error).Error())
 	case v.Kind() == reflect.Pointer && v.Type().Elem().Kind() == reflect.String:
 		// A string has quotes only inside another value.
-		if text, err := strconv.Unquote(compositeAsText(value)); err == nil {
+		if text, err := strconv.Unquote(compositeAsText(value, style)); err == nil {
 			return stringAsText(text)
 		}
 	}
-	return compositeAsText(value)
+	return compositeAsText(value, style)
 }
 
 // isPlainError reports whether a value of t comes from errors.New or fmt.Errorf, and so only holds its text.
@@ -83,9 +84,9 @@ func bytesAsText(bytes string) string {
 	return escaped
 }
 
-func compositeAsText(value interface{}) (text string) {
+func compositeAsText(value interface{}, style handlerStyle) (text string) {
 	t, at := unbox(value)
-	if bytes, ok := bytesAt(t, at); ok {
+	if bytes, ok := bytesAt(t, at); ok && !hasOwnFormat(t) {
 		return bytesAsText(bytes)
 	}
 	// In real time, a racing write can leave half of a slice or an interface behind.
@@ -95,8 +96,11 @@ func compositeAsText(value interface{}) (text string) {
 			text = "<" + t.String() + ">" + notRead
 		}
 	}()
-	var r valueReader
+	r := valueReader{style: style}
 	r.named(t, at)
+	if r.hasHidden && hasOwnFormat(t) && knownText(t, at) != "" {
+		return incomplete(stringAsText(knownText(t, at)), maxContentBytes)
+	}
 	if r.isIncomplete {
 		return incomplete(string(r.text), maxContentBytes)
 	}
@@ -149,6 +153,9 @@ type valueReader struct {
 	depth        int
 	open         []openPointer // The pointers that lead to the current value.
 	isIncomplete bool
+	style        handlerStyle
+	veil         veil
+	hasHidden    bool // The veil has covered a part.
 }
 
 type openPointer struct {
@@ -161,6 +168,19 @@ func (r *valueReader) put(text string) { r.text = append(r.text, text...) }
 func (r *valueReader) giveUp(t reflect.Type) {
 	r.put("<" + t.String() + ">")
 	r.isIncomplete = true
+}
+
+// hide leaves out a part that the program might not print.
+func (r *valueReader) hide(t reflect.Type) {
+	noteSecrets()
+	r.hasHidden = true
+	r.giveUp(t)
+}
+
+// formatsItself reports whether a handler may leave a value to its methods. Package json also uses those of its address.
+func (r *valueReader) formatsItself(t reflect.Type) bool {
+	usesAddress := r.style != printsText && t.PkgPath() != "" && t.Kind() != reflect.Interface
+	return hasOwnFormat(t) || usesAddress && mayRedact(reflect.PointerTo(t)) && marshalsItself(reflect.PointerTo(t))
 }
 
 // shouldStop is asked before each element. Only the start of an incomplete value is recorded.
@@ -197,7 +217,7 @@ func (r *valueReader) typed(t reflect.Type, at unsafe.Pointer) {
 		r.put(target.Name() + "(")
 		r.value(t, at)
 		r.put(")")
-	case t.Kind() == reflect.String && looksLikeScalar(*(*string)(at)):
+	case t.Kind() == reflect.String && !r.veil.isDown && looksLikeScalar(*(*string)(at)):
 		r.text = strconv.AppendQuote(r.text, *(*string)(at))
 	default:
 		r.named(t, at)
@@ -218,14 +238,25 @@ func (r *valueReader) value(t reflect.Type, at unsafe.Pointer) {
 		r.giveUp(t)
 		return
 	}
+	// The outermost method decides what is printed.
+	if !r.veil.isDown && r.formatsItself(t) {
+		r.veil = veil{true, knownText(t, at)}
+		r.contents(t, at)
+		r.veil = veil{}
+	} else {
+		r.contents(t, at)
+	}
+}
+
+func (r *valueReader) contents(t reflect.Type, at unsafe.Pointer) {
 	if bytes, ok := bytesAt(t, at); ok {
-		r.string(bytes)
+		r.string(t, bytes)
 		return
 	}
 	r.depth++
 	switch t.Kind() {
 	case reflect.String:
-		r.string(*(*string)(at))
+		r.string(t, *(*string)(at))
 	case reflect.Interface:
 		if held := interfaceAt(t, at); held != nil {
 			r.typed(unbox(held))
@@ -243,7 +274,11 @@ func (r *valueReader) value(t reflect.Type, at unsafe.Pointer) {
 	case reflect.Chan, reflect.Func, reflect.UnsafePointer:
 		r.opaque(t, at)
 	default:
-		r.text = appendScalar(r.text, t.Kind(), at)
+		if r.veil.hidesScalar(t.Kind(), at) {
+			r.hide(t)
+		} else {
+			r.text = appendScalar(r.text, t.Kind(), at)
+		}
 	}
 	r.depth--
 }
@@ -280,7 +315,11 @@ func appendScalar(text []byte, kind reflect.Kind, at unsafe.Pointer) []byte {
 }
 
 // string quotes all but a plain word, because ["a b"] and ["a", "b"] differ.
-func (r *valueReader) string(text string) {
+func (r *valueReader) string(t reflect.Type, text string) {
+	if r.veil.hidesText(text) {
+		r.hide(t)
+		return
+	}
 	r.digested += len(text)
 	if r.digested > maxDigested {
 		r.isIncomplete = true
@@ -313,6 +352,11 @@ func (r *valueReader) pointer(t reflect.Type, target unsafe.Pointer) {
 		r.put("<nil>")
 		return
 	}
+	// Package fmt prints the address of an inner string, which some programs use to hide it.
+	if t.Elem().Kind() == reflect.String && r.depth > 1 && r.style != printsJSON {
+		r.hide(t)
+		return
+	}
 	for _, open := range r.open {
 		if open.t == t && open.target == target {
 			// A cycle.
@@ -327,6 +371,11 @@ func (r *valueReader) pointer(t reflect.Type, target unsafe.Pointer) {
 
 func (r *valueReader) list(t reflect.Type, at unsafe.Pointer) {
 	first, count := elementsAt(t, at)
+	// Each rune would pass as a small number.
+	if r.veil.isDown && t.Elem().Kind() == reflect.Int32 && count > 0 {
+		r.hide(t)
+		return
+	}
 	r.put("[")
 	for i := 0; i < count && !r.shouldStop(); i++ {
 		if i > 0 {
@@ -400,13 +449,22 @@ func (r *valueReader) fields(t reflect.Type, at unsafe.Pointer) {
 		separator = " "
 		// No handler follows such a pointer, so other goroutines may be writing to its target.
 		isPrivatePointer := field.Type.Kind() == reflect.Pointer && !field.IsExported()
+		outer := r.veil
+		if r.style != printsText && isSkippedByJSON(field) {
+			r.veil.isDown = true
+		}
 		if isPrivatePointer && !isSimulated {
 			r.opaque(field.Type, unsafe.Add(at, field.Offset))
 		} else {
 			r.value(field.Type, unsafe.Add(at, field.Offset))
 		}
+		r.veil = outer
 	}
 	r.put("}")
+}
+
+func isSkippedByJSON(field reflect.StructField) bool {
+	return field.Tag.Get("json") == "-" || !field.IsExported() && !field.Anonymous
 }
 
 func hasLock(t reflect.Type) bool {

@@ -39,12 +39,12 @@ func TestOnlyEqualAttributesAreRecordedAlike(t *testing.T) {
 	seen := map[string]int{}
 	copies := differentValues()
 	for i, value := range differentValues() {
-		text := attributeValue(value).(string)
+		text := attributeValue(value, printsText).(string)
 		if other, ok := seen[text]; ok {
 			t.Errorf("values %d and %d are both %.100s", other, i, text)
 		}
 		seen[text] = i
-		if text != attributeValue(copies[i]) || strings.Contains(text, notRead) || len(text) > maxText {
+		if text != attributeValue(copies[i], printsText) || strings.Contains(text, notRead) || len(text) > maxText {
 			t.Errorf("value %d is not recorded whole and short: %.100s", i, text)
 		}
 	}
@@ -64,8 +64,8 @@ func TestOnlyEqualAttributesAreRecordedAlike(t *testing.T) {
 		{logged{time.Unix(1, 0).UTC()}, logged{time.Unix(1, 0).In(time.FixedZone("", 3600))}},
 		{message{0, "a"}, message{3, "a"}},
 	} {
-		if attributeValue(pair[0]) != attributeValue(pair[1]) {
-			t.Errorf("%v and %v differ", attributeValue(pair[0]), attributeValue(pair[1]))
+		if attributeValue(pair[0], printsText) != attributeValue(pair[1], printsText) {
+			t.Errorf("%v and %v differ", attributeValue(pair[0], printsText), attributeValue(pair[1], printsText))
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestAnAttributeThatCannotBeReadIsMarked(t *testing.T) {
 		"function":        logged{t.Name},
 		"timer":           logged{&time.Timer{}},
 	} {
-		if text := attributeValue(value).(string); !strings.HasSuffix(text, notRead) || len(text) > maxContentBytes {
+		if text := attributeValue(value, printsText).(string); !strings.HasSuffix(text, notRead) || len(text) > maxContentBytes {
 			t.Errorf("%s: %.100s", name, text)
 		}
 	}
