@@ -1,6 +1,6 @@
 //! The per-user cache directory, which keeps generated files out of the user's sources.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{BuildHasher, DefaultHasher, Hash, Hasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::{env, fs, io};
@@ -47,6 +47,19 @@ pub fn lock(directory: &Path) -> Result<fs::File, Error> {
 
 pub fn unwritable(path: &Path, error: &io::Error) -> Error {
     Error::Other(format!("cannot write to {}: {error}; set PEERSCOPE_CACHE to a writable directory", path.display()))
+}
+
+/// A word that is chosen once for each cache, and that nobody else can read.
+pub(crate) fn owner() -> Result<String, Error> {
+    let directory = directory("owner")?;
+    let _lock = lock(&directory)?;
+    let path = directory.join("token");
+    if let Ok(token) = fs::read_to_string(&path) {
+        return Ok(token);
+    }
+    let token = format!("{:016x}", RandomState::new().hash_one(&path));
+    fs::write(&path, &token).map_err(|error| unwritable(&path, &error))?;
+    Ok(token)
 }
 
 /// The name of an entry that depends on `value`.

@@ -48,7 +48,7 @@ pub struct Wrapper {
 impl Wrapper {
     pub fn start(command: &[OsString], observer: &'static dyn Observer) -> Result<Wrapper, Error> {
         let directory = cache::Temporary::new("wrappers")?;
-        let line = shell::line(command);
+        let line = shell::shareable(command);
         let trap = Trap::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
         let job = spawn(command, directory.path()).map_err(|error| {
             trap.restore();
@@ -107,7 +107,7 @@ impl Wrapper {
         if let Some((_, command)) = &self.waiting {
             self.observer.note(&format!(
                 "running `{}` as usual, so that `{}` can continue",
-                shell::line(command),
+                shell::shareable(command),
                 self.line
             ));
         }

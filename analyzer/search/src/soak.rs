@@ -5,6 +5,7 @@ pub(crate) mod layout;
 mod record;
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
@@ -36,7 +37,7 @@ pub struct Plan {
     pub first: usize,
     pub resume: bool,
     /// The command as typed, which identifies the soak.
-    pub command: Vec<String>,
+    pub command: Vec<OsString>,
     pub at_once: usize,
     pub until_failure: bool,
     pub folder: PathBuf,

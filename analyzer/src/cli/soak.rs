@@ -134,7 +134,7 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     let Args { budget, resume, keep_passing, until_failure, stall, time_limit, keep, simulate, verify, .. } = args;
     let first = args.seed.unwrap_or(args.first);
     let runs = args.runs.or(budget.is_none().then_some(100));
-    let command = args.command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
+    let command = args.command.clone();
     let repeated = args.selection.words();
     let mut settings = args.selection.settings()?;
     settings.options.predict |= args.provoke && args.go.project(&args.command).is_none();

@@ -98,7 +98,11 @@ fn a_run_that_cannot_be_replayed_gets_a_remedy() {
     project.expect("peerscope lines real", 2, "did not run in the simulator.*peerscope soak");
     project.expect("mkdir run/passing && peerscope lines run/passing", 2, "only the failed run can be asked");
     // A folder from elsewhere can be read, but its command is not run.
-    project.expect(r#"sed -i 's/"owner":"/&x/' run/run.recipe && peerscope lines run Sell"#, 0, "^ +3  32 ");
+    project.expect(
+        r#"sed -i 's/"whole":[0-9]*/"whole":1/' run/run.recipe && peerscope lines run Sell"#,
+        0,
+        "^ +3  32 ",
+    );
     project.expect("peerscope print run till.go:26 sale", 2, "is not run unasked.*peerscope test .*--seed 1");
 }
 

@@ -487,8 +487,8 @@ impl Recorder {
     }
 
     fn describe_run(&self, meta: Vec<(String, Value)>) {
-        let args = std::env::args_os().skip(1).map(|arg| Value::Text(arg.to_string_lossy().into_owned())).collect();
-        let own = [("program".to_owned(), Value::Text(program())), ("args".to_owned(), Value::List(args))];
+        // The arguments can hold secrets.
+        let own = [("program".to_owned(), Value::Text(program()))];
         let built = settings::built_ms().map(|ms| (peerscope_format::header::BUILT_MS.to_owned(), Value::U64(ms)));
         for (key, value) in own.into_iter().chain(built).chain(claim::run_marks()).chain(meta) {
             self.definitions.meta(&self.target(), &key, value);

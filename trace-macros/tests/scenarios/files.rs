@@ -69,8 +69,7 @@ fn a_trace_knows_its_process() {
     let built = std::env::current_exe().and_then(|path| path.metadata()?.modified()).expect("a time");
     let built_ms = built.duration_since(std::time::UNIX_EPOCH).expect("it is after 1970").as_millis();
     assert_eq!(header.meta("built_ms"), Some(&Value::U64(built_ms as u64)));
-    let Some(Value::List(args)) = header.meta("args") else { panic!("the arguments are kept") };
-    assert_eq!(args[1], Value::from("--exact"));
+    assert_eq!(header.meta("args"), None, "arguments can hold secrets");
 }
 
 #[test]

@@ -114,6 +114,11 @@ impl Replay {
         files::exist(directory)
     }
 
+    /// Whether the replay in `directory` has left out values that may be secrets.
+    pub fn conceals(directory: &Path) -> bool {
+        files::conceal(directory)
+    }
+
     /// Whether the statements that ran before `event` were recorded. Only the last two million records are kept.
     pub fn covers(&self, event: EventId) -> bool {
         let (first, end) = (self.log.first(), self.log.end());
@@ -241,6 +246,7 @@ impl Replay {
             return Some(name.clone());
         }
         Some(match kind {
+            "concealed" => "<hidden>".into(),
             "bool" => (number != 0).to_string(),
             "slice" => format!("[{number} {}]", if number == 1 { "element" } else { "elements" }),
             "string" => {

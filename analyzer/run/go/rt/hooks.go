@@ -186,7 +186,9 @@ func onResult(result interface{}) {
 	const maxKey = 60
 	c, phrase := unfinished, ""
 	unfinished, runtime.PeerscopeAwaitsResult = choice{}, false
-	if v := reflect.ValueOf(result); v.Kind() == reflect.String && v.Len() > maxKey {
+	if v := reflect.ValueOf(result); v.Kind() == reflect.String && mayHoldSecrets || isRedacted(v) {
+		phrase = "gave a hidden key"
+	} else if v.Kind() == reflect.String && v.Len() > maxKey {
 		phrase = "gave " + strconv.Quote(privateCopy(v.String()[:maxKey])) + "..."
 	} else if v.Kind() == reflect.String {
 		phrase = "gave " + strconv.Quote(privateCopy(v.String()))

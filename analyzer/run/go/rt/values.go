@@ -17,7 +17,7 @@ const (
 	// many events, and leaves out the functions in those ranges of statements.
 	valuesEnv     = "PEERSCOPE_VALUES"
 	valuesVersion = 1
-	// The log is a ring of this many records, after one with their count and the version.
+	// The log is a ring of this many records, after one with their count, the version, and whether any is concealed.
 	valueWindow = 2 << 20
 	// Their numbers have 32 bits.
 	maxRecords = 1<<32 - 2

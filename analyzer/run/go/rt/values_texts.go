@@ -71,6 +71,7 @@ func (t *valueType) keepKey(p unsafe.Pointer) {
 
 func (t *valueType) keyText(p unsafe.Pointer) string {
 	switch {
+	case t.isConcealed(p):
 	case t.kind == reflect.Struct:
 		text := ""
 		for i, field := range t.fields {

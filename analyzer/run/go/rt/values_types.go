@@ -12,11 +12,15 @@ import (
 )
 
 // Type IDs have 16 bits. Any further types get 0, and are not described.
-const maxValueTypes = 1<<16 - 1
+const (
+	maxValueTypes   = 1<<16 - 2
+	concealedTypeID = maxValueTypes + 1
+)
 
 // valueType has what is needed to read a value without package reflect, which the race detector would see.
 type valueType struct {
 	id      uint32
+	of      reflect.Type
 	kind    reflect.Kind
 	size    uintptr
 	isEmpty bool // It is an interface without methods.
@@ -38,7 +42,7 @@ func describeType(t reflect.Type) *valueType {
 	if known := valueTypes.get(typeKey(t)); known != nil {
 		return known
 	}
-	described := &valueType{kind: t.Kind(), size: t.Size(), isEmpty: t.Kind() == reflect.Interface && t.NumMethod() == 0}
+	described := &valueType{of: t, kind: t.Kind(), size: t.Size(), isEmpty: t.Kind() == reflect.Interface && t.NumMethod() == 0}
 	if valueTypes.size < maxValueTypes {
 		described.id = uint32(valueTypes.size + 1)
 	}
@@ -77,6 +81,10 @@ func hashBytes(p unsafe.Pointer, size uintptr) uint64 {
 // the length of a slice, an address, or a hash of a struct. A string has its length and a hash there, and 14 bytes of text.
 // In place of text, a slice has the address of its elements, and an interface whose content is not shown has its type.
 func (t *valueType) summarize(p unsafe.Pointer) (shown *valueType, number uint64, text [2]uint64) {
+	if t.isConcealed(p) {
+		shown, number = t.conceal(p)
+		return shown, number, text
+	}
 	switch t.kind {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		unused := 64 - 8*t.size

@@ -12,7 +12,8 @@ var nodeEdits = []edit{
 	atStart("syscall/env_unix.go", "Getenv", "if own := simVariable(key); own != nil { return own.value, own.isSet }"),
 	atStart("syscall/env_unix.go", "Setenv", "if simSetVariable(key, value, true) { return nil }"),
 	atStart("syscall/env_unix.go", "Unsetenv", `if simSetVariable(key, "", false) { return nil }`),
-	replace("syscall/env_unix.go", "func Environ() []string {", "$0 return simEnviron(sharedEnviron()) }; func sharedEnviron() []string {"),
+	replace("syscall/env_unix.go", "return s[i+1:], true", "simNoteVariable(key, s[i+1:]); $0"),
+	replace("syscall/env_unix.go", "func Environ() []string {", "$0 simOnWholeEnvironment(); return simEnviron(sharedEnviron()) }; func sharedEnviron() []string {"),
 
 	atStart("net/fd_unix.go", "(fd *netFD) connect", "if err := simAwaitLink(ctx, fd, ra); err != nil { return nil, err }"),
 

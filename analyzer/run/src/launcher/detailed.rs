@@ -26,16 +26,18 @@ use super::command::{Build, CommandTarget};
 use super::probe::{self, Original};
 use crate::outcome::{Outcome, Test};
 use crate::place::Place;
-use crate::private;
 use crate::processes::process_of;
 use crate::simulation::compare;
 use crate::simulation::left_out::Selection;
 use crate::supervisor::End;
 use crate::target::Run;
+use crate::{private, shell};
 
 /// The subdirectory of a run for its detailed replay.
 pub const DIRECTORY: &str = "values";
 const VARIABLE: &str = "PEERSCOPE_VALUES";
+/// Says which values the replay leaves out. See `analyzer/run/go/rt/values_concealed.go`.
+const CONCEAL: &str = "PEERSCOPE_CONCEAL";
 /// A replay takes a few times as long as the run. After this, the user is better off without it.
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 /// For a test that does not end, it is enough to see it go round.
@@ -62,6 +64,8 @@ struct Extent {
     left_out: Vec<(u32, u32)>,
     /// Whether its trace is cut back to its first hang, as that of the run was.
     ends_at_hang: bool,
+    /// Whether the program may hold secrets, so that none of its texts is recorded.
+    conceals_all: bool,
 }
 
 /// The provenance of a test, or why there is none.
@@ -217,6 +221,14 @@ fn healthy_raft(files: &[PathBuf], report: &Report) -> Option<String> {
     Some(trace.event(request?.followed?.entry?.delivery?).src()?.to_owned())
 }
 
+/// Whether a process of the run has read its environment or its arguments, or has redacted a value.
+fn has_private_values(traces: &[PathBuf]) -> bool {
+    traces.iter().any(|trace| match read::image(trace) {
+        Ok((image, _)) => image.header.meta("private_values").is_some(),
+        Err(_) => true,
+    })
+}
+
 impl CommandTarget {
     /// Replays the first failed test of `run`, which was recorded in `place`.
     pub(super) fn detailed(&self, place: &Place, run: &Run<'_>, outcome: &Outcome, when: When) -> Option<Detailed> {
@@ -300,8 +312,11 @@ impl CommandTarget {
                 None => Ok(file),
             }
         };
-        let (mut alone, mut extent) =
-            (true, Extent { ends_at_hang: matches!(outcome.end, End::Hung(_)), left_out, last: None });
+        // An argument can also reach the program through the linker.
+        let conceals_all = shell::has_private_arguments(&self.session.command) || has_private_values(&original);
+        let mut extent =
+            Extent { ends_at_hang: matches!(outcome.end, End::Hung(_)), left_out, last: None, conceals_all };
+        let mut alone = true;
         loop {
             let file = match record(alone, &extent) {
                 // The test may depend on those before it.
@@ -350,6 +365,7 @@ impl CommandTarget {
         // Without garbage collection, no two objects have the same address.
         let own = [
             (VARIABLE, format!("{} {limit}{left_out}", prefix.display())),
+            (CONCEAL, if extent.conceals_all { "all" } else { "redacted" }.into()),
             ("GOGC", "off".into()),
             ("GOMEMLIMIT", "700MiB".into()),
             probe::count_all_steps(&prefix),

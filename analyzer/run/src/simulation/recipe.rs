@@ -1,12 +1,17 @@
-//! What a run's folder knows about how to repeat the run, so that `print` and `lines` need only that folder.
+//! How to repeat a run, so that `print` and `lines` need only its folder.
+//!
+//! Users upload that folder. Its recipe therefore lacks the arguments and the environment, and names the whole one in the cache.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::hash::{BuildHasher, BuildHasherDefault, RandomState};
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Once;
+use std::time::Duration;
 use std::{env, fs};
 
+use peerscope_report::report::escape::Escaped;
 use rustc_hash::FxHasher;
 use serde::{Deserialize, Serialize};
 
@@ -14,11 +19,14 @@ use crate::outcome::{Outcome, Test};
 use crate::session::Session;
 use crate::session::snapshot::Digests;
 use crate::supervisor::End;
-use crate::{Error, cache, place, private};
+use crate::{Error, cache, private, shell};
 
 /// Its extension is not `json`, because it would then be taken for a log.
 const FILE: &str = "run.recipe";
 const MAX_BYTES: u64 = 64 << 20;
+/// The subdirectory of the cache with the whole recipes.
+const RECIPES: &str = "recipes";
+const KEPT_FOR: Duration = Duration::from_hours(180 * 24);
 
 /// The arguments of `peerscope test` that repeat a run.
 #[derive(Clone, Default, Deserialize, Serialize)]
@@ -29,16 +37,24 @@ pub struct Arguments {
 
 #[derive(Deserialize, Serialize)]
 pub struct Recipe {
-    /// Identifies the cache of the user who made the run.
+    /// The name of the whole recipe in the cache. Only the one in a run's folder has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    whole: Option<u64>,
+    /// Identifies the cache of the user who made the run. Only a whole recipe has it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     owner: String,
     /// The working directory of the command, and the one to which the paths in the traces are relative.
     pub directory: PathBuf,
     pub source_root: PathBuf,
     /// They lack `--schedule`, because that file may be gone by the time of a question.
+    #[serde(default)]
     pub arguments: Arguments,
+    /// The same as a command line that can be shared.
+    #[serde(default)]
+    line: Option<String>,
     /// The text of the schedule.
     pub schedule: Option<String>,
-    /// A digest of each variable of the environment. It is too short to give a secret away.
+    /// A digest of each variable of the environment.
     #[serde(default)]
     environment: BTreeMap<String, u16>,
     /// The version of the source that has run. Release 0.1.5 did not record it.
@@ -94,7 +110,9 @@ impl Recipe {
         };
         let directory = env::current_dir().map_err(Error::at(Path::new(".")))?;
         let recipe = Recipe {
-            owner: owner()?,
+            whole: None,
+            owner: cache::owner()?,
+            line: Some(shell::command("test", &arguments.options, &arguments.command)),
             source_root: directory.join(session.source_root().unwrap_or(Path::new(""))),
             directory,
             arguments,
@@ -105,27 +123,58 @@ impl Recipe {
             has_hung: matches!(outcome.end, End::Hung(_)),
             tests,
         };
-        let path = folder.join(FILE);
-        let write = || private::create(&path)?.write_all(&serde_json::to_vec(&recipe)?);
-        write().map_err(Error::at(&path))
+        let recipes = cache::directory(RECIPES)?;
+        remove_old(&recipes);
+        let name = RandomState::new().hash_one(folder);
+        recipe.write(&recipes.join(name.to_string()))?;
+
+        let shared = Recipe {
+            whole: Some(name),
+            owner: String::new(),
+            arguments: Arguments::default(),
+            environment: BTreeMap::new(),
+            sources: None,
+            ..recipe
+        };
+        shared.write(&folder.join(FILE))
+    }
+
+    fn write(&self, path: &Path) -> Result<(), Error> {
+        let write = || private::create(path)?.write_all(&serde_json::to_vec(self)?);
+        write().map_err(Error::at(path))
     }
 
     pub fn is_in(folder: &Path) -> bool {
         folder.join(FILE).is_file()
     }
 
+    /// Reads the recipe of the run in `folder`. It is the whole one if this cache has that.
     pub fn load(folder: &Path) -> Result<Recipe, Error> {
-        let path = folder.join(FILE);
+        let shared = Recipe::read(&folder.join(FILE))?;
+        let in_cache = |name: u64| Recipe::read(&cache::directory(RECIPES).ok()?.join(name.to_string())).ok();
+        Ok(shared.whole.and_then(in_cache).unwrap_or(shared))
+    }
+
+    fn read(path: &Path) -> Result<Recipe, Error> {
         let mut bytes = Vec::new();
-        fs::File::open(&path)
-            .and_then(|file| file.take(MAX_BYTES).read_to_end(&mut bytes))
-            .map_err(Error::at(&path))?;
+        fs::File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut bytes)).map_err(Error::at(path))?;
         serde_json::from_slice(&bytes)
             .map_err(|error| Error::Other(format!("{}: {error}; record the run again", path.display())))
     }
 
+    /// The command that repeats the run, without its private arguments.
+    pub fn command_line(&self) -> String {
+        match &self.line {
+            Some(line) => Escaped(line).to_string(),
+            None => shell::command("test", &self.arguments.options, &self.arguments.command),
+        }
+    }
+
     /// The names of the variables that have changed since the run.
     pub fn changed_variables(&self) -> Vec<String> {
+        if !self.is_own() {
+            return Vec::new();
+        }
         let now = environment();
         let names = BTreeSet::from_iter(now.keys().chain(self.environment.keys()));
         names.into_iter().filter(|name| now.get(*name) != self.environment.get(*name)).cloned().collect()
@@ -142,12 +191,12 @@ impl Recipe {
     }
 
     pub fn lacks_sources(&self) -> bool {
-        self.sources.is_none()
+        self.sources.is_none() && self.whole.is_none()
     }
 
     /// Whether this user has made the run. A folder from elsewhere must not decide which command a question runs.
     pub fn is_own(&self) -> bool {
-        owner().is_ok_and(|owner| owner == self.owner)
+        cache::owner().is_ok_and(|owner| owner == self.owner)
     }
 }
 
@@ -159,15 +208,15 @@ fn environment() -> BTreeMap<String, u16> {
     variables.map(|(name, value)| (name.to_string_lossy().into_owned(), digest(value))).collect()
 }
 
-/// A word that is chosen once for each cache, and that nobody else can read.
-fn owner() -> Result<String, Error> {
-    let directory = cache::directory("owner")?;
-    let _lock = cache::lock(&directory)?;
-    let path = directory.join("token");
-    if let Ok(token) = fs::read_to_string(&path) {
-        return Ok(token);
-    }
-    let token = format!("{:016x}", RandomState::new().hash_one(place::mark()));
-    fs::write(&path, &token).map_err(|error| cache::unwritable(&path, &error))?;
-    Ok(token)
+/// Removes the recipes in the cache that are too old for a question, once in each process.
+fn remove_old(directory: &Path) {
+    static ONCE: Once = Once::new();
+    ONCE.call_once(|| {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            let age = entry.metadata().and_then(|it| it.modified()).ok().and_then(|time| time.elapsed().ok());
+            if age.is_some_and(|age| age > KEPT_FOR) {
+                let _ = fs::remove_file(entry.path());
+            }
+        }
+    });
 }

@@ -22,7 +22,7 @@ pub(crate) fn compare(
     let mut answer = Answer::default();
     while let Some(call) = wrapper.next_call() {
         // Compare the versions under this command, in its directory and its environment.
-        let line = shell::line(&call.command);
+        let line = shell::shareable(&call.command);
         let repeated = [setup.repeated.clone(), wrapper.replay_options(&call)].concat();
         let setup = Setup { command: go::without_reports(&call.command, setup.observer), repeated, ..setup.clone() };
         // All commands share one limit of time.

@@ -105,7 +105,7 @@ impl Search<'_> {
             return ControlFlow::Break(());
         }
 
-        let gap = format!("repeated calls of `{}`, which got the result of the first", shell::line(&call.command));
+        let gap = format!("repeated calls of `{}`, which got the result of the first", shell::shareable(&call.command));
         if !self.gaps.contains(&gap) {
             self.gaps.push(gap);
         }
@@ -140,7 +140,7 @@ impl Search<'_> {
 
     /// Searches the tests of `call`, and adds the results to those so far. Returns the reply for the wrapper.
     fn search_call(&mut self, call: &Call) -> Reply {
-        self.whole.observer.note(&format!("searching `{}`", shell::line(&call.command)));
+        self.whole.observer.note(&format!("searching `{}`", shell::shareable(&call.command)));
         let part = Request {
             command: call.command.clone(),
             inside: self.wrapper.replay_options(call),

@@ -1,6 +1,7 @@
 //! The journal of a soak: the command, then one line of JSON for each finished run.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -9,7 +10,7 @@ use peerscope_explore::schedule::Date;
 use peerscope_run::recording::Unrecorded;
 use peerscope_run::session::Options;
 use peerscope_run::simulation::replay::Replay;
-use peerscope_run::{Error, os, private};
+use peerscope_run::{Error, os, private, shell};
 use serde::{Deserialize, Serialize};
 
 use crate::Provocation;
@@ -21,6 +22,7 @@ pub(super) const JOURNAL: &str = "journal.ndjson";
 /// The first line of a journal.
 #[derive(Default, Deserialize, Serialize)]
 struct Header {
+    /// Without its private arguments.
     command: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     date: Option<String>,
@@ -97,7 +99,7 @@ impl Journal {
     /// Starts a journal in `folder`, or with `resume` continues the one that is there. Also returns its records so far.
     pub(super) fn open(
         folder: &Path,
-        command: &[String],
+        command: &[OsString],
         resume: bool,
         options: &Options,
     ) -> Result<(Journal, Records), Error> {
@@ -126,7 +128,7 @@ impl Journal {
         let journal = Journal { file, path };
         if !is_continued {
             let date = options.simulate.then(|| options.date.to_string());
-            journal.append(&Header { command: command.to_vec(), date })?;
+            journal.append(&Header { command: shell::shareable_words(command), date })?;
         }
         Ok((journal, earlier.records))
     }
@@ -161,8 +163,8 @@ struct Contents {
 
 impl Contents {
     /// Says why a soak of `command` with these `options` cannot continue this one, if it cannot.
-    fn difference_from(&self, command: &[String], options: &Options) -> Option<String> {
-        if self.header.command != command {
+    fn difference_from(&self, command: &[OsString], options: &Options) -> Option<String> {
+        if !shell::stand_for(&self.header.command, command) {
             return Some(format!("holds a soak of `{}`; repeat that command", self.header.command.join(" ")));
         }
         // Only a simulated run has a virtual time, so the records show in which mode the soak has run.

@@ -10,7 +10,7 @@ use peerscope_report::executions::files::Extent;
 use peerscope_report::report::values::Replay;
 use peerscope_report::words::names;
 use peerscope_run::launcher::probe::{Original, Probe};
-use peerscope_run::{cache, os, place, private, shell, target};
+use peerscope_run::{cache, os, place, private, target};
 use peerscope_trace::model::{TestId, Trace};
 
 use super::run::{ASKED, Run};
@@ -44,6 +44,8 @@ impl Run {
         let mut all = self.recordings();
         let is_of_run = |extent: &Extent| extent.edited.is_empty() && extent.difference.is_none();
         all.retain(|recording| is_of_run(&recording.extent) && is_current(recording));
+        // The user asks for what the replay of a report has concealed.
+        all.retain(|recording| !(self.can_replay() && Replay::conceals(&recording.directory)));
         all
     }
 
@@ -81,7 +83,7 @@ impl Run {
             ));
         }
         if !recipe.is_own() {
-            let command = shell::command("test", &recipe.arguments.options, &recipe.arguments.command);
+            let command = recipe.command_line();
             let schedule = if recipe.schedule.is_some() { "its `--schedule` and " } else { "" };
             return Err(Failure::Input(format!(
                 "this run was made by another user or on another machine, so its command is not run unasked. If you trust it, \

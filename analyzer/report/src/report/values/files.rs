@@ -21,6 +21,11 @@ pub(crate) fn exist(directory: &Path) -> bool {
     directory.join(RECORDS).is_file()
 }
 
+/// Whether any value is concealed, which the third word of the log's header says.
+pub(crate) fn conceal(directory: &Path) -> bool {
+    read(&directory.join(RECORDS), 24).is_ok_and(|header| header.get(16) == Some(&1))
+}
+
 pub(crate) fn read(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     File::open(path)?.take(max_bytes).read_to_end(&mut bytes)?;
