@@ -91,6 +91,16 @@ fn a_go_program_keeps_its_secrets() {
 }
 
 #[test]
+#[ignore = "needs Go"]
+fn a_program_without_secrets_keeps_its_values() {
+    let project = Project::new(folder("secrets/go"));
+    let test = "package main\nimport \"testing\"\nfunc TestName(t *testing.T) {\n\
+        name := t.Name()\nif name != \"\" {\nt.Fail()\n}\n}\n";
+    project.write("main_test.go", test);
+    project.expect("peerscope search --seed 1 -j 1 -n 3 --for 60min -- $TESTS", 1, r#"name = "TestName""#);
+}
+
+#[test]
 #[ignore = "heavy; .ci/run runs it"]
 fn a_rust_program_keeps_its_secrets() {
     let project = Project::new(folder("secrets/rust"));

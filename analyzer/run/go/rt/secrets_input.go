@@ -12,8 +12,9 @@ import (
 
 func init() {
 	syscall.PeerscopeWatchVariables(noteSecrets, noteEnvironment)
-	for _, argument := range os.Args[1:] {
-		if !strings.HasPrefix(argument, "-test.") {
+	for i := 1; i < len(os.Args); i++ {
+		// A search passes the name of a test as a word of its own.
+		if !strings.HasPrefix(os.Args[i], "-test.") && os.Args[i-1] != "-test.run" {
 			noteSecrets()
 		}
 	}

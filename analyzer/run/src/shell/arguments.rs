@@ -72,11 +72,11 @@ pub(super) fn is_flag(word: &str) -> bool {
     name.len() == 1 || name.chars().all(|letter| letter.is_ascii_lowercase() || "-_.".contains(letter))
 }
 
-/// Whether `word` is a small number, a switch or a file.
+/// Whether `word` is a small number, a letter, a switch or a file.
 fn is_harmless(word: &str) -> bool {
     let number = word.trim_end_matches(['h', 'm', 's']).trim_start_matches("-j");
     let is_small = (1..=MAX_DIGITS).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_digit());
-    is_small || matches!(word, "" | "true" | "false" | "{run}" | "./...") || Path::new(word).exists()
+    is_small || word.len() <= 1 || matches!(word, "true" | "false" | "{run}" | "./...") || Path::new(word).exists()
 }
 
 /// Whether `word` is spelled like a Rust test or a target of `make`.
