@@ -19,6 +19,13 @@ const CASES: &[Case] = &[
     ("gives_up", "disk-error 0 3 500", 0, "^seen: a restart, error 28 leaves 0 bytes of 0$"),
     ("gives_up", "disk-error 1 1 500", 0, "^seen: $"),
     ("two_descriptors", "power-loss 0 0 0, disk-error 0 0 500", 0, "other syncs fail: true false"),
+    ("two_descriptors", "disk-error 0 0 500", 0, "other syncs fail: true false"),
+    (
+        "later_descriptors",
+        "power-loss 0 0 0, disk-error 0 0 500",
+        0,
+        "new false, reused false, duplicate true, its original false",
+    ),
     ("allocates", "disk-error 0 1 500", 0, "^seen: an error$"),
     ("allocates", "disk-error 0 2 500", 0, "^seen: $"),
     ("allocates", "disk-error 0 3 500", 0, "^seen: $"),

@@ -5,6 +5,7 @@
 package rt
 
 import (
+	"os"
 	"runtime"
 	"strconv"
 	"syscall"
@@ -64,39 +65,49 @@ func (call *fileCall) failSync(path string, inode uint64) {
 	outcome := "fails with EIO"
 	if h.disk.dropWrites(inode, now()) {
 		outcome += ", and the writes since the last sync are lost"
-		h.process.failedSyncs = push(h.process.failedSyncs, failedSync{inode, []int{call.Descriptor}})
 	}
+	for _, descriptor := range descriptorsOf(call.Descriptor) {
+		swapSyncError(descriptor, true)
+	}
+	// This call reports the error, so a descriptor that is opened later does not get it.
+	swapSyncError(call.Descriptor, false)
 	h.noteDiskError(&diskChange{kind: syncsFile, path: path}, outcome)
 }
 
-// failedSync has lost writes of a file.
-type failedSync struct {
-	inode uint64
-	told  []int // The descriptors that have got the error.
-}
-
-// repeatSyncError reports lost writes once to each descriptor of their file, as Linux does.
-func (call *fileCall) repeatSyncError(path string, inode uint64) {
-	h := call.owner
-	for i := range h.process.failedSyncs {
-		failed := &h.process.failedSyncs[i]
-		if failed.inode == inode && !failed.hasTold(call.Descriptor) {
-			failed.told = push(failed.told, call.Descriptor)
-			call.Error = syscall.EIO
-		}
-	}
-	if call.Error != 0 {
+// repeatSyncError reports a failed sync once to each descriptor of the file that was open then, as Linux does.
+func (call *fileCall) repeatSyncError(path string) {
+	if h := call.owner; h.process.hasDiskError && swapSyncError(call.Descriptor, false) {
+		call.Error = syscall.EIO
 		h.noteDiskError(&diskChange{kind: syncsFile, path: path}, "also fails with EIO")
 	}
 }
 
-func (s *failedSync) hasTold(descriptor int) bool {
-	for _, told := range s.told {
-		if told == descriptor {
-			return true
+// swapSyncError sets whether a descriptor has yet to report an error, and returns whether it had to.
+//
+// As in Linux, that belongs to the open file: duplicates share it, and a reused number lacks it. So the kernel keeps it
+// for us, as the signal for asynchronous I/O, which a file on a disk never sends.
+func swapSyncError(descriptor int, isPending bool) (wasPending bool) {
+	var signal uintptr
+	if isPending {
+		signal = uintptr(syscall.SIGIO)
+	}
+	old, _, _ := syscall.Syscall(syscall.SYS_FCNTL, uintptr(descriptor), syscall.F_GETSIG, 0)
+	syscall.Syscall(syscall.SYS_FCNTL, uintptr(descriptor), syscall.F_SETSIG, signal)
+	return old == uintptr(syscall.SIGIO)
+}
+
+// descriptorsOf returns all descriptors of the file that has this one.
+func descriptorsOf(descriptor int) (all []int) {
+	var file, other syscall.Stat_t
+	syscall.Fstat(descriptor, &file)
+	entries, _ := os.ReadDir("/proc/self/fd")
+	for _, entry := range entries {
+		number, _ := strconv.Atoi(entry.Name())
+		if syscall.Fstat(number, &other) == nil && other.Dev == file.Dev && other.Ino == file.Ino {
+			all = push(all, number)
 		}
 	}
-	return false
+	return all
 }
 
 // noteDiskError does without package fmt, whose buffers the race detector must see.

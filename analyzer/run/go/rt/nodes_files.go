@@ -434,7 +434,7 @@ func (call *fileCall) syncFile(path string, inode uint64) {
 	h.disk.sync(inode, upTo)
 	h.recordSync(path)
 	if h == call.caller && call.Kind == "sync" {
-		call.repeatSyncError(path, inode)
+		call.repeatSyncError(path)
 	}
 }
 

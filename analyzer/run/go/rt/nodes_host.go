@@ -42,7 +42,6 @@ type nodeProcess struct {
 	isKilled  bool  // By the scenario.
 
 	hasDiskError bool // One of its calls has been failed or shortened.
-	failedSyncs  []failedSync
 }
 
 func init() {

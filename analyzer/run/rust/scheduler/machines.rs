@@ -22,7 +22,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use self::disk::{Disk, Gap};
-use self::disk_errors::{DiskError, FailedSync};
+use self::disk_errors::DiskError;
 use self::handlers::Handlers;
 use self::host::Handle;
 use self::locked::LockedFiles;
@@ -75,7 +75,6 @@ struct Machine {
     held: Option<Vec<ThreadId>>,
     /// One of its calls has been failed or shortened.
     has_disk_error: bool,
-    failed_syncs: Vec<FailedSync>,
 }
 
 #[derive(Default)]

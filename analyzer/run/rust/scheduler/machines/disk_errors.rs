@@ -2,11 +2,10 @@
 
 #![forbid(unsafe_code)]
 
-use alloc::vec::Vec;
-use alloc::{format, vec};
+use alloc::format;
 
 use super::events::describe;
-use super::host::Status;
+use super::host::{self, Status};
 use super::undo::Verb;
 use crate::baton::Baton;
 use crate::kernel::{EIO, ENOSPC};
@@ -32,13 +31,6 @@ impl DiskError {
             _ => DiskError::DiskIsFull,
         }
     }
-}
-
-/// A sync that has lost writes of a file.
-pub(super) struct FailedSync {
-    inode: u64,
-    /// The descriptors that have got the error.
-    told: Vec<usize>,
 }
 
 impl Baton {
@@ -80,37 +72,30 @@ impl Baton {
     pub(super) fn fail_sync(&mut self, node: usize, path: &[u8], descriptor: usize) -> isize {
         let now = self.queue.now;
         let disk = &mut self.machines.nodes[node].disk;
-        let damaged = Status::of(descriptor).filter(|file| disk.drop_writes(file.inode, file.size, now));
-        let mut outcome = "fails with EIO";
-        if let Some(Status { inode, .. }) = damaged {
-            outcome = "fails with EIO, and the writes since the last sync are lost";
-            self.failed_syncs().push(FailedSync { inode, told: vec![descriptor] });
+        let file = Status::of(descriptor);
+        let has_lost = file.is_some_and(|file| disk.drop_writes(file.inode, file.size, now));
+        let identity = |file: Status| (file.device, file.inode);
+        for other in host::descriptors() {
+            if Status::of(other).map(identity) == file.map(identity) {
+                host::swap_sync_error(other, true);
+            }
         }
+        // This call reports the error, so a descriptor that is opened later does not get it.
+        host::swap_sync_error(descriptor, false);
+        let outcome =
+            if has_lost { "fails with EIO, and the writes since the last sync are lost" } else { "fails with EIO" };
         self.note_disk_error(node, Verb::Sync, path, outcome);
         EIO
     }
 
-    /// Reports lost writes once to each descriptor of their file, as Linux does.
-    pub(super) fn repeat_sync_error(
-        &mut self,
-        node: usize,
-        path: &[u8],
-        inode: u64,
-        descriptor: usize,
-    ) -> Option<isize> {
-        let mut error = None;
-        for failed in self.failed_syncs() {
-            if failed.inode == inode && !failed.told.contains(&descriptor) {
-                failed.told.push(descriptor);
-                error = Some(EIO);
-            }
+    /// Reports a failed sync once to each descriptor of the file that was open then, as Linux does.
+    pub(super) fn repeat_sync_error(&mut self, node: usize, path: &[u8], descriptor: usize) -> Option<isize> {
+        let has_disk_error = self.machines.all[self.machine_of(self.running) - 1].has_disk_error;
+        if !has_disk_error || !host::swap_sync_error(descriptor, false) {
+            return None;
         }
-        error.inspect(|_| self.note_disk_error(node, Verb::Sync, path, "also fails with EIO"))
-    }
-
-    fn failed_syncs(&mut self) -> &mut Vec<FailedSync> {
-        let machine = self.machine_of(self.running);
-        &mut self.machines.all[machine - 1].failed_syncs
+        self.note_disk_error(node, Verb::Sync, path, "also fails with EIO");
+        Some(EIO)
     }
 
     fn note_disk_error(&mut self, node: usize, verb: Verb, path: &[u8], outcome: &str) {

@@ -244,6 +244,22 @@ pub(super) fn unlock(descriptor: usize) {
     }
 }
 
+/// Sets whether a descriptor has yet to report a failed sync, and returns whether it had to.
+///
+/// As in Linux, that belongs to the open file: duplicates share it, and a reused number lacks it. So the kernel keeps it
+/// for us, as the signal for asynchronous I/O, which a file on a disk never sends.
+pub(super) fn swap_sync_error(descriptor: usize, is_pending: bool) -> bool {
+    const SET_SIGNAL: usize = 10;
+    const GET_SIGNAL: usize = 11;
+    const SIGIO: usize = 29;
+    // SAFETY: no pointers.
+    unsafe {
+        let old = kernel::call(FCNTL, [descriptor, GET_SIGNAL]);
+        kernel::call(FCNTL, [descriptor, SET_SIGNAL, if is_pending { SIGIO } else { 0 }]);
+        old == SIGIO as isize
+    }
+}
+
 pub(super) fn link(old: &[u8], new: &[u8]) -> bool {
     // SAFETY: the paths end with a zero.
     unsafe { kernel::call(LINKAT, [HERE, input(&*ended(old)), HERE, input(&*ended(new))]) == 0 }

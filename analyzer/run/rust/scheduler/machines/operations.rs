@@ -507,9 +507,7 @@ impl Baton {
             return self.fail_sync(node, &path, descriptor);
         }
         let result = self.sync(inode.map_or(Synced::NoFile, Synced::File), &path);
-        let error =
-            own_node.zip(inode).and_then(|(node, inode)| self.repeat_sync_error(node, &path, inode, descriptor));
-        error.unwrap_or(result)
+        own_node.and_then(|node| self.repeat_sync_error(node, &path, descriptor)).unwrap_or(result)
     }
 
     /// What other threads write during a sync is not a part of it. A crash comes at its end, so that they can act first.

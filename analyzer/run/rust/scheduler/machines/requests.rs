@@ -95,13 +95,7 @@ impl Simulation {
         *directory = open(&disk.directory);
         self.renew_locked_files(self.machines.nodes[node].disk.root.clone());
         self.forget_datagrams(node);
-        self.machines.all.push(Machine {
-            node,
-            state: State::Up,
-            held: None,
-            has_disk_error: false,
-            failed_syncs: Vec::new(),
-        });
+        self.machines.all.push(Machine { node, state: State::Up, held: None, has_disk_error: false });
         let id = self.machines.all.len() as u64;
         self.record_for(self.running, Origin::default(), Kind::Boot, [id, node as u64, incarnation]);
         id

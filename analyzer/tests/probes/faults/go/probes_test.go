@@ -146,6 +146,24 @@ func TestTwoDescriptors(t *testing.T) {
 	}))
 }
 
+// TestLaterDescriptors has a duplicate of an older descriptor, one that gets the number of another, and a new one.
+func TestLaterDescriptors(t *testing.T) {
+	run(t, system(func(n *nodes.Node) {
+		open := func() int {
+			descriptor, _ := syscall.Open("log", syscall.O_CREAT|syscall.O_WRONLY, 0o600)
+			return descriptor
+		}
+		older, reused := open(), open()
+		if appendUntilError(n) == nil {
+			return
+		}
+		duplicate, _ := syscall.Dup(older)
+		syscall.Dup3(open(), reused, 0)
+		fails := func(descriptor int) bool { return syscall.Fsync(descriptor) != nil }
+		see("new %t, reused %t, duplicate %t, its original %t", fails(open()), fails(reused), fails(duplicate), fails(older))
+	}))
+}
+
 func TestAllocates(t *testing.T) {
 	run(t, system(func(n *nodes.Node) {
 		file, err := os.Create("log")

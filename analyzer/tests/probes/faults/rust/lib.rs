@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -98,6 +99,26 @@ fn two_descriptors() {
         if append_until_error(node).is_err() {
             see(format!("other syncs fail: {} {}", other.sync_all().is_err(), other.sync_all().is_err()));
         }
+    }));
+}
+
+/// It has a duplicate of an older descriptor, one that gets the number of another, and a new one.
+#[test]
+fn later_descriptors() {
+    unsafe extern "C" {
+        fn dup2(old: i32, new: i32) -> i32;
+    }
+    run(system(|node| {
+        let open = || File::options().create(true).append(true).open("log").unwrap();
+        let (older, reused) = (open(), open());
+        if append_until_error(node).is_ok() {
+            return;
+        }
+        let duplicate = older.try_clone().unwrap();
+        // SAFETY: both descriptors are open, and stay so.
+        unsafe { dup2(open().as_raw_fd(), reused.as_raw_fd()) };
+        let [new, reused, duplicate, older] = [open(), reused, duplicate, older].map(|file| file.sync_all().is_err());
+        see(format!("new {new}, reused {reused}, duplicate {duplicate}, its original {older}"));
     }));
 }
 
