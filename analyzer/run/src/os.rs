@@ -3,6 +3,8 @@
 //! Both implementations have the same interface. `run`, `test` and `soak` supervise a command through [`Job`] and [`Signals`].
 
 pub mod directory;
+#[cfg(unix)]
+mod family;
 pub mod paths;
 #[cfg(unix)]
 mod trap;

@@ -3,15 +3,18 @@
 //! On Linux, signals are blocked and then fetched one by one ([`Signals::wait`]). macOS uses a [`Trap`] instead.
 //! Signal masks and dispositions use `libc`, because `rustix` does not cover them.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{File, TryLockError};
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 pub use libc::{SIGCHLD, SIGHUP, SIGINT, SIGKILL, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, pid_t as ProcessId};
 use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus};
 
+use super::family::{self, Mark, Process};
 pub use super::trap::Trap;
 use super::{JobState, trap};
 
@@ -123,15 +126,24 @@ pub(crate) fn descriptor(file: &impl std::os::fd::AsRawFd) -> u32 {
 }
 
 /// A command and the processes that it starts. Statuses are as a shell reports them: 128 + N for signal N.
-pub struct Job(Pid, Option<Guard>);
+pub struct Job {
+    command: Pid,
+    /// A simulated program has none, because it cannot start a process.
+    mark: Option<Mark>,
+    guard: Option<Guard>,
+    is_interrupted: AtomicBool,
+    /// The children that we had before a foreground job. Any other is one of its orphans.
+    earlier_children: Vec<ProcessId>,
+}
 
-/// A shell in the process group of a job. It kills that group when its input closes, as it does if we are killed.
+/// A shell in the process group of a job. It kills the job when its input closes, as it does if we are killed.
 struct Guard(Child);
 
 impl Guard {
-    fn start(group: ProcessId) -> io::Result<Guard> {
+    fn start(group: ProcessId, mark: Mark) -> io::Result<Guard> {
         let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", "trap '' HUP INT TERM; read line; kill -s KILL 0"]).process_group(group);
+        let script = format!("trap '' HUP INT TERM; read line; {}; kill -s KILL 0", mark.killing_script());
+        shell.args(["-c", &script]).process_group(group);
         shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(Guard)
     }
 }
@@ -143,6 +155,10 @@ impl Drop for Guard {
 }
 
 impl Job {
+    fn new(command: Pid) -> Job {
+        Job { command, mark: None, guard: None, is_interrupted: AtomicBool::new(false), earlier_children: Vec::new() }
+    }
+
     /// Starts `command` in its own process group, out of reach of the terminal's signals. End it with [`Job::finish`].
     pub(crate) fn background(mut command: Command, signals: &Signals) -> io::Result<Job> {
         prepare(&mut command, signals);
@@ -150,42 +166,45 @@ impl Job {
     }
 
     /// As [`Job::background`], for use while no signal is blocked.
-    pub(crate) fn guarded(command: Command) -> io::Result<Job> {
+    pub(crate) fn guarded(mut command: Command) -> io::Result<Job> {
+        let mark = Mark::apply(&mut command);
         let mut job = Job::unprepared(command)?;
-        job.1 = Guard::start(job.id()).ok();
+        job.mark = Some(mark);
+        job.guard = Guard::start(job.id(), mark).ok();
         Ok(job)
     }
 
-    /// As [`Job::background`], for a program that does the work of [`prepare`] itself. That saves a `fork`.
+    /// As [`Job::background`], for a simulated program, which does the work of [`prepare`] itself. That saves a `fork`.
     pub(crate) fn unprepared(mut command: Command) -> io::Result<Job> {
-        Ok(Job(Pid::from_child(&command.process_group(0).spawn()?), None))
+        Ok(Job::new(Pid::from_child(&command.process_group(0).spawn()?)))
     }
 
     /// Makes a background job of a child that another process has started for us.
     pub fn adopt(id: ProcessId) -> io::Result<Job> {
         let id = Pid::from_raw(id).ok_or(io::ErrorKind::InvalidInput)?;
-        Ok(process::setpgid(Some(id), Some(id)).map(|()| Job(id, None))?)
+        Ok(process::setpgid(Some(id), Some(id)).map(|()| Job::new(id))?)
     }
 
-    /// Starts `command` as our only child, in our process group. Call [`Job::reap`] after each `SIGCHLD`.
+    /// Starts `command` in our process group. Call [`Job::reap`] after each `SIGCHLD`.
     pub fn foreground(mut command: Command, signals: &Signals) -> io::Result<Job> {
         // Orphans become our children. If the kernel does not support this, they go to init.
         #[cfg(target_os = "linux")]
         let _ = process::set_child_subreaper(Some(process::getpid()));
         prepare(&mut command, signals);
-        Ok(Job(Pid::from_child(&command.spawn()?), None))
+        let (mark, earlier_children) = (Some(Mark::apply(&mut command)), children());
+        Ok(Job { mark, earlier_children, ..Job::new(Pid::from_child(&command.spawn()?)) })
     }
 
     /// The command's process ID.
     pub fn id(&self) -> ProcessId {
-        self.0.as_raw_nonzero().get()
+        self.command.as_raw_nonzero().get()
     }
 
     /// Waits until the command has exited. It is not reaped, so its ID cannot be reused yet.
     pub fn wait(&self) {
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
         // macOS also reports a stopped child, for as long as it is stopped. `finish` reports any error.
-        while let Ok(Some(status)) = rustix::io::retry_on_intr(|| process::waitid(WaitId::Pid(self.0), options))
+        while let Ok(Some(status)) = rustix::io::retry_on_intr(|| process::waitid(WaitId::Pid(self.command), options))
             && status.stopped()
         {
             std::thread::sleep(Duration::from_millis(20));
@@ -195,7 +214,7 @@ impl Job {
     /// Neither waits nor reaps the command.
     pub fn state(&self) -> JobState {
         let options = WaitIdOptions::EXITED | WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT | WaitIdOptions::NOHANG;
-        let Ok(status) = process::waitid(WaitId::Pid(self.0), options) else { return JobState::Exited };
+        let Ok(status) = process::waitid(WaitId::Pid(self.command), options) else { return JobState::Exited };
         match status {
             Some(it) if matches!(it.stopping_signal(), Some(libc::SIGTTIN | libc::SIGTTOU)) => JobState::NeedsTerminal,
             Some(it) if !it.stopped() => JobState::Exited,
@@ -205,34 +224,50 @@ impl Job {
 
     /// Asks a background job to end, as Ctrl-C would. If it has inherited an ignored SIGINT, it gets SIGTERM.
     pub fn interrupt(&self) {
-        let _ = process::kill_process_group(self.0, if trap::is_ignored(SIGINT) { Signal::TERM } else { Signal::INT });
-        let _ = process::kill_process_group(self.0, Signal::CONT);
+        self.is_interrupted.store(true, Relaxed);
+        let _ = process::kill_process_group(
+            self.command,
+            if trap::is_ignored(SIGINT) { Signal::TERM } else { Signal::INT },
+        );
+        let _ = process::kill_process_group(self.command, Signal::CONT);
     }
 
-    /// Kills all processes of a background job. Must not be called after [`Job::finish`].
+    /// Kills the command and all that it has started. Must not be called once the command has been reaped.
     pub fn kill(&self) {
-        let _ = process::kill_process_group(self.0, Signal::KILL);
+        if let Some(mark) = self.mark {
+            family::kill(self.id(), mark);
+        }
+        self.kill_group();
+    }
+
+    fn kill_group(&self) {
+        let _ = process::kill_process_group(self.command, Signal::KILL);
     }
 
     /// Stops all processes of a background job during `work`.
     pub(crate) fn suspend_during<R>(&self, work: impl FnOnce() -> R) -> R {
-        let _ = process::kill_process_group(self.0, Signal::STOP);
+        let _ = process::kill_process_group(self.command, Signal::STOP);
         let result = work();
-        let _ = process::kill_process_group(self.0, Signal::CONT);
+        let _ = process::kill_process_group(self.command, Signal::CONT);
         result
     }
 
     /// Kills what is left of a background job, and returns the command's status.
     pub fn finish(&self) -> io::Result<i32> {
-        self.kill();
-        let exit = rustix::io::retry_on_intr(|| process::waitpid(Some(self.0), WaitOptions::empty()))?;
+        if self.is_interrupted.load(Relaxed) {
+            self.kill();
+        } else {
+            // A command that ends by itself may have started a server on purpose, as sccache does.
+            self.kill_group();
+        }
+        let exit = rustix::io::retry_on_intr(|| process::waitpid(Some(self.command), WaitOptions::empty()))?;
         Ok(exit.map_or(1, |(_, status)| shell_status(status)))
     }
 
     /// Reaps the exited processes of a foreground job, and returns the command's status if it is among them.
     pub fn reap(&self) -> Option<i32> {
         let exits = std::iter::from_fn(|| process::wait(WaitOptions::NOHANG).ok()?);
-        exits.filter(|(id, _)| *id == self.0).last().map(|(_, status)| shell_status(status))
+        exits.filter(|(id, _)| *id == self.command).last().map(|(_, status)| shell_status(status))
     }
 
     /// Signals the command or a survivor. It must not have been reaped, or its ID could belong to another process.
@@ -245,9 +280,7 @@ impl Job {
 
     /// The processes that outlived the command of a foreground job. Unknown without `/proc`.
     pub fn survivors(&self) -> Vec<ProcessId> {
-        let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
-        let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-        ids.filter(|id| parent(*id) == Some(std::process::id())).collect()
+        children().into_iter().filter(|id| !self.earlier_children.contains(id)).collect()
     }
 
     /// Whether a process belongs to this foreground job.
@@ -255,8 +288,9 @@ impl Job {
         if !cfg!(target_os = "linux") {
             return id > 0 && process::getpgid(Pid::from_raw(id)) == Ok(process::getpgrp());
         }
-        let ancestors = std::iter::successors(parent(id), |id| parent(ProcessId::try_from(*id).ok()?));
-        ancestors.take_while(|id| *id > 1).any(|id| id == std::process::id())
+        let parent = |id: &ProcessId| Some(Process::read(*id)?.parent);
+        let ancestors = std::iter::successors(parent(&id), parent);
+        ancestors.take_while(|id| *id > 1).any(|id| id == own_id())
     }
 }
 
@@ -264,13 +298,14 @@ fn shell_status(status: WaitStatus) -> i32 {
     status.terminating_signal().map(|signal| 128 + signal).or(status.exit_status()).unwrap_or(1)
 }
 
-/// The parent of a process that has not ended.
-fn parent(id: ProcessId) -> Option<u32> {
-    let stat = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
-    // `id (name) state parent ...`, and the name may contain anything.
-    let mut fields = stat.rsplit_once(") ")?.1.split(' ');
-    let state = fields.next()?;
-    if state == "Z" { None } else { fields.next()?.parse().ok() }
+fn own_id() -> ProcessId {
+    process::getpid().as_raw_nonzero().get()
+}
+
+/// Our children that have not ended. Only Linux makes orphans our children, so other systems are spared the search.
+fn children() -> Vec<ProcessId> {
+    let processes = if cfg!(target_os = "linux") { family::all() } else { Vec::new() };
+    processes.into_iter().filter(|it| it.parent == own_id()).map(|it| it.id).collect()
 }
 
 /// Marks `file` as in use until it is closed. Others can still read and write it.

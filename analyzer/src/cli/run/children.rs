@@ -68,7 +68,7 @@ impl Family {
     /// Ends the command and all that it has started.
     pub(super) fn kill(&mut self, signals: &Signals) -> Ended {
         self.termination_signal = Some(os::SIGKILL);
-        self.job.send(self.job.id(), os::SIGKILL);
+        self.job.kill();
         loop {
             if let Some(ended) = self.reap() {
                 return ended;
@@ -81,7 +81,8 @@ impl Family {
         // Windows has 32-bit statuses, and truncating one could turn a failure into 0.
         let status = u8::try_from(self.job.reap()?).unwrap_or(u8::MAX);
         let by_ctrl_c = self.interrupted && i32::from(status) == 128 + os::SIGINT;
-        if let Some(signal) = self.termination_signal.or(by_ctrl_c.then_some(os::SIGINT)) {
+        // A script that traps Ctrl-C can exit with any status.
+        if let Some(signal) = self.termination_signal.or(self.interrupted.then_some(os::SIGINT)) {
             end_others(&self.job, signal);
         }
         let by_request = by_ctrl_c || self.termination_signal.is_some() && status > 128;
