@@ -38,7 +38,7 @@ fn a_directory_contributes_traces_but_no_captured_output() {
 }
 
 #[test]
-fn convert_keeps_the_oldest_files_and_the_previous_one() {
+fn convert_keeps_every_previous_file() {
     let folder = Folder::new();
     let input = folder.file("a.jsonl", CLEAN);
     for version in 1..=10 {
@@ -46,7 +46,8 @@ fn convert_keeps_the_oldest_files_and_the_previous_one() {
         assert!(peerscope(&["convert", &input, &output]).err.contains("kept the previous"));
         assert_eq!(peerscope(&["convert", &input, &output]).err, "");
     }
-    assert_eq!([1, 9].map(|n| fs::read_to_string(folder.path(&format!("b.jsonl.{n}.bak"))).unwrap()), ["1", "10"]);
+    let backup = |number| fs::read_to_string(folder.path(&format!("b.jsonl.{number}.bak"))).unwrap();
+    assert_eq!([1, 9, 10].map(backup), ["1", "9", "10"]);
 }
 
 #[cfg(unix)]

@@ -40,14 +40,15 @@ fn a_race_of_fetch_min_is_found_through_a_symbolic_link() {
 
 #[test]
 #[ignore = "needs nextest"]
-fn nextest_leaves_no_junit_file_of_tests_that_it_has_not_run() {
+fn nextest_neither_writes_nor_removes_a_junit_file() {
     let files = [
         ("src/lib.rs", "#[test] fn fails() { panic!() }"),
         (".config/nextest.toml", "profile.ci.junit.path = 'junit.xml'"),
     ];
-    let line =
-        "peerscope test -o \"$OUT\" --simulate -- cargo nextest run --profile ci; echo files: $(find . -name '*.xml')";
-    assert_eq!(in_package("junit", &files, line).expect(0, &["1 failed", "--report junit"]).line("files:"), "");
+    let line = "mkdir -p target/nextest/ci && echo earlier >target/nextest/ci/junit.xml; \
+                peerscope test -o \"$OUT\" --simulate -- cargo nextest run --profile ci; \
+                echo files: $(find . -name '*.xml' -exec cat {} +)";
+    in_package("junit", &files, line).expect(0, &["1 failed", "--report junit", "files: earlier\n"]);
 }
 
 #[test]

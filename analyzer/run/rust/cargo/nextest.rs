@@ -1,55 +1,74 @@
-//! Finds the JUnit file of a nextest command. In a simulation, nextest only names the tests, so it would report that all
+//! Keeps nextest away from the user's JUnit file. In a simulation, nextest only names the tests, so it would report that all
 //! have passed.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{env, fs};
 
 use serde::Deserialize;
+use toml::Spanned;
 
 use super::command;
+use crate::{Error, cache};
 
-/// The parts of `nextest.toml` that decide the path.
-#[derive(Default, Deserialize)]
-#[serde(default)]
+const OPTION: &str = "--config-file";
+
+/// The parts of `nextest.toml` that name such files.
+#[derive(Deserialize)]
 struct Configuration {
-    store: Store,
     profile: BTreeMap<String, Profile>,
-}
-
-#[derive(Default, Deserialize)]
-struct Store {
-    dir: Option<PathBuf>,
 }
 
 #[derive(Deserialize)]
 struct Profile {
-    inherits: Option<String>,
     junit: Option<Junit>,
 }
 
 #[derive(Deserialize)]
 struct Junit {
-    path: Option<PathBuf>,
+    path: Option<Spanned<String>>,
 }
 
-/// Where nextest writes that file, if it does.
-pub(super) fn junit_file(command: &[OsString], root: &Path) -> Option<PathBuf> {
-    let option = |name| command::without_option(command, name).1.pop();
-    let file = option("--config-file").map_or(root.join(".config/nextest.toml"), PathBuf::from);
-    let profile = option("--profile").or(option("-P")).or(env::var_os("NEXTEST_PROFILE"));
-    let profile = profile.as_ref().map_or(Some("default"), |name| name.to_str())?;
-    Some(root.join(junit_path(&fs::read_to_string(file).ok()?, profile)?))
+/// A nextest command with a copy of its configuration, which puts the JUnit file into our cache.
+pub(super) struct Redirected {
+    pub(super) command: Vec<OsString>,
+    _directory: cache::Temporary,
 }
 
-fn junit_path(configuration: &str, profile: &str) -> Option<PathBuf> {
-    const MAX_ANCESTORS: usize = 16;
-    let Configuration { store, profile: profiles } = toml::from_str(configuration).ok()?;
-    let ancestors = std::iter::successors(Some(profile), |name| profiles.get(*name)?.inherits.as_deref());
-    let mut names = ancestors.take(MAX_ANCESTORS).chain(["default"]);
-    let path = names.find_map(|name| profiles.get(name)?.junit.as_ref()?.path.as_ref())?;
-    Some(store.dir.unwrap_or("target/nextest".into()).join(profile).join(path))
+/// Returns `None` if `command` writes no JUnit file. `root` is that of the workspace.
+pub(super) fn redirect_junit(command: &[OsString], root: &Path) -> Result<Option<Redirected>, Error> {
+    if !command::is_nextest(command) {
+        return Ok(None);
+    }
+    let (mut command, mut files) = command::without_option(command, OPTION);
+    let original = files.pop().map_or(root.join(".config/nextest.toml"), PathBuf::from);
+    // Nextest reports a configuration that it cannot read.
+    let Ok(text) = fs::read_to_string(original) else { return Ok(None) };
+    let directory = cache::Temporary::new("nextest")?;
+    let Some(text) = with_junit_path(text, &directory.path().join("junit.xml")) else { return Ok(None) };
+    let copy = directory.path().join("nextest.toml");
+    fs::write(&copy, text).map_err(Error::at(&copy))?;
+    let end_of_options = command.iter().position(|word| word == "--").unwrap_or(command.len());
+    command.splice(end_of_options..end_of_options, [OPTION.into(), copy.into()]);
+    Ok(Some(Redirected { command, _directory: directory }))
+}
+
+/// Replaces the path in each profile that has one. Returns `None` if none does.
+fn with_junit_path(mut configuration: String, path: &Path) -> Option<String> {
+    let profiles = toml::from_str::<Configuration>(&configuration).ok()?.profile;
+    let mut places = Vec::from_iter(profiles.into_values().filter_map(|profile| Some(profile.junit?.path?.span())));
+    if places.is_empty() {
+        return None;
+    }
+    // A string of JSON is one of TOML too.
+    let quoted = serde_json::Value::from(path.to_string_lossy()).to_string();
+    places.sort_by_key(|place| Reverse(place.start));
+    for place in places {
+        configuration.replace_range(place, &quoted);
+    }
+    Some(configuration)
 }
 
 #[cfg(test)]
@@ -57,10 +76,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_profile_inherits_the_path() {
-        let configuration = "store.dir = 'out'\n[profile.ci.junit]\npath = 'a.xml'\n[profile.slow]\ninherits = 'ci'";
-        assert_eq!(junit_path(configuration, "slow"), Some("out/slow/a.xml".into()));
-        assert_eq!(junit_path(configuration, "default"), None);
-        assert_eq!(junit_path("profile.default.junit.path = 'a.xml'", "ci"), Some("target/nextest/ci/a.xml".into()));
+    fn each_profile_gets_the_new_path() {
+        let edited = |text: &str| with_junit_path(text.into(), Path::new("/new.xml"));
+        let two = "[profile.z.junit]\npath = 'a.xml'\n[profile.ci]\nretries = 2\njunit = { path = \"../b.xml\" }";
+        let expected =
+            "[profile.z.junit]\npath = \"/new.xml\"\n[profile.ci]\nretries = 2\njunit = { path = \"/new.xml\" }";
+        assert_eq!(edited(two).as_deref(), Some(expected));
+        assert_eq!(edited("profile.ci.retries = 2"), None);
     }
 }

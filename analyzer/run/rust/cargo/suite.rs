@@ -144,9 +144,13 @@ impl Suite {
             toolchain.apply(cargo.env("CARGO_TERM_COLOR", "never"), calls, unused);
             cargo
         };
+        let redirected = nextest::redirect_junit(&command, &workspace.root)?;
+        if redirected.is_some() {
+            observer.note("nextest's JUnit file stays as it is; `peerscope search --report junit=FILE` writes one");
+        }
         let (calls, cargo, status) = loop {
             let calls = cache::Temporary::new("calls")?;
-            let mut cargo = call(&command, calls.path(), &unused);
+            let mut cargo = call(redirected.as_ref().map_or(&command, |it| &it.command), calls.path(), &unused);
             cargo.envs((!runs_doc_tests).then_some(("RUSTDOC", "true")));
             let status = observer.phase("compiling", || run_captured(&mut cargo, calls.path()))?;
             if status.success() || unused.is_empty() || !toolchain::lacked_package(calls.path()) {
@@ -154,11 +158,6 @@ impl Suite {
             }
             unused.clear();
         };
-        let junit = nextest::junit_file(&command, &workspace.root).filter(|_| command::is_nextest(&command));
-        if junit.is_some_and(|file| fs::remove_file(file).is_ok()) {
-            observer
-                .note("nextest has no results for its JUnit file; `peerscope search --report junit=FILE` writes one");
-        }
         let doc_tests = DocTests::read(calls.path());
         let mut suite = Suite { root: workspace.root, doc_tests, graph, course: copies.course, ..Suite::default() };
         if suite.doc_tests.output.starts_with("   Doc-tests") {

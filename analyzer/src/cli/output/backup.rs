@@ -6,25 +6,16 @@ use std::path::{Path, PathBuf};
 
 use crate::cli::{Failure, input};
 
-/// The last number is reused, so that a script that writes one output in a loop does not fill the disk.
-const MAX_BACKUPS: u32 = 9;
-
 /// Backs up the file at `path`, if there is one. The caller must then replace or remove it, not write into it.
 pub(crate) fn keep(path: &Path) -> Result<Option<PathBuf>, Failure> {
     if !path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) {
         return Ok(None);
     }
     let failed = |error| Failure::Input(format!("cannot back up {}: {error}", path.display()));
-    let name = |number| path.with_added_extension(format!("{number}.bak"));
-    let (backup, remark) = match (1..=MAX_BACKUPS).map(name).find(|name| name.symlink_metadata().is_err()) {
-        Some(free) => (free, ""),
-        None => {
-            fs::remove_file(name(MAX_BACKUPS)).map_err(failed)?;
-            (name(MAX_BACKUPS), ", replacing that backup")
-        }
-    };
+    let mut names = (1_u64..).map(|number| path.with_added_extension(format!("{number}.bak")));
+    let backup = names.find(|name| name.symlink_metadata().is_err()).expect("a directory is finite");
     fs::hard_link(path, &backup).or_else(|_| fs::copy(path, &backup).map(drop)).map_err(failed)?;
-    input::say(&[format!("kept the previous {} as {}{remark}", path.display(), backup.display())]);
+    input::say(&[format!("kept the previous {} as {}", path.display(), backup.display())]);
     Ok(Some(backup))
 }
 
