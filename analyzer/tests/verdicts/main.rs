@@ -8,6 +8,7 @@
 mod bug_list;
 mod disk;
 mod edits;
+mod executables;
 mod faults;
 mod fixes;
 mod gaps;

@@ -123,6 +123,8 @@ impl Direct {
         let (mut command, folder) = (self.command(&Run::default()), cache::Temporary::new("runs").ok()?);
         let output = private::create(&folder.path().join(captured::OUTPUT)).ok()?;
         command.arg("-test.list=.").env("PATH", &self.path).env_remove("PEERSCOPE_TRACE");
+        // A simulated binary does not start without a seed.
+        command.env(crate::simulation::SEED, "0");
         command.stdin(Stdio::null()).stdout(output).stderr(Stdio::null());
         let _scratch = Scratch::apply(&mut command).disposable();
         let (job, begin) = (Job::background(command, &session.signals).ok()?, Instant::now());

@@ -1,6 +1,7 @@
 //! Recognizes Go commands and computes the environment that instruments them.
 
 pub(super) mod direct;
+mod executables;
 pub mod flags;
 pub mod map_reduce;
 pub(super) mod narrow;
@@ -16,6 +17,7 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 use std::{env, fs};
 
 use peerscope_format::header::{StopReason, Stopped};
@@ -24,6 +26,7 @@ use peerscope_report::settings::Settings;
 use peerscope_trace::read;
 use peerscope_trace::text::duration;
 
+use self::executables::Journal;
 use self::packages::Packages;
 use self::toolchain::Toolchain;
 use super::captured::Tail;
@@ -231,7 +234,8 @@ impl Project {
         mode: Option<&'static str>,
         observer: &'static dyn Observer,
     ) -> Result<Overlay, Error> {
-        let (printed, directory) = self.rewrite(settings, mode, observer)?;
+        let toolchain = self.toolchain(observer)?;
+        let (printed, directory) = self.rewrite(&toolchain, settings, mode, observer)?;
         let mut variables: BTreeMap<_, _> = printed.lines().filter_map(variable).collect();
         // Go does not run a test whose result is cached. The user's own `-count` comes later and wins.
         variables.entry("GOFLAGS".into()).or_default().insert_str(0, "-count=1 ");
@@ -240,31 +244,35 @@ impl Project {
             let own = variables.remove("GORACE").or_else(|| env::var("GORACE").ok()).unwrap_or_default();
             variables.insert("GORACE".into(), format!("atexit_sleep_ms=0 {own}"));
         }
-        Ok(Overlay { variables, directory, mode })
+        let journal = Arc::new(Journal::open(toolchain.rewriter, &self.directory)?);
+        Ok(Overlay { variables, directory, mode, journal })
     }
 
     /// The lines that describe the Raft state mapping.
     pub fn mapping(&self, settings: &Settings, observer: &'static dyn Observer) -> Result<Vec<String>, Error> {
-        let (printed, _) = self.rewrite(settings, Some(PRINT_MAPPING), observer)?;
+        let (printed, _) = self.rewrite(&self.toolchain(observer)?, settings, Some(PRINT_MAPPING), observer)?;
         Ok(printed.lines().filter(|line| variable(line).is_none()).map(str::to_owned).collect())
     }
 
-    /// Runs the rewriter and returns its standard output, preceded by the mapping if that is requested, and the
-    /// overlay's directory.
-    fn rewrite(
-        &self,
-        settings: &Settings,
-        mode: Option<&str>,
-        observer: &'static dyn Observer,
-    ) -> Result<(String, PathBuf), Error> {
+    fn toolchain(&self, observer: &'static dyn Observer) -> Result<Toolchain, Error> {
         if cfg!(windows) {
             return Err(Error::Other("Go instrumentation requires Linux or macOS; run peerscope and Go in WSL".into()));
         }
         if !self.directory.is_dir() {
             return Err(Error::Other(format!("{}: no such directory", self.directory.display())));
         }
-        let toolchain =
-            observer.phase("building the rewriter", || Toolchain::prepare(&self.go, &self.directory, observer))?;
+        observer.phase("building the rewriter", || Toolchain::prepare(&self.go, &self.directory, observer))
+    }
+
+    /// Runs the rewriter and returns its standard output, preceded by the mapping if that is requested, and the
+    /// overlay's directory.
+    fn rewrite(
+        &self,
+        toolchain: &Toolchain,
+        settings: &Settings,
+        mode: Option<&str>,
+        observer: &'static dyn Observer,
+    ) -> Result<(String, PathBuf), Error> {
         let base = self.source_root();
         let print_mapping = mode == Some(PRINT_MAPPING);
         let variant = (&self.flags, &self.patterns, settings.go_mapping(), mode.filter(|_| !print_mapping));
@@ -378,6 +386,7 @@ pub struct Overlay {
     directory: PathBuf,
     /// The flag of the rewriter.
     mode: Option<&'static str>,
+    journal: Arc<Journal>,
 }
 
 impl Overlay {
@@ -416,10 +425,16 @@ impl Overlay {
         direct::Direct::is_possible(&command[1..], self.variables.get("GOFLAGS").map_or("", |flags| flags))
     }
 
+    /// Precedes a run with another build, for which make would call the executables of this one up to date.
+    pub(super) fn take_back_executables(&self) -> Result<(), Error> {
+        self.journal.undo()
+    }
+
     /// Makes `command` build the instrumented code, and write its race reports to `place`.
     pub fn apply(&self, command: &mut Command, place: &Place) {
         let options = self.variables.get("GORACE").cloned().or_else(|| env::var("GORACE").ok()).unwrap_or_default();
         command.envs(&self.variables).env(stamps::VARIABLE, stamps::list(place));
+        command.env(executables::VARIABLE, &self.journal.directory);
         command.env("GORACE", format!("{options} log_path=\"{}\"", races::log_prefix(place).display()));
     }
 }

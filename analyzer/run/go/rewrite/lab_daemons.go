@@ -108,8 +108,6 @@ func (r *rewriter) host(p *Package, u unit) {
 			if ok && fn.Recv == nil && fn.Name.Name == "init" {
 				inits = append(inits, fmt.Sprint("_psInit", len(inits)))
 				f.Replace(fn.Name.Pos(), fn.Name.End(), fmt.Sprintf("init() { %s() }; func %[1]s", inits[len(inits)-1]))
-			} else if ok && fn.Recv == nil && fn.Name.Name == "main" && p.Name == "main" && !p.inNodes {
-				f.Insert(fn.Body.Lbrace+1, "_ps.RequireHost();")
 			}
 		}
 	}

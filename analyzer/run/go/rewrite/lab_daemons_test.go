@@ -42,7 +42,4 @@ func TestDaemonsRunInsideTheTest(t *testing.T) {
 	}
 	run("Memory", "cannot simulate: TestMemory measures the memory of a daemon")
 	run("OtherProgram", "cannot simulate: the program starts a child process")
-	if out := f.output(f.env, "run", "main/serviced.go"); !strings.Contains(out, "cannot run as a process") {
-		t.Errorf("the daemon's own executable printed:\n%s", out)
-	}
 }

@@ -54,7 +54,15 @@ func main() {
 	var asked question
 	flag.Func("print", "simulate, and print the expressions in this JSON `file`", asked.load)
 	flag.Func("kept", "read the source through this overlay `file`", loadKept)
+	journal := flag.String("restore", "", "only take back the executables in this journal `directory`")
 	flag.Parse()
+	if *journal != "" {
+		if err := restoreOutputs(*journal); err != nil {
+			fmt.Fprintln(os.Stderr, "peerscope: cannot take back an instrumented executable:", err)
+			os.Exit(1)
+		}
+		return
+	}
 	if *out == "" || *runtimeSource == "" {
 		flag.Usage()
 		os.Exit(2)

@@ -15,7 +15,10 @@ import (
 	"strings"
 )
 
-const runtimePath = "peerscope.local/rt"
+const (
+	runtimePath         = "peerscope.local/rt"
+	simulatedGopathName = "_simulated"
+)
 
 var (
 	moduleDirective = regexp.MustCompile(`(?m)^\s*module[\s("]+([^\s"]+)`)
@@ -112,7 +115,7 @@ func treeRoot(dir, gopath string) string {
 func (p *project) gopath() string {
 	self, _ := os.Executable()
 	if p.simulated {
-		return filepath.Join(filepath.Dir(self), "_simulated")
+		return filepath.Join(filepath.Dir(self), simulatedGopathName)
 	}
 	return filepath.Join(filepath.Dir(self), "_gopath")
 }
@@ -231,11 +234,10 @@ func (p *project) environment() []string {
 	if goroot := p.goroot(); goroot != p.env.GOROOT {
 		env, path = append(env, "GOROOT="+goroot, "GOTOOLCHAIN=local"), filepath.Join(goroot, "bin")+":"+path
 	}
+	env = append(env, "PATH="+p.goWrapperDir()+":"+path)
 	if p.simulated {
-		path = p.goWrapperDir() + ":" + path
-	}
-	if path != os.Getenv("PATH") {
-		env = append(env, "PATH="+path)
+		// A simulated executable does not start without one. Each run replaces it.
+		env = append(env, "PEERSCOPE_SEED=0")
 	}
 	if p.isGopath {
 		env = append(env, "GO111MODULE=off", "GOPATH="+strings.TrimPrefix(p.env.GOPATH+":"+p.gopath(), ":"))

@@ -47,14 +47,6 @@ func DeclareProgram(site *Site, main func(), packages ...string) {
 	programs.put(hashString(site.Name), &program{site, main, packages})
 }
 
-// RequireHost stops an executable that a simulated build has left behind.
-func RequireHost() {
-	if Current().daemon == nil {
-		println(os.Args[0] + " was built for `peerscope test --simulate` and cannot run as a process; rebuild it with make")
-		os.Exit(2)
-	}
-}
-
 type command interface {
 	Start() error
 	Wait() error

@@ -13,7 +13,7 @@ use peerscope_trace::parallel::lock;
 use super::command::{Attempt, Build, CommandTarget};
 use crate::Error;
 use crate::captured::OUTPUT;
-use crate::go::NO_GO_FILES;
+use crate::go::{NO_GO_FILES, Overlay};
 use crate::outcome::{Outcome, Test};
 use crate::place::Place;
 use crate::recording::{Missing, Unrecorded};
@@ -87,6 +87,7 @@ impl CommandTarget {
         else {
             return Ok(());
         };
+        self.build.overlay.iter().try_for_each(Overlay::take_back_executables)?;
         let build = Build {
             overlay: Some(project.instrument(&self.session.checker.settings, false, self.session.options.observer)?),
             ..Build::default()

@@ -7,6 +7,7 @@ use peerscope_trace::parallel::lock;
 use super::command::{Build, CommandTarget, Variant};
 use super::kept;
 use crate::Error;
+use crate::go::Overlay;
 use crate::target::Run;
 
 impl CommandTarget {
@@ -27,6 +28,7 @@ impl CommandTarget {
 
     fn build_variant(&self, variant: Variant, run: &Run<'_>) -> Result<Build, Error> {
         let (settings, observer) = (&self.session.checker.settings, self.session.options.observer);
+        self.build.overlay.iter().try_for_each(Overlay::take_back_executables)?;
         let overlay = match variant {
             Variant::RealTime => kept::undoing_edits(&self.session, |kept| {
                 self.project.as_ref().map(|it| it.restored(kept).instrument(settings, false, observer)).transpose()

@@ -44,9 +44,19 @@ func simNumberIn(variable string) (n uint64) {
 	return n
 }
 
+// simRequireSeed stops an executable that has outlasted its simulation. It would have the same keys at every start.
+func simRequireSeed() {
+	if gogetenv("PEERSCOPE_SEED") == "" {
+		// The rewriter recognizes an instrumented executable by a part of this text.
+		print("this program was built by Peerscope for a simulation, and cannot run by itself; remove it, and build it again\n")
+		exit(2)
+	}
+}
+
 func simInherit(gp, parent *g) {
 	e := &simEpoch
 	if !e.isSet {
+		simRequireSeed()
 		e.run = simNumberIn("PEERSCOPE_SEED")
 		e.isSet, e.seed, e.start = true, simMix(e.run), faketime
 		simStartWall(e.seed)

@@ -15,7 +15,7 @@ func TestTimeoutsOfGoTestAreNegated(t *testing.T) {
 		"-C test run . -timeout=1s":                  "-C test run . -timeout=1s",
 	} {
 		args := strings.Split(command, " ")
-		if isGoTest(args) {
+		if subcommand(args) == "test" {
 			args = negateTimeouts(args)
 		}
 		if got := strings.Join(args, " "); got != want {
