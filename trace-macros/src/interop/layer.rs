@@ -5,6 +5,7 @@
 //! filter can therefore remove foreign events, but never a Peerscope event such as a vote. Only the `PEERSCOPE` filter
 //! can do that.
 
+mod hidden;
 mod levels;
 mod network;
 mod numbers;
@@ -43,7 +44,7 @@ use crate::interop::mirror::PEER_FIELD;
 use crate::recording::arg::{Arg, constant, source_line};
 use crate::recording::context::hosted::{self, Hosted};
 use crate::recording::context::scope::{self, Scope};
-use crate::recording::globals::{FIND_SPAN_FIELDS, LAYER_AT_END, LAYER_EXISTS, has_seen_spans};
+use crate::recording::globals::{FIND_SPAN_FIELDS, LAYER_AT_END, LAYER_AT_START, LAYER_EXISTS, has_seen_spans};
 use crate::recording::printer::{self, may_print, printer};
 use crate::recording::recorder::{Form, Recorder, append, append_if, recorder, started};
 use crate::recording::site::Pinning;
@@ -133,7 +134,7 @@ impl LayerBuilder {
     where
         S: Subscriber + for<'l> LookupSpan<'l>,
     {
-        let (layer, filter) = self.parts();
+        let (layer, filter) = self.parts_beside_others();
         // Only layers on a bare `Registry` support per-layer filters. Other subscribers panic, and cannot be queried
         // first.
         if type_name::<S>().trim_end_matches('>').ends_with(type_name::<Registry>()) {
@@ -149,8 +150,15 @@ impl LayerBuilder {
     where
         S: Subscriber + for<'l> LookupSpan<'l>,
     {
-        let (layer, filter) = self.parts();
+        let (layer, filter) = self.parts_beside_others();
         layer.with_filter(filter)
+    }
+
+    /// For a subscriber whose other layers may filter events.
+    fn parts_beside_others(self) -> (PeerscopeLayer, ForeignEvents) {
+        let parts = self.parts();
+        LAYER_AT_START.get_or_init(|| hidden::watch)();
+        parts
     }
 
     fn parts(self) -> (PeerscopeLayer, ForeignEvents) {
@@ -308,6 +316,14 @@ impl<S> Layer<S> for PeerscopeLayer
 where
     S: Subscriber + for<'l> LookupSpan<'l>,
 {
+    fn enabled(&self, _: &Metadata<'_>, _: Context<'_, S>) -> bool {
+        !hidden::is_ending_question()
+    }
+
+    fn register_callsite(&self, _: &'static Metadata<'static>) -> Interest {
+        Interest::always()
+    }
+
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
         if may_print() && !self.print(event, &context) {
             return;

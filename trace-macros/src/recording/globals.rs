@@ -21,6 +21,10 @@ pub(crate) static RPC_PREFIX: AtomicU64 = AtomicU64::new(0);
 #[cfg(feature = "tracing")]
 pub(crate) static LAYER_EXISTS: std::sync::atomic::AtomicBool = std::sync::atomic::AtomicBool::new(false);
 
+/// What that layer does when recording starts.
+#[cfg(feature = "tracing")]
+pub(crate) static LAYER_AT_START: OnceLock<fn()> = OnceLock::new();
+
 /// What that layer does when the process ends.
 #[cfg(feature = "tracing")]
 pub(crate) static LAYER_AT_END: OnceLock<fn()> = OnceLock::new();
@@ -31,6 +35,7 @@ pub(crate) fn ask_layer_again() {
     // nothing.
     #[cfg(feature = "tracing")]
     if LAYER_EXISTS.load(std::sync::atomic::Ordering::SeqCst) {
+        LAYER_AT_START.get().into_iter().for_each(|at_start| at_start());
         tracing::callsite::rebuild_interest_cache();
     }
 }

@@ -350,6 +350,32 @@ fn a_filter_that_hides_every_event_is_noted() {
 }
 
 #[test]
+fn a_global_filter_that_hides_only_some_targets_is_noted() {
+    let stage = Stage::new(|| {
+        let filter = || EnvFilter::new(std::env::var("DIRECTIVES").unwrap());
+        let registry = tracing_subscriber::registry();
+        match &*std::env::var("ORDER").unwrap() {
+            "first" => registry.with(filter()).with(peerscope::layer()).with(tracing_subscriber::fmt::layer()).init(),
+            "last" => registry.with(tracing_subscriber::fmt::layer()).with(peerscope::layer()).with(filter()).init(),
+            _ => tracing_subscriber::fmt().with_env_filter(filter()).finish().with(peerscope::boxed_layer()).init(),
+        }
+        tracing::trace!(target: "net", "a packet");
+        tracing::debug!(target: "store", "a write");
+    });
+    for order in ["first", "last", "inside"] {
+        for (directives, hides) in
+            [("info,net=trace", true), ("trace,store=off", true), ("net=trace,[job]=trace", true), ("trace", false)]
+        {
+            assert!(stage.start_with(&[("ORDER", order), ("DIRECTIVES", directives)]).wait().status.success());
+            let trace = Trace::of(&stage.trace_file());
+            assert_eq!(trace.lines_of("log").len(), if hides { 1 } else { 2 }, "{order} {directives}");
+            assert_eq!(trace.image.header.meta("unseen_lines").is_some(), hides, "{order} {directives}");
+            assert!(!hides || unseen_lines(&trace).contains("those of `store`"), "{order} {directives}");
+        }
+    }
+}
+
+#[test]
 fn the_filter_of_another_layer_hides_nothing() {
     let trace = recorded(|| {
         let printer = tracing_subscriber::fmt::layer().with_filter(LevelFilter::WARN);

@@ -31,12 +31,18 @@ fn is_own_event(metadata: &Metadata<'_>) -> bool {
     !metadata.is_span() && in_registry(file).is_none() && !is_from_git
 }
 
+/// Whether the trace has the note about a level.
+static IS_NOTED: AtomicBool = AtomicBool::new(false);
+
+const KEY: &str = "unseen_lines";
+const GLOBAL_FILTER: &str =
+    "the subscriber's global filter disables them; attach it to your own layer with `with_filter`";
+
 /// Tells the analyzer, once, if a level is disabled before the layer is asked. A rule then has a coverage gap.
 ///
 /// `own` is the layer's own limit.
 #[inline]
 pub(super) fn note_unseen(own: LevelFilter) {
-    static IS_NOTED: AtomicBool = AtomicBool::new(false);
     let seen = LevelFilter::current().min(STATIC_MAX_LEVEL).min(own);
     if seen < LevelFilter::TRACE && !IS_NOTED.load(Ordering::Relaxed) {
         IS_NOTED.store(true, Ordering::Relaxed);
@@ -51,7 +57,16 @@ fn write_note(seen: LevelFilter, own: LevelFilter) {
     } else if seen == own {
         "Peerscope's layer has that limit; raise it to `TRACE`"
     } else {
-        "the subscriber's global filter disables them; attach it to your own layer with `with_filter`"
+        GLOBAL_FILTER
     };
-    crate::meta("unseen_lines", format!("the events of `tracing` below the level `{seen}`, because {why}").as_str());
+    crate::meta(KEY, format!("the events of `tracing` below the level `{seen}`, because {why}").as_str());
+}
+
+/// Tells the analyzer that a global filter hides events of `target`. The note about a whole level says more, and stays.
+pub(super) fn note_hidden(target: &str) {
+    static HAS_EXAMPLE: AtomicBool = AtomicBool::new(false);
+    if !IS_NOTED.load(Ordering::Relaxed) && !HAS_EXAMPLE.swap(true, Ordering::Relaxed) {
+        let note = format!("some events of `tracing`, such as those of `{target}`, because {GLOBAL_FILTER}");
+        crate::meta(KEY, note.as_str());
+    }
 }
