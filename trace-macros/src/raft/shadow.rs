@@ -57,6 +57,10 @@ fn log_entry(&(term, digest): &Entry) -> LogEntry<u64> {
     LogEntry { term, digest }
 }
 
+fn is_candidate_or_leader(view: &View<'_>) -> bool {
+    matches!(view.role.as_deref(), Some("candidate" | "leader"))
+}
+
 impl Shadow {
     pub(super) fn start(peer: Option<Peer>, view: &View<'_>, caller: &'static Location<'static>) -> Self {
         let members = view.peers.as_ref().map(|peers| peers()).unwrap_or_default();
@@ -73,9 +77,12 @@ impl Shadow {
         let (at, base) = (peer.called_from(caller), view.base());
         let entries: VecDeque<_> = (base + 1..=view.last()).filter_map(|index| view.at(index)).collect();
         let mut election = Observed::new(peer.clone());
+        let mut restored_vote = None;
         let [commit, applied] =
             [view.commit.unwrap_or(0), view.applied].map(|variable| Cursor { recorded: variable.max(base), variable });
-        if peer.incarnation() > 0 || view.last() > 0 {
+        // Nothing else shows that a new process restarts a peer. A peer that is seen late may have begun its term itself.
+        let has_state = view.last() > 0 || view.term > 0 && !is_candidate_or_leader(view);
+        if peer.incarnation() > 0 || has_state {
             let vote = view.vote.clone().flatten().map(|id| resolve(&members, &id));
             if view.vote.is_some() {
                 __restored!((&at)(view.term)(vote.as_ref().map(PeerId::as_id)));
@@ -83,6 +90,7 @@ impl Shadow {
                 crate::recording::emit::set_term(&at, view.term);
                 __event!((at) TermChange.restored "info" INFO);
             }
+            restored_vote = vote.clone().map(|vote| (vote, view.term));
             election.assume(view.term, vote);
             if base > 0 {
                 __event!((at) Snapshot.restored "debug" DEBUG
@@ -104,7 +112,7 @@ impl Shadow {
         Shadow {
             activity: Activity::register(&peer),
             saved: None,
-            vote: None,
+            vote: restored_vote,
             is_leader: false,
             election,
             members,
@@ -128,10 +136,17 @@ impl Shadow {
         if let Some(reply) = reply.as_ref().filter(|reply| reply.is_vote && self.is_leader && !was_leader) {
             reply_used!(at(writes.role), reply.rpc, "become leader");
         }
+        // A peer can vote for itself and win in one change. That vote is part of its majority.
+        let vote_comes_first = self.is_leader && vote.as_ref().is_some_and(|vote| vote.as_id() == peer.id().as_id());
+        if vote_comes_first {
+            self.record_vote(view, vote.as_ref(), writes.vote.unwrap_or(caller));
+        }
         if let Some(role) = &view.role {
             self.election.role_at(role, writes.role.or(writes.term).unwrap_or(caller));
         }
-        self.record_vote(view, vote.as_ref(), writes.vote.unwrap_or(caller));
+        if !vote_comes_first {
+            self.record_vote(view, vote.as_ref(), writes.vote.unwrap_or(caller));
+        }
         self.record_snapshot(view, at(writes.snapshot.or(writes.first_of_log)));
         self.record_log(view, at(writes.first_of_log), at(writes.last_of_log));
         if persisted {
@@ -160,18 +175,26 @@ impl Shadow {
         }
     }
 
-    /// A `votedFor` that is left over from an earlier term is not a vote, unless that candidate runs again.
+    /// A `votedFor` that keeps its value in a new term may be left over, or may have been cleared and cast again. It is
+    /// no vote if its candidate has sent no request. Otherwise it is marked, and the replies of the peer decide.
     fn record_vote(&mut self, view: &View<'_>, vote: Option<&PeerId>, caller: &'static Location<'static>) {
         let Some(vote) = vote else {
             self.vote = None;
             self.election.clear_vote_at(caller);
             return;
         };
-        let is_left_over = self.vote.as_ref().is_some_and(|(before, term)| before == vote && *term != view.term)
-            && (view.is_follower || vote.as_id() != self.election.peer().id().as_id())
-            && self.activity.has_request(vote, view.term) == Some(false);
-        if !is_left_over {
-            self.vote = Some((vote.clone(), view.term));
+        let is_own = vote.as_id() == self.election.peer().id().as_id();
+        let is_unchanged = self.vote.as_ref().is_some_and(|(before, term)| before == vote && *term != view.term)
+            && !(is_own && is_candidate_or_leader(view));
+        // A flag such as `is_leader` does not show a candidate.
+        let may_be_candidate = is_own && !view.is_follower;
+        if is_unchanged && !may_be_candidate && self.activity.has_request(vote, view.term) == Some(false) {
+            return;
+        }
+        self.vote = Some((vote.clone(), view.term));
+        if is_unchanged {
+            self.election.unchanged_vote_at(vote.clone(), caller);
+        } else {
             self.election.vote_at(vote.clone(), caller);
         }
     }

@@ -98,6 +98,12 @@ impl Observed {
         }
     }
 
+    /// Records a vote that has kept its value from an earlier term.
+    pub(crate) fn unchanged_vote_at(&mut self, candidate: PeerId, caller: &'static Location<'static>) {
+        vote!(Called::new(&self.peer, caller), candidate.as_id(); "unchanged": true);
+        self.vote = Some(candidate);
+    }
+
     /// Records that the peer no longer has the vote that it cast in its current term, if it cast one.
     pub(crate) fn clear_vote_at(&mut self, caller: &'static Location<'static>) {
         if self.vote.take().is_some() {

@@ -297,6 +297,11 @@ impl<'a> Shadow<'a> {
             known @ (role::CANDIDATE | role::LEADER) => known,
             _ => role::FOLLOWER,
         };
+        // A peer can vote for itself and win in one step. That vote is part of its majority.
+        let vote_comes_first = role == role::LEADER && vote == Some(self.peer.position);
+        if casts && vote_comes_first {
+            self.record_vote(writes, request, role);
+        }
         let is_new_role = std::mem::replace(&mut self.state.role, role) != role;
         if self.layout.has(Key::Role) && (is_new_role || is_new_term && role == role::CANDIDATE) {
             let site = writes.site(Key::Role).unwrap_or(term_site);
@@ -306,8 +311,16 @@ impl<'a> Shadow<'a> {
             }
             self.emit("role", site, vec![("role", ["follower", "candidate", "leader"][role as usize].into())]);
         }
+        if casts && !vote_comes_first {
+            self.record_vote(writes, request, role);
+        }
+    }
+
+    /// `role` is the one in which the peer ends its step.
+    fn record_vote(&mut self, writes: &Writes<'_>, request: Option<&Call>, role: i64) {
+        let (term, vote) = (self.state.term, self.vote());
         let new = vote.map(|vote| (vote, term));
-        if casts && self.layout.has(Key::Vote) && self.state.vote != new {
+        if self.layout.has(Key::Vote) && self.state.vote != new {
             let old = std::mem::replace(&mut self.state.vote, new);
             if let Some(site) = writes.cleared_vote.filter(|_| old.is_some_and(|(_, cast_in)| cast_in == term)) {
                 self.emit("vote", site, vec![("for", Value::Null)]);
@@ -316,7 +329,13 @@ impl<'a> Shadow<'a> {
                 // To grant the same vote again changes no field, so only the reply has a line.
                 let written = writes.site(Key::Vote).or(writes.site(Key::Term));
                 let site = written.or(request.map(Call::reply_site)).unwrap_or_default();
-                self.emit("vote", site, vec![("for", vote_value(vote))]);
+                // A solution that stores the term of its vote never clears it, and may write it again with a new term.
+                let campaigns = vote == Some(self.peer.position) && role != role::FOLLOWER;
+                let is_unchanged = old.map(|(before, _)| before) == vote && writes.cleared_vote.is_none();
+                let is_doubtful = is_unchanged && writes.site(Key::Vote).is_some() && !campaigns;
+                let mut fields = vec![("for", vote_value(vote))];
+                fields.extend(is_doubtful.then(|| ("unchanged", true.into())));
+                self.emit("vote", site, fields);
             }
         }
     }
