@@ -11,11 +11,11 @@ use peerscope_report::html::Page;
 use peerscope_report::report::custom::kept;
 use peerscope_report::report::twin::Flaky;
 use peerscope_report::report::values::{PLACES, Question};
-use peerscope_report::report::{FORMATS, Invocation, Report, Style, check_facts, custom, markdown};
+use peerscope_report::report::{FORMATS, Invocation, ProblemNote, Report, Style, check_facts, custom, markdown};
 use peerscope_report::settings::Settings;
 use peerscope_search::results::Exit;
 use peerscope_trace::model::Source;
-use peerscope_trace::read::{self, Meant, Reading};
+use peerscope_trace::read::{self, Meant, ProblemKind, Reading};
 
 use super::args::selection::{self, Selection};
 use super::ask::why;
@@ -38,7 +38,7 @@ Exit status:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// Traces, logs, directories of traces, or `-` for stdin; several are merged into one run. A NAME.findings.json file adds the
+    /// Traces, logs, directories of traces, or `-` for stdin; the files of one run are merged. A NAME.findings.json file adds the
     /// findings of custom invariants
     #[arg(value_name = "TRACE", required = true)]
     traces: Vec<PathBuf>,
@@ -99,9 +99,18 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
             (check(run, &settings, &mut invocation, &mut page)?, Vec::new())
         } else {
             // Other commands show the latest run. A check must not pass over a failure in an earlier one.
+            let skipped = reading.problems.iter().filter(|problem| problem.kind == ProblemKind::Unreadable);
+            let skipped =
+                Vec::from_iter(skipped.map(|it| ProblemNote { what: it.kind.name(), detail: it.detail.clone() }));
             drop(reading);
-            input::say(&[format!("{}: holds {} runs; each is checked by itself", traces[0].display(), runs.len())]);
-            check_runs(&runs, &settings, &mut invocation, &mut page)
+            let holder =
+                if let [path] = &traces[..] { format!("{}: holds", path.display()) } else { "the files hold".into() };
+            input::say(&[format!("{holder} {} runs; each is checked by itself", runs.len())]);
+            let (mut report, unreadable) = check_runs(&runs, &settings, &mut invocation, &mut page);
+            if let Some(first) = report.traces.first_mut() {
+                first.problems.extend(skipped);
+            }
+            (report, unreadable)
         }
     };
     let mut empty: Vec<_> = report.traces.iter().filter(|trace| trace.events == 0).collect();

@@ -1,6 +1,8 @@
 //! Tests how `peerscope` reads its input, such as folders, pipes and duplicate files, and how it reports files that are
 //! damaged or unreadable.
 
+mod restarts;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -164,25 +166,40 @@ fn a_pipe_is_read_like_a_file() {
 }
 
 #[test]
-fn two_runs_are_not_merged_without_a_warning() {
+fn two_runs_are_checked_apart() {
     let folder = Folder::new();
     let one = folder.file("one.jsonl", one_run("2026-01-31T12:00:00Z", "fresh", 0));
     let again = folder.file("again.jsonl", one_run("2026-01-31T12:00:01Z", "fresh", 0));
-    let run = peerscope(&["check", "--format", "json", &one, &again]);
-    let detail = format!("peer 0 starts from scratch in {one} and {again}: these look like two runs; use --each");
-    assert_eq!(problems(&run.out), [("unrelated".to_owned(), detail)]);
-    assert_eq!(peerscope(&["check", "--strict", &one, &again]).status, 3);
-    assert_eq!(problems(&peerscope(&["check", "--each", "--format", "json", &one, &again]).out), []);
+    let is_checked_apart = |other: &str| {
+        let run = peerscope(&["check", "--format", "json", &one, other]);
+        assert_eq!(problems(&run.out), []);
+        run.err.contains("the files hold 2 runs; each is checked by itself")
+    };
+    assert!(is_checked_apart(&again));
+    let warning = format!("peer 0 starts from scratch in {one} and {again}: these look like two runs");
+    assert!(peerscope(&["log", &one, &again]).err.contains(&warning));
 
     let later = folder.file("later.jsonl", one_run("2026-01-31T14:30:00+01:00", "attached", 0));
-    let run = peerscope(&["check", "--format", "json", &one, &later]);
-    assert_eq!(problems(&run.out), [], "the file declares that it continues an incarnation");
-    let unclear = folder.file("unclear.jsonl", one_run("2026-01-31T14:30:00+01:00", "", 0));
-    let printed = problems(&peerscope(&["check", "--format", "json", &one, &unclear]).out);
-    assert!(printed.len() == 1 && printed[0].1.contains("90 minutes apart"), "{printed:?}");
+    assert!(!is_checked_apart(&later), "the file declares that it continues an incarnation");
+    assert!(is_checked_apart(&folder.file("unclear.jsonl", one_run("2026-01-31T14:30:00+01:00", "", 0))));
     // A restarted process is the same peer, next incarnation.
     let restarted = folder.file("restarted.jsonl", one_run("2026-01-31T12:30:00Z", "restarted", 1));
-    assert_eq!(problems(&peerscope(&["check", "--format", "json", &one, &restarted]).out), []);
+    assert!(!is_checked_apart(&restarted));
+}
+
+#[test]
+fn only_the_leaders_of_one_run_conflict() {
+    // Without its header's clock, a file does not show when it was recorded.
+    let timeless = |peers: &[u64]| process(0, peers, "").replace(r#""boot":"b","#, "");
+    for (files, status) in [([&[0, 1][..], &[1, 0]], 0), ([&[0], &[1]], 1)] {
+        let folder = Folder::new();
+        let (a, b) = (folder.file("a.jsonl", timeless(files[0])), folder.file("b.jsonl", timeless(files[1])));
+        assert_eq!(peerscope(&["check", &a, &b]).status, status, "{files:?}");
+        assert_eq!(peerscope(&["check", &folder.path("")]).status, status, "{files:?}");
+        folder.file("c.pscope", "");
+        let printed = problems(&peerscope(&["check", "--format", "json", &folder.path("")]).out);
+        assert!(printed.len() == 1 && printed[0].0 == "unreadable", "{printed:?}");
+    }
 }
 
 #[test]
@@ -349,9 +366,8 @@ fn a_peer_has_one_incarnation_per_process() {
 
     // A process that contains all peers is a separate run, even if a script gave both the same run mark.
     let (printed, lives) = together(&[process(50_000, &[0, 1, 2], mark), process(90_000, &[0, 1, 2], mark)]);
-    assert!(printed.len() == 1 && printed[0].contains("these look like two runs; use --each"), "{printed:?}");
-    assert_eq!(lives, [2, 2, 2]);
+    assert_eq!((printed, lives), (vec![], vec![2, 2, 2]));
 
-    // Without a run mark, it is unknown whether the files belong together.
-    assert_eq!(together(&[process(50_000, &[2], ""), second]).0.len(), 1);
+    // Without a run mark, a peer that starts from scratch begins another run.
+    assert_eq!(together(&[process(50_000, &[2], ""), second]), (vec![], vec![1]));
 }

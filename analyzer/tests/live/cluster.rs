@@ -239,18 +239,26 @@ fn a_second_run_is_not_merged_with_the_first() {
 
     assert!(peerscope(&stage, &["info", "run.pscope"]).1.contains("3 peers"));
 
-    let (status, report, notes) = peerscope(&stage, &["check", "."]);
+    assert_eq!(peerscope(&stage, &["check", "."]).0, 0);
+    let (_, rows, _) = peerscope(&stage, &["export", ".", "--table", "roles", "--columns", "run"]);
+    assert_eq!(rows.lines().skip(1).collect::<std::collections::BTreeSet<_>>().len(), 1, "{rows}");
+
+    let (status, report, _) = peerscope(&stage, &["check", "run.earlier/1.pscope"]);
+    assert!(status == 1 && report.starts_with("1 error;") && report.contains("planted panic 1."), "{report}");
+
+    drop(Cluster::start(&stage, PLAIN));
+    let (status, report, notes) = peerscope(&stage, &["check", "run.earlier"]);
     assert!(status == 1 && report.starts_with("1 error;") && report.contains("planted panic 1."), "{report}");
     assert!(notes.contains("holds 2 runs; each is checked by itself"), "{notes}");
 
-    let (_, log, notes) = peerscope(&stage, &["log", "."]);
+    let (_, log, notes) = peerscope(&stage, &["log", "run.earlier"]);
     assert!(!log.contains("planted panic") && notes.contains("holds 2 runs; read only the latest"), "{notes}");
-    let (_, rows, _) = peerscope(&stage, &["export", ".", "--table", "roles", "--columns", "run"]);
+    let (_, rows, _) = peerscope(&stage, &["export", "run.earlier", "--table", "roles", "--columns", "run"]);
     assert_eq!(rows.lines().skip(1).collect::<std::collections::BTreeSet<_>>().len(), 2, "{rows}");
 }
 
 #[test]
-fn processes_that_start_at_once_replace_the_trace_of_the_previous_run() {
+fn processes_that_start_at_once_take_the_path_from_the_previous_run() {
     let stage = Stage::new();
     for run in 1..=5 {
         let nodes: Vec<Node> = std::thread::scope(|scope| {

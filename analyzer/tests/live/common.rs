@@ -87,6 +87,8 @@ impl Stage {
         let mut command = Command::new(std::env::current_exe().expect("the path of this binary"));
         command.args(["programs::plays", "--exact", "--nocapture", "--test-threads=1"]).current_dir(self.folder.path());
         command.env(PLAYS, program).env("PEERSCOPE_TRACE", self.path(trace));
+        // The process is like one that a user starts by hand, and no part of this `cargo test`.
+        command.env_remove("CARGO");
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
         command
     }

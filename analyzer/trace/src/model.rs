@@ -102,6 +102,8 @@ pub struct Trace {
     edges: Edges,
     /// Whether the clock of any file is corrected.
     is_corrected: bool,
+    /// The starts that turn out to be restarts, in order; see [`Event::how_started`].
+    restarts: Vec<EventId>,
 }
 
 /// An event layout, with the file that defines it.
@@ -514,6 +516,12 @@ impl Trace {
                 scope.incarnation = scope.incarnation.saturating_add(before(scope.source, peer));
             }
         }
+    }
+
+    /// Declares that these starts of peers restore the state of another process.
+    pub(crate) fn set_restarts(&mut self, mut starts: Vec<EventId>) {
+        starts.sort();
+        self.restarts = starts;
     }
 
     /// The base scopes that have events, each with a summary of them.

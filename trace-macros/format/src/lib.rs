@@ -33,11 +33,15 @@
 
 mod corrupt;
 #[doc(hidden)]
+pub mod earlier;
+#[doc(hidden)]
 pub mod escape;
 pub mod filter;
 pub mod header;
 #[cfg(feature = "json")]
 pub mod json;
+#[doc(hidden)]
+pub mod marks;
 #[doc(hidden)]
 pub mod print;
 pub mod shape;

@@ -136,7 +136,7 @@ pub(crate) fn introduce(
 pub(crate) fn append_kept(
     recorder: &Recorder,
     _: &Scope,
-    _: (Kind, Form),
+    _: (Kind, bool, Form),
     _: Option<&'static Location<'static>>,
     _: usize,
     _: &dyn Fn(&mut Vec<u8>),

@@ -363,7 +363,9 @@ impl Site {
             introduce(recorder, scope, (tracked, shape), caller, args.max_len(), |out| args.put(out));
         } else {
             let form = Form { shape, pinning: self.pinning };
-            append_kept(recorder, scope, (self.kind, form), caller, args.max_len(), &|out| args.put(out));
+            append_kept(recorder, scope, (self.kind, self.restored, form), caller, args.max_len(), &|out| {
+                args.put(out)
+            });
         }
     }
 
@@ -373,10 +375,17 @@ impl Site {
         let Some(shape) = self.shape_id::<A, true>(recorder, Some(scope)) else { return };
         let Some(line) = recorder.text(line) else { return recorder.lose() };
         let max_len = args.max_len() + line.max_len();
-        append_kept(recorder, scope, (self.kind, Form { shape, pinning: self.pinning }), None, max_len, &|out| {
-            args.put(out);
-            line.put(out);
-        });
+        append_kept(
+            recorder,
+            scope,
+            (self.kind, self.restored, Form { shape, pinning: self.pinning }),
+            None,
+            max_len,
+            &|out| {
+                args.put(out);
+                line.put(out);
+            },
+        );
     }
 
     /// As [`Site::record_at`], for the end of something whose start was recorded. It ignores the filter's rules for

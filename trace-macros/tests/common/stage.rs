@@ -106,6 +106,8 @@ impl Stage {
         command.args([self.test, "--exact", "--quiet", "--nocapture", "--test-threads=1"]);
         command.current_dir(&self.path);
         command.env(PLAYS, self.test).env("RUST_BACKTRACE", "0").env_remove("RUST_LOG");
+        // Each process is like one that a user starts by hand, and no part of this `cargo test`.
+        command.env_remove("CARGO");
         for (name, value) in &self.environment {
             match value {
                 Some(value) => command.env(name, value),

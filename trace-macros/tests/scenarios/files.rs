@@ -104,12 +104,16 @@ fn call_sites_that_ran_before_the_recorder_began_are_recorded_after() {
 }
 
 #[test]
-fn a_later_process_replaces_an_earlier_trace() {
+fn a_later_process_moves_an_earlier_trace_into_a_folder() {
     let stage = Stage::new(|| dprintf!("by {}", std::process::id()));
-    let (_, second) = (stage.run(), stage.run());
-    assert_eq!(stage.files(), [stage.trace_file()]);
-    let trace = Trace::of(&stage.trace_file());
-    assert_eq!(trace.the(Kind::Log).arg("0"), Some(Value::U64(u64::from(second.id))));
+    let first = stage.run().id;
+    // A copy that a user has numbered is no process of the run.
+    fs::copy(stage.trace_file(), stage.path("trace.0.pscope")).expect("a copy");
+    let ids = [first, stage.run().id, stage.run().id];
+    assert_eq!(stage.files(), ["trace.0.pscope", "trace.earlier", "trace.pscope"].map(|name| stage.path(name)));
+    for (name, id) in ["trace.earlier/1.pscope", "trace.earlier/2.pscope", "trace.pscope"].into_iter().zip(ids) {
+        assert_eq!(Trace::of(&stage.path(name)).the(Kind::Log).arg("0"), Some(Value::U64(u64::from(id))));
+    }
 }
 
 /// The ids that the log lines of a trace name, which must all be the same.
@@ -274,16 +278,16 @@ fn a_device_is_not_replaced() {
 }
 
 #[test]
-fn a_process_keeps_the_traces_of_its_own_run_only() {
+fn only_the_traces_of_the_same_run_stay_beside_a_new_one() {
     let stage = Stage::new(|| peerscope::dprintf!("a process"));
     for variable in ["PEERSCOPE_RUN", "NEXTEST_RUN_ID"] {
-        stage.files().iter().for_each(|path| fs::remove_file(path).expect("an earlier round's"));
         let files_after = |run: &str| {
             assert!(stage.start_with(&[(variable, run)]).wait().status.success());
-            stage.files().len()
+            stage.files().iter().filter(|path| path.is_file()).count()
         };
         assert_eq!(["", "", "first", "second", "second", "second"].map(files_after), [1, 1, 1, 1, 2, 3], "{variable}");
     }
+    assert_eq!(fs::read_dir(stage.path("trace.earlier")).expect("a folder").count(), 9);
 }
 
 #[test]

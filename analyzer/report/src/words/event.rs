@@ -101,7 +101,7 @@ fn raft_text(event: Event<'_>, body: &Body<'_>) -> Option<String> {
             let name = body.name.map_or_else(|| "an invariant".into(), |text| format!("invariant {}", name(text)));
             format!("{name} {}", if body.holds == Some(false) { "is violated" } else { "holds" })
         }
-        Body::PeerStart(body) => format!("starts{}", how(body.how)),
+        Body::PeerStart(_) => format!("starts{}", how(event.how_started())),
         Body::PeerStop(body) => format!("stops{}", how(body.how)),
         _ => return None,
     })

@@ -1,4 +1,4 @@
-// Creates and locks the trace file of this process, without replacing a trace of the same run.
+// Creates and locks the trace file of this process, without overwriting another file.
 //
 // Processes that are given the same path, such as run.pscope, add their ids to it. Those files are its siblings:
 // run.4711.pscope, and run.4711.2.pscope if that id was used before. The Rust recorder uses the same names.
@@ -8,6 +8,7 @@ package rt
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -48,28 +49,25 @@ func (f *traceFile) claim(path, run string) (err error) {
 		syscall.Close(f.fd)
 		return errors.New("refusing to overwrite a file that is not a trace")
 	}
-	if run != "" && f.isOfRun(run) {
+	// A name with the process id is for one process only. In a container, each gets the same id.
+	if run != "" && f.isOfRun(run) || hasID(filepath.Base(path), uint64(os.Getpid())) {
 		return f.claimSibling()
-	}
-	// The siblings matter only for processes that a user has started by hand.
-	if run != "" || isSimulated {
-		return syscall.Ftruncate(f.fd, 0)
 	}
 	siblings := siblingsOf(path)
 	if isAnyLocked(siblings) {
 		// The run continues, so the old trace is that of a process which has ended in it.
 		return f.claimSibling()
 	}
-	// The old trace had company. All of them may be down just now, and about to restart.
-	if pid, start, ok := f.readOrigin(); ok && isAnyModifiedSince(siblings, start) {
-		err = os.Rename(path, unusedSibling(path, pid))
-		syscall.Close(f.fd)
-		if err != nil {
-			return err
-		}
-		return f.claim(path, run)
+	if err := moveToEarlier(path, siblings); err != nil {
+		fmt.Fprintf(os.Stderr, "peerscope: %s: cannot move the earlier run: %v\n", path, err)
+		return f.claimSibling()
 	}
-	return syscall.Ftruncate(f.fd, 0)
+	syscall.Close(f.fd)
+	return f.claim(path, run)
+}
+
+func hasID(name string, pid uint64) bool {
+	return strings.Contains("."+name, "."+strconv.FormatUint(pid, 10)+".")
 }
 
 // lock reports whether it got the lock. A reader holds that briefly; another recorder holds it until it exits.
@@ -144,15 +142,6 @@ func isAnyLocked(paths []string) bool {
 	return false
 }
 
-func isAnyModifiedSince(paths []string, start time.Time) bool {
-	for _, path := range paths {
-		if info, err := os.Stat(path); err == nil && !info.ModTime().Before(start) {
-			return true
-		}
-	}
-	return false
-}
-
 func (f *traceFile) isTrace() bool {
 	begin := make([]byte, len(traceMagic))
 	_, err := syscall.Pread(f.fd, begin, 0)
@@ -170,30 +159,21 @@ func (f *traceFile) isOfRun(run string) bool {
 	return err == nil && strings.Contains(string(first[:n]), string(definition.bytes[:definition.n]))
 }
 
-// readOrigin reads from the head of the open file which process has written it, and since when.
-func (f *traceFile) readOrigin() (pid uint64, start time.Time, ok bool) {
+// writerOf reads from the head of a trace which process has written it.
+func writerOf(path string) (pid uint64, ok bool) {
+	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return 0, false
+	}
+	defer syscall.Close(fd)
 	head := make([]byte, fileHead)
-	if _, err := syscall.Pread(f.fd, head, 0); err != nil {
-		return 0, start, false
+	if _, err := syscall.Pread(fd, head, 0); err != nil {
+		return 0, false
 	}
-	pid, _, hasPid := headField(head, "pid", tagUnsigned)
-	length, text, hasStart := headField(head, "start", tagText)
-	if !hasPid || !hasStart || length > uint64(len(text)) {
-		return 0, start, false
-	}
-	start, err := time.Parse(time.RFC3339Nano, string(text[:length]))
-	return pid, start, err == nil
-}
-
-// headField finds a key of the file's head. It returns the number with which its value begins, and the bytes after it.
-func headField(head []byte, key string, tag byte) (number uint64, rest []byte, ok bool) {
-	prefix := encoder{bytes: make([]byte, len(key)+2)}
-	prefix.text(key)
-	prefix.byte(tag)
-	_, value, _ := strings.Cut(string(head), string(prefix.bytes))
-	number, size := binary.Uvarint([]byte(value))
-	if size <= 0 {
-		return 0, nil, false
-	}
-	return number, []byte(value[size:]), true
+	key := encoder{bytes: make([]byte, len("pid")+2)}
+	key.text("pid")
+	key.byte(tagUnsigned)
+	_, value, _ := strings.Cut(string(head), string(key.bytes))
+	pid, size := binary.Uvarint([]byte(value))
+	return pid, size > 0
 }

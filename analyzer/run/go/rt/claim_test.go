@@ -7,7 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // startProcess begins a trace as a new process would. The result ends that process.
@@ -21,16 +20,33 @@ func startProcess(t *testing.T, path, run string) (file traceFile, end func()) {
 	}
 }
 
-func TestARecorderKeepsTheTracesOfItsOwnRunOnly(t *testing.T) {
+func TestAnEarlierRunIsMovedIntoAFolder(t *testing.T) {
 	folder := t.TempDir()
 	for _, step := range []struct {
-		run   string
-		files int
-	}{{"", 1}, {"", 1}, {"run-12", 1}, {"run-1", 1}, {"run-1", 2}, {"run-1", 3}, {"run-2", 3}} {
+		run              string
+		current, earlier int
+	}{{"", 1, 0}, {"", 1, 1}, {"run-12", 1, 2}, {"run-1", 1, 3}, {"run-1", 2, 3}, {"run-1", 3, 3}, {"run-2", 1, 6}} {
 		_, end := startProcess(t, filepath.Join(folder, "trace.pscope"), step.run)
 		end()
-		if files, _ := os.ReadDir(folder); len(files) != step.files {
-			t.Fatalf("run %q leaves %d files, expected %d", step.run, len(files), step.files)
+		current, _ := filepath.Glob(filepath.Join(folder, "*.pscope"))
+		earlier := earlierFiles(filepath.Join(folder, "trace.earlier"))
+		if len(current) != step.current || len(earlier) != step.earlier {
+			t.Fatalf("%+v: the files are %v and %v", step, current, earlier)
+		}
+	}
+}
+
+func TestOnlyTheOldestRunsOfAFullFolderAreDeleted(t *testing.T) {
+	folder := t.TempDir()
+	for run := 1; run <= 11; run++ {
+		for _, name := range []string{"%d.pscope", "%d.4711.pscope"} {
+			os.WriteFile(filepath.Join(folder, fmt.Sprintf(name, run)), make([]byte, 5), 0o600)
+		}
+	}
+	for _, c := range []struct{ maxBytes, oldest int }{{110, 1}, {85, 4}, {0, 7}} {
+		pruneEarlier(folder, int64(c.maxBytes))
+		if files := earlierFiles(folder); files[0].run != c.oldest || len(files) != 2*(12-c.oldest) {
+			t.Errorf("%+v: the files are %v", c, files)
 		}
 	}
 }
@@ -51,40 +67,29 @@ func TestAFileThatIsNoTraceIsKept(t *testing.T) {
 
 func TestProcessesThatShareAPathKeepEachOthersTraces(t *testing.T) {
 	for _, c := range []struct {
-		name       string
-		isRunning  bool          // The second process, when the first restarts.
-		modifiedIn time.Duration // Its file.
-		keptAs     string        // The first trace, with %d for the process id.
+		name      string
+		isRunning bool   // The second process, when the first restarts.
+		keptAs    string // The first trace.
 	}{
-		{"a sibling is running", true, -time.Hour, "run.pscope"},
-		{"all are down", false, time.Hour, "run.%d.2.pscope"},
-		{"the sibling is of an older run", false, -time.Hour, ""},
+		{"a sibling is running", true, "run.pscope"},
+		{"all are down", false, "run.earlier/1.pscope"},
 	} {
 		folder := t.TempDir()
 		path := filepath.Join(folder, "run.pscope")
 		_, endFirst := startProcess(t, path, "")
-		second, endSecond := startProcess(t, path, "")
+		_, endSecond := startProcess(t, path, "")
 		endFirst()
 		if c.isRunning {
 			defer endSecond()
 		} else {
 			endSecond()
 		}
-		modified := time.Now().Add(c.modifiedIn)
-		os.Chtimes(second.path, modified, modified)
 		first, _ := os.ReadFile(path)
 
 		_, endThird := startProcess(t, path, "")
 		endThird()
-		keptAs := ""
-		files, _ := os.ReadDir(folder)
-		for _, file := range files {
-			if content, _ := os.ReadFile(filepath.Join(folder, file.Name())); string(content) == string(first) {
-				keptAs = file.Name()
-			}
-		}
-		if want := strings.Replace(c.keptAs, "%d", fmt.Sprint(os.Getpid()), 1); keptAs != want {
-			t.Errorf("%s: the first trace is kept as %q, expected %q", c.name, keptAs, want)
+		if kept, _ := os.ReadFile(filepath.Join(folder, c.keptAs)); string(kept) != string(first) {
+			t.Errorf("%s: the first trace is not kept as %s", c.name, c.keptAs)
 		}
 	}
 }

@@ -20,7 +20,7 @@
 //
 // Each file begins with a comment on its job.
 //
-//	The trace             record, encode, file, claim, limit, shorten, lean, boot*, unattended
+//	The trace             record, encode, file, claim*, limit, shorten, lean, boot*, unattended
 //	Hiding from -race     hidden, visible, race, norace
 //	Goroutines and tests  task, getg_*, testing, examples, selection, census, leaks
 //	Synchronization       object, weak, noweak, lock*, channel, pairing, sync, pool, time, deadlines

@@ -69,6 +69,7 @@ impl Draft {
             tasks: OnceLock::new(),
             edges: Edges::default(),
             is_corrected: false,
+            restarts: Vec::new(),
         };
         Draft { trace, growing: Growing::default(), scopes: Interner::default(), edges: Vec::new() }
     }

@@ -5,7 +5,7 @@
 
 use peerscope_format::shape::Record;
 use peerscope_format::value::{FromValue, Term};
-use peerscope_format::vocabulary::{Body, Common, Kind, Typed};
+use peerscope_format::vocabulary::{Body, Common, Kind, PeerStart, Typed};
 
 use super::{ClusterId, EventId, LineId, PeerId, Scope, SourceId, SourceShape, TaskId, TestId, Trace};
 
@@ -255,6 +255,16 @@ impl<'t> Event<'t> {
     /// Simulated time in ns, under a simulator.
     pub fn sim(self) -> Option<u64> {
         self.record().common(Common::Sim).or_else(|| self.trace.columns.simulated(self.id))
+    }
+
+    /// For a `peer.start`: `fresh`, `restarted` or `attached`.
+    ///
+    /// A recorder calls the first start in each process `fresh`. It is `restarted` here if the peer goes on to restore
+    /// the state of an earlier process.
+    pub fn how_started(self) -> Option<&'t str> {
+        let recorded = self.typed::<PeerStart<'_>>()?.how?;
+        let is_restart = recorded == "fresh" && self.trace.restarts.binary_search(&self.id).is_ok();
+        Some(if is_restart { "restarted" } else { recorded })
     }
 
     /// Whether it describes state restored from disk after a restart, rather than a new operation.

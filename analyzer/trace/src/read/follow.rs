@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use peerscope_format::wire::ReadError;
 
 use super::content::MARK;
-use super::runs::meant::{files_at, run_of_file};
+use super::runs::meant::{files_at, run_with};
 use super::scan::Scan;
 use super::tail::Tail;
 use super::{Error, Unread, files};
@@ -60,8 +60,9 @@ impl Follow {
         let path = path.into();
         let mut refused = BTreeSet::new();
         if path.is_file() {
-            let own = run_of_file(&path);
-            refused.extend(files_at(&path).into_iter().filter(|file| !own.contains(file)));
+            let files = files_at(&path);
+            let own = run_with(&path, &files);
+            refused.extend(files.into_iter().filter(|file| !own.contains(file)));
         }
         Follow { path, files: Vec::new(), order: Vec::new(), refused, origin: None, names: Names::default() }
     }

@@ -7,6 +7,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use peerscope_format::earlier;
 use peerscope_format::header::{RUN, TraceHeader};
 
 use super::runs::meant::{run_of_file, runs_among};
@@ -30,7 +31,7 @@ pub struct RunFiles {
 ///
 /// A file is one run, together with the files of other processes that were given the same path. In a folder and in each of its subfolders (as `soak` writes them), the files that one `peerscope run`, `test`
 /// or `soak` execution recorded are one run. Any other file is a run of its own, unless the files hold different peers of one cluster.
-/// A soak's `interrupted` folder is skipped.
+/// A soak's `interrupted` folder is skipped, and so are the earlier runs of a trace.
 ///
 /// # Errors
 /// If `path` cannot be read or contains no trace file. The message names the path.
@@ -73,7 +74,8 @@ fn search(folder: &Path, depth: usize, visited: &mut BTreeSet<PathBuf>) -> io::R
     for path in entries.map_err(|error| at(folder, &error))? {
         let is_hidden = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
         let is_unfinished = path.ends_with("interrupted") && folder.join(files::JOURNAL).is_file();
-        if depth > 0 && !is_hidden && !is_unfinished && path.is_dir() {
+        let is_earlier = path.extension().is_some_and(|extension| extension == earlier::EXTENSION);
+        if depth > 0 && !is_hidden && !is_unfinished && !is_earlier && path.is_dir() {
             runs.extend(search(&path, depth - 1, visited)?);
         }
     }

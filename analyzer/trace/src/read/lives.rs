@@ -11,6 +11,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use super::clocks::moment;
+use super::runs::starts::Starts;
 use super::{Problem, ProblemKind};
 use crate::model::{Dense, EventId, PeerId, SourceId, Trace};
 
@@ -46,7 +47,7 @@ pub(super) struct Groups(Vec<SourceId>);
 
 impl Groups {
     /// The representative of the group of `file`.
-    fn of(&self, mut file: SourceId) -> SourceId {
+    pub(super) fn of(&self, mut file: SourceId) -> SourceId {
         while self.0[file.index()] != file {
             file = self.0[file.index()];
         }
@@ -104,6 +105,9 @@ pub(super) fn number(trace: &mut Trace, together: &Together) -> Vec<Problem> {
     later.retain(|_, shift| *shift > 0);
     if !later.is_empty() {
         trace.count_incarnations(|file, peer| later.get(&(file, peer)).copied().unwrap_or(0));
+        let mut restarts = Starts::new(trace).restarts;
+        restarts.retain(|start| trace.event(*start).incarnation() > 0);
+        trace.set_restarts(restarts);
     }
     problems
 }

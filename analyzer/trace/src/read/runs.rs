@@ -1,19 +1,21 @@
 //! Detects trace files that were given together but appear to come from different runs.
 //!
-//! Such files can be merged, but the analysis would then report interactions that never happened, so the user is
-//! warned. The signs are a peer that starts from scratch in several files, a long gap between files, or a reboot.
+//! Merged, such files would show interactions that never happened. So `check` takes them apart, and other commands warn.
+//! The signs are a peer that starts from scratch in several files, a long gap between files, or a reboot.
 
+mod apart;
+mod before;
 pub(super) mod meant;
 mod split;
+pub(super) mod starts;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_format::vocabulary::{Body, Kind};
-
 use self::split::Lifetimes;
+use self::starts::Starts;
 use super::lives::Together;
 use super::{Problem, ProblemKind};
-use crate::model::{Dense, EventId, PeerId, SourceId, Trace};
+use crate::model::{Dense, PeerId, SourceId, Trace};
 
 /// The longest plausible gap between consecutive files of one run, in seconds.
 const FAR_APART_S: i64 = 600;
@@ -46,7 +48,7 @@ pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
         let names: Vec<String> = files.iter().map(|file| trace.source(*file).name.clone()).collect();
         let (ids, files_named) = (enumerate(&ids), enumerate(&names));
         problems.push(problem(format!(
-            "{who} {ids} {verb} from scratch in {files_named}: these look like {} runs; use --each",
+            "{who} {ids} {verb} from scratch in {files_named}: these look like {} runs",
             number(files.len())
         )));
         reported.insert(files.iter().copied().collect());
@@ -59,7 +61,7 @@ pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
         }
         let (one, other) = (&trace.source(earlier).name, &trace.source(later).name);
         problems.push(problem(format!(
-            "{one} and {other} name the same peers or tests, but {why}: these look like two runs; use --each"
+            "{one} and {other} name the same peers or tests, but {why}: these look like two runs"
         )));
     }
     problems
@@ -67,66 +69,6 @@ pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
 
 fn problem(detail: String) -> Problem {
     Problem { source: None, kind: ProblemKind::Unrelated, offset: None, detail }
-}
-
-/// How the peers of each file begin.
-#[derive(Default)]
-struct Starts {
-    /// For each peer, the files in which its first incarnation starts from scratch.
-    fresh: BTreeMap<PeerId, BTreeSet<SourceId>>,
-    /// The files that continue an existing peer. They may start long after the others.
-    continued: BTreeSet<SourceId>,
-    /// For each peer, the files that start it in any way.
-    any: BTreeMap<PeerId, BTreeSet<SourceId>>,
-    /// For each file, its last event.
-    last: BTreeMap<SourceId, EventId>,
-}
-
-impl Starts {
-    /// Only the first start of a peer in each file counts. Its incarnation is not used, because the reader renumbers it.
-    fn new(trace: &Trace) -> Self {
-        let mut starts = Starts::default();
-        for (scope, seen) in trace.seen() {
-            let last = starts.last.entry(scope.source).or_insert(seen.last);
-            *last = seen.last.max(*last);
-        }
-        let mut first_incarnations = BTreeMap::new();
-        for event in trace.events_of(&[Kind::PeerStart]) {
-            let (Some(peer), Body::PeerStart(body)) = (event.peer(), event.body()) else { continue };
-            let file = event.source();
-            if !starts.any.entry(peer).or_default().insert(file) {
-                continue;
-            }
-            first_incarnations.insert((peer, file), event.incarnation());
-            match body.how {
-                Some("fresh") => _ = starts.fresh.entry(peer).or_default().insert(file),
-                Some("restarted" | "attached") => _ = starts.continued.insert(file),
-                _ => {}
-            }
-        }
-        // A recorder calls the first start in each process fresh. The state that the peer restores shows otherwise.
-        for event in trace.events_with_field(&[Kind::TermChange, Kind::Vote, Kind::LogAppend], "restored") {
-            let Some(peer) = event.peer() else { continue };
-            let is_from_disk = event.restored() && event.field::<&str>("kept_by").is_none();
-            let has_state = is_from_disk && event.term().is_some_and(|term| term.0 > 0);
-            if has_state && first_incarnations.get(&(peer, event.source())) == Some(&event.incarnation()) {
-                starts.fresh.entry(peer).or_default().remove(&event.source());
-                starts.continued.insert(event.source());
-            }
-        }
-        starts
-    }
-
-    /// Takes a file for a continuation if its program has counted earlier incarnations itself.
-    fn trust_incarnations(&mut self, trace: &Trace) {
-        let again = trace.base_scopes().iter().filter(|scope| scope.incarnation > 0);
-        self.continued.extend(again.map(|scope| scope.source));
-        let firsts = trace.base_scopes().iter().filter(|scope| scope.incarnation == 0);
-        let firsts: BTreeSet<_> = firsts.map(|scope| (scope.peer, scope.source)).collect();
-        for (peer, files) in &mut self.fresh {
-            files.retain(|file| firsts.contains(&(Some(*peer), *file)));
-        }
-    }
 }
 
 /// Finds pairs of files that share a peer or a test, but are separated by a long gap or a reboot.

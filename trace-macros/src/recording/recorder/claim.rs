@@ -1,7 +1,9 @@
-//! Creates and locks the trace file of this process, without overwriting a file that is still needed.
+//! Creates and locks the trace file of this process, without overwriting another file.
 //!
-//! An old trace at the requested path is replaced. If the trace there is still being written or belongs to the current
-//! run, this process adds its id to the file name instead. A file that is not a trace is never overwritten.
+//! If the trace at the requested path belongs to the current run, this process adds its id to the file name. The traces
+//! of an earlier run are moved into a folder.
+
+mod earlier;
 
 use std::fs::{File, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom};
@@ -9,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use peerscope_format::header::{RUN, TraceHeader};
+use peerscope_format::marks::{CARGO_RUN, NEXTEST_RUN};
 use peerscope_format::value::Value;
 use peerscope_format::wire::{FILE_HEAD, FileHead, Image, siblings};
 
@@ -19,15 +22,14 @@ use super::settings::RUN_VARIABLE;
 /// boot id, it identifies the process uniquely.
 pub(super) const PROCESS_START: &str = "process_start";
 
-/// The metadata key for the id of a run of nextest, which starts a process for each test.
-const NEXTEST_RUN: &str = "nextest_run";
-
 /// The metadata that names the run of this process. A trace that has any of it belongs to the same run.
 pub(super) fn run_marks() -> impl Iterator<Item = (String, Value)> {
-    [(RUN, RUN_VARIABLE), (NEXTEST_RUN, "NEXTEST_RUN_ID")].into_iter().filter_map(|(key, variable)| {
-        let mark = std::env::var_os(variable).filter(|mark| !mark.is_empty())?;
-        Some((key.to_owned(), Value::Text(mark.to_string_lossy().into_owned())))
-    })
+    let variable = |name| std::env::var_os(name).filter(|mark| !mark.is_empty());
+    let [run, nextest] =
+        [RUN_VARIABLE, "NEXTEST_RUN_ID"].map(|name| Some(variable(name)?.to_string_lossy().into_owned()));
+    let cargo = if run.is_none() && nextest.is_none() { os::cargo_run() } else { None };
+    let marks = [(RUN, run), (NEXTEST_RUN, nextest), (CARGO_RUN, cargo)];
+    marks.into_iter().filter_map(|(key, mark)| Some((key.to_owned(), Value::Text(mark?))))
 }
 
 /// A trace file that belongs to this process.
@@ -42,21 +44,15 @@ pub(super) struct Claimed {
 
 /// Creates the file and locks it until the process ends, however it ends.
 ///
-/// An existing trace is replaced unless it is still needed. In that case the process id is added to the new file's
-/// name, and then a number if that name is taken too. These traces are still needed:
-/// - one that another process is writing, because it has the file mapped and truncating it would damage both traces;
-/// - `of_parent`, the absolute path of the trace of the process that forked this one;
-/// - one that this process wrote before it called `exec`;
-/// - one from an earlier process of this run, such as a server that crashed or another test under nextest.
-///
-/// Processes that a user starts by hand have no mark of their run. The files beside the trace then decide.
+/// If the path has a trace of this run, the process id is added to the new file's name, and then a number if that name is
+/// taken too. `of_parent` is the absolute path of the trace of the process that forked this one.
 pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::Result<Claimed> {
     let (mut path, mut names) = (path.to_owned(), 0);
     let names_from = path.clone();
     // A process with a name of its own, as in a search, has nothing to decide and must not wait for others.
     let _turn = path.exists().then(|| Turn::take(&path));
     loop {
-        if of_parent.is_some() && std::path::absolute(&path).ok().as_deref() == of_parent {
+        if is_of_parent(&path, of_parent) {
             path = other_name(&names_from, &mut names);
         }
         match os::create_private(&path, shared) {
@@ -74,12 +70,21 @@ pub(super) fn claim(path: &Path, of_parent: Option<&Path>, shared: bool) -> io::
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => match std::fs::symlink_metadata(&path) {
                 Ok(found) if found.is_file() => match File::open(&path) {
                     Ok(other) if other.try_lock().is_err() => path = other_name(&names_from, &mut names),
-                    // Remove it while holding its lock, so that only one process does, and no newer file is removed by
+                    // Move it while holding its lock, so that only one process does, and no newer file is moved by
                     // mistake.
-                    Ok(other) if os::is_at(&other, &path) => match Found::in_file(&other, &path)? {
+                    Ok(other) if os::is_at(&other, &path) => match Found::in_file(&other, &path, of_parent)? {
+                        Found::Empty => std::fs::remove_file(&path)?,
+                        // A name with the process id is for one process only. In a container, each gets the same id.
+                        Found::OfEarlierRun if has_id(&path, os::process_id()) => {
+                            path = other_name(&names_from, &mut names);
+                        }
+                        Found::OfEarlierRun => {
+                            if let Err(error) = earlier::move_run(&path, &siblings(&path)) {
+                                os::warn(format_args!("{}: cannot move the earlier run: {error}", path.display()));
+                                path = other_name(&names_from, &mut names);
+                            }
+                        }
                         Found::OfThisRun => path = other_name(&names_from, &mut names),
-                        Found::Old => std::fs::remove_file(&path)?,
-                        Found::OfCluster(id) => move_aside(&path, id)?,
                         Found::NoTrace => {
                             return Err(io::Error::other("refusing to overwrite a file that is not a trace"));
                         }
@@ -131,57 +136,34 @@ impl Drop for Turn {
 enum Found {
     /// Not a trace, so it must not be overwritten.
     NoTrace,
-    /// A trace whose process has ended, or an empty file.
-    Old,
-    /// The trace of the process with this id, which ran a peer beside other processes. All of them have ended. The
-    /// cluster may be restarting, or this may be a new run.
-    OfCluster(u64),
-    /// A trace of this process before `exec`, or of another process of this run.
+    Empty,
     OfThisRun,
+    /// A trace of processes that have all ended. If this process turns out to restart one of them, readers find it again.
+    OfEarlierRun,
 }
 
 impl Found {
-    fn in_file(mut file: &File, path: &Path) -> io::Result<Found> {
+    fn in_file(mut file: &File, path: &Path, of_parent: Option<&Path>) -> io::Result<Found> {
         let mut begin = Vec::new();
         file.take(FILE_HEAD as u64).read_to_end(&mut begin)?;
-        if !begin.is_empty() && !FileHead::is_begin(&begin) {
+        if begin.is_empty() {
+            return Ok(Found::Empty);
+        }
+        if !FileHead::is_begin(&begin) {
             return Ok(Found::NoTrace);
         }
         file.seek(SeekFrom::Start(0))?;
-        let Ok((image, _)) = Image::read_slots(&mut file) else { return Ok(Found::Old) };
-        let has_same_mark = run_marks().any(|mark| image.header.meta.contains(&mark));
-        if has_same_mark || is_of_this_process(&image.header) {
-            return Ok(Found::OfThisRun);
-        }
-        let has_peer = image.tables.contexts.iter().any(|(_, context)| context.peer.is_some());
-        if run_marks().next().is_some() || !has_peer {
-            return Ok(Found::Old);
-        }
-        let siblings = siblings(path);
+        let is_related = Image::read_slots(&mut file).is_ok_and(|(image, _)| {
+            run_marks().any(|mark| image.header.meta.contains(&mark)) || is_of_this_process(&image.header)
+        });
         let is_running = |other: &PathBuf| File::open(other).is_ok_and(|other| other.try_lock_shared().is_err());
-        if siblings.iter().any(is_running) {
-            return Ok(Found::OfThisRun);
-        }
-        // A file that is left from an earlier run must not make every later run keep its trace.
-        let metadata = file.metadata()?;
-        let began = metadata.created().or_else(|_| metadata.modified())?;
-        let ran_beside = |other: &PathBuf| other.metadata().and_then(|it| it.modified()).is_ok_and(|at| at >= began);
-        Ok(match image.header.pid {
-            Some(id) if siblings.iter().any(ran_beside) => Found::OfCluster(id),
-            _ => Found::Old,
-        })
+        let continues_run = |other: &PathBuf| is_running(other) || is_of_parent(other, of_parent);
+        Ok(if is_related || siblings(path).iter().any(continues_run) { Found::OfThisRun } else { Found::OfEarlierRun })
     }
 }
 
-/// Gives the trace at `path` the name that its process `id` would have chosen, had the path been taken.
-fn move_aside(path: &Path, id: u64) -> io::Result<()> {
-    let mut names = 0;
-    loop {
-        let name = name_with_id(path, id, &mut names);
-        if !name.exists() {
-            return std::fs::rename(path, name);
-        }
-    }
+fn is_of_parent(path: &Path, of_parent: Option<&Path>) -> bool {
+    of_parent.is_some() && std::path::absolute(path).ok().as_deref() == of_parent
 }
 
 /// Whether this process wrote the trace with this header, before it called `exec`.
@@ -197,13 +179,9 @@ fn is_of_this_process(header: &TraceHeader) -> bool {
 /// `trace.pscope` becomes `trace.4711.pscope`, then `trace.4711.2.pscope`; `run.4711.pscope` becomes
 /// `run.4711.2.pscope`.
 fn other_name(path: &Path, names: &mut u32) -> PathBuf {
-    name_with_id(path, os::process_id().into(), names)
-}
-
-fn name_with_id(path: &Path, id: u64, names: &mut u32) -> PathBuf {
     let mut name = path.file_stem().unwrap_or_default().to_owned();
-    let id = id.to_string();
-    if name.to_string_lossy().split('.').any(|part| part == id) {
+    let id = os::process_id();
+    if has_id(path, id) {
         // The name already contains the id, so a number is needed to make it unique.
         *names = (*names).max(1);
     } else {
@@ -218,6 +196,10 @@ fn name_with_id(path: &Path, id: u64, names: &mut u32) -> PathBuf {
         name.push(extension);
     }
     path.with_file_name(name)
+}
+
+fn has_id(path: &Path, id: u32) -> bool {
+    path.file_stem().unwrap_or_default().to_string_lossy().split('.').any(|part| part == id.to_string())
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //!
 //! Each function has a correct fallback on platforms that lack the feature it uses. Signal handling is in `holes.rs`.
 
+mod cargo;
 mod machine;
 pub(super) mod simulator;
 
@@ -14,6 +15,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use peerscope_format::wire::Tick;
 
+pub(crate) use self::cargo::cargo_run;
 pub(crate) use self::machine::{boot, host, monotonic_ns};
 
 /// Mappings start and end at multiples of this in the file, so that a forked child can replace parts of them. It is the

@@ -16,8 +16,7 @@ pub const RING_VARIABLE: &str = "PEERSCOPE_RING";
 pub const LIMIT_VARIABLE: &str = "PEERSCOPE_LIMIT";
 
 /// The environment variable that identifies a run: any string that is unique to its processes. With it, a peer that
-/// restarts in a new process is recognized as the next incarnation, not as part of another run, and it does not
-/// replace the earlier trace. `peerscope run` sets it.
+/// starts again in a new process is the next incarnation, even if it restores no state. `peerscope run` sets it.
 pub const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
 
 /// The environment variable with the id of a process whose debuggers may attach to this one.

@@ -5,7 +5,7 @@
 //! seen in one term, all its actions in later terms are in the trace.
 
 use peerscope_format::value::Term;
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Dense, Event, PeerId, SourceId, Trace};
 use rustc_hash::FxHashSet;
 
@@ -91,10 +91,8 @@ impl Accounts {
 
 impl Since {
     fn take_in(&mut self, event: Event<'_>) {
-        if event.kind() == Some(Kind::PeerStart)
-            && let Body::PeerStart(body) = event.body()
-        {
-            let how = if body.how == Some("fresh") { Start::Fresh } else { Start::Later };
+        if event.kind() == Some(Kind::PeerStart) {
+            let how = if event.how_started() == Some("fresh") { Start::Fresh } else { Start::Later };
             if self.start == Start::Unseen && self.first.is_none() {
                 self.start = how;
                 // A peer that resumes from its disk has not read its term yet.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use peerscope_format::value::{Ids, LogIndex};
-use peerscope_format::vocabulary::{Apply, Commit, Fault, Kind, PeerStart, Snapshot};
+use peerscope_format::vocabulary::{Apply, Commit, Fault, Kind, Snapshot};
 use peerscope_trace::model::packed::{Packed, Packer};
 use peerscope_trace::model::{Dense, Event, EventId, PeerId, Trace};
 
@@ -141,7 +141,7 @@ pub(crate) fn of(trace: &Trace, losses: &Losses) -> Advances {
             Turn::New => *now = Now::default(),
         }
         if event.kind() == Some(Kind::PeerStart) {
-            let how = event.typed::<PeerStart<'_>>().and_then(|body| body.how);
+            let how = event.how_started();
             let begin = Some(Mark { index: 0, event: event.id() });
             let known = begin.filter(|_| how != Some("attached"));
             // A restarted peer may have restored its commit index from disk without recording that.

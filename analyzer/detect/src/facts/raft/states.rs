@@ -84,10 +84,10 @@ impl<'t> PeerState<'t> {
         self.changed = Some(event.id());
         self.term = event.term().map(|term| term.0).or(self.term);
         match body {
-            Body::PeerStart(body) => {
+            Body::PeerStart(_) => {
                 (self.incarnation, self.is_stopped) = (event.incarnation(), false);
                 (self.role, self.commit, self.applied, self.vote) = (None, None, None, None);
-                self.snapshot.take_if(|_| body.how == Some("fresh"));
+                self.snapshot.take_if(|_| event.how_started() == Some("fresh"));
             }
             Body::PeerStop(_) => self.is_stopped = true,
             Body::Role(body) => {

@@ -152,7 +152,7 @@ impl<'t> Timeline<'t> {
                     Progress { term, next: next.or(old.next), matched: matched.or(old.matched) },
                 );
             }
-            Body::PeerStart(body) if body.how == Some("fresh") => history.disk.push((event.id(), None)),
+            Body::PeerStart(_) if event.how_started() == Some("fresh") => history.disk.push((event.id(), None)),
             Body::LogAppend(body) => entries = body.entries.map_or(0, |entries| entries.len()),
             _ => {}
         }

@@ -6,14 +6,15 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use peerscope_format::earlier;
 use peerscope_format::header::{StopReason, TraceHeader};
 use peerscope_format::wire::{FILE_HEAD, FileHead, siblings};
 use peerscope_import::Rule;
 
-use super::split::{self, MARKS, Unrelated};
-use super::{FAR_APART_S, enumerate};
-use crate::model::Trace;
-use crate::read::{Error, Outline, Progress, Reading, clocks, files, open_with};
+use super::split::{self, Unrelated, has_same_mark, is_marked};
+use super::{FAR_APART_S, apart, before, enumerate};
+use crate::model::{SourceId, Trace};
+use crate::read::{Error, Outline, ProblemKind, Progress, Reading, clocks, files, open_with, read};
 use crate::text::count;
 
 /// The most files beside a trace whose headers are compared with its own.
@@ -24,7 +25,7 @@ const MAX_NEIGHBORS: usize = 200;
 pub struct Meant {
     /// The run. Its notes say which files were added or left out.
     pub reading: Reading,
-    /// If the path is a folder with several runs: the files of each, the earliest run first.
+    /// If the paths stand for several runs, which must be checked apart: the files of each, the earliest run first.
     pub runs: Vec<Vec<PathBuf>>,
 }
 
@@ -39,76 +40,120 @@ pub fn open_meant(
     outlined: Option<&mut dyn FnMut(Outline)>,
 ) -> Result<Meant, Error> {
     let [path] = paths else {
-        return Ok(Meant { reading: open_with(paths, rules, progress, outlined)?, runs: Vec::new() });
-    };
-    if path.is_dir() {
-        let mut reading = open_with(paths, rules, progress, outlined)?;
-        let mut runs = runs_of(&reading.trace, Unrelated::SameRun);
-        match &runs[..] {
-            [_, .., latest] => {
-                drop(reading);
-                reading = open_with(latest, rules, progress, None)?;
-                let runs = count(runs.len(), "run");
-                reading.notes.push(format!(
-                    "{}: holds {runs}; read only the latest: {}",
-                    path.display(),
-                    names(latest)
-                ));
-            }
-            _ => runs.clear(),
-        }
+        let reading = open_with(paths, rules, progress, outlined)?;
+        // A pipe cannot be read again.
+        let can_divide = reading.trace.sources().iter().all(|source| Path::new(&source.name).is_file());
+        let runs = match can_divide && looks_like_several_runs(&reading) {
+            true => runs_to_check(&reading, split::runs(&reading.trace, Unrelated::SameRun)),
+            false => Vec::new(),
+        };
         return Ok(Meant { reading, runs });
+    };
+    let is_folder = path.is_dir();
+    let given = if is_folder { paths.to_vec() } else { family(path) };
+    let mut reading = open_with(&given, rules, progress, outlined)?;
+    let moved = before::candidates(&reading.trace);
+    if !moved.is_empty() {
+        drop(reading);
+        reading = open_with(&[&given[..], &moved].concat(), rules, progress, None)?;
     }
 
-    let family = family(path);
-    let mut reading = open_with(&family, rules, progress, outlined)?;
-    let mut own = family.clone();
-    let mut is_latest = true;
-    if family.len() > 1 {
-        let runs = runs_of(&reading.trace, Unrelated::NextRun);
-        is_latest = runs.last().is_none_or(|latest| latest.contains(path));
-        own.retain(|file| runs.iter().any(|run| run.contains(path) && run.contains(file)));
+    let trace = &reading.trace;
+    let mut runs = split::runs(trace, if is_folder { Unrelated::SameRun } else { Unrelated::NextRun });
+    runs.retain(|run| paths_of(trace, run).iter().any(|file| !moved.contains(file)));
+    let latest = runs.len().saturating_sub(1);
+    let index = runs.iter().position(|run| paths_of(trace, run).contains(path)).unwrap_or(latest);
+    let own = runs.get(index).map(|run| paths_of(trace, run)).unwrap_or_default();
+    let mut notes = Vec::new();
+    if runs.len() > 1 && is_folder {
+        notes.push(format!("holds {}; read only the latest: {}", count(runs.len(), "run"), names(&own)));
+    } else if runs.len() > 1 {
+        let skipped = count(given.iter().filter(|file| !own.contains(file)).count(), "file");
+        let which =
+            if index == latest { "earlier runs" } else { "other runs, of which one is newer; pass the folder for it" };
+        notes.push(format!("skipped {skipped} of {which}"));
+        // Without a mark, nothing ties the other files to this one. They are left from some earlier time.
+        if !clocks::header(path).is_some_and(|header| is_marked(&header)) {
+            runs = vec![runs.swap_remove(index)];
+        }
     }
-    if own.len() < family.len() && !own.is_empty() {
+    let runs = runs_to_check(&reading, runs);
+    if own.len() < trace.sources().len() {
+        // A file that could not be read may be of any run.
+        let mut unreadable = std::mem::take(&mut reading.problems);
+        unreadable.retain(|problem| problem.kind == ProblemKind::Unreadable);
         drop(reading);
         reading = open_with(&own, rules, progress, None)?;
-        let skipped = count(family.len() - own.len(), "file");
-        let which =
-            if is_latest { "earlier runs" } else { "other runs, of which one is newer; pass the folder for it" };
-        reading.notes.push(format!("{}: skipped {skipped} of {which}", path.display()));
+        reading.problems.extend(unreadable);
     }
-    match &own[..] {
-        [_, others @ ..] if !others.is_empty() => {
+
+    let (restarted, others): (Vec<_>, Vec<_>) =
+        own.into_iter().filter(|file| file != path).partition(|file| moved.contains(file));
+    if let Some(folder) = restarted.first().and_then(|file| file.parent()) {
+        notes.push(format!("a peer restarts; also read {} in {}", names(&restarted), folder.display()));
+    }
+    if !is_folder {
+        if others.is_empty() {
+            reading.notes.extend(others_of_its_run(path));
+        } else {
             let processes = if others.len() == 1 { "another process" } else { "the other processes" };
-            reading.notes.push(format!("{}: also read {processes} of its run: {}", path.display(), names(others)));
+            notes.push(format!("also read {processes} of its run: {}", names(&others)));
         }
-        _ => reading.notes.extend(others_of_its_run(path)),
+        let unread = earlier::runs(path).into_values().filter(|run| !restarted.contains(&run[0])).count();
+        if unread > 0 {
+            notes.push(format!("did not read {} in {}", count(unread, "earlier run"), earlier::folder(path).display()));
+        }
     }
-    Ok(Meant { reading, runs: Vec::new() })
+    reading.notes.extend(notes.iter().map(|note| format!("{}: {note}", path.display())));
+    Ok(Meant { reading, runs })
+}
+
+fn looks_like_several_runs(reading: &Reading) -> bool {
+    reading.problems.iter().any(|problem| problem.kind == ProblemKind::Unrelated)
+}
+
+/// The value of [`Meant::runs`], from the `runs` that the times of the processes show.
+fn runs_to_check(reading: &Reading, mut runs: Vec<Vec<SourceId>>) -> Vec<Vec<PathBuf>> {
+    if looks_like_several_runs(reading) {
+        runs = apart::divide(&reading.trace, &runs);
+    }
+    if runs.len() < 2 {
+        return Vec::new();
+    }
+    runs.iter().map(|run| paths_of(&reading.trace, run)).collect()
+}
+
+fn paths_of(trace: &Trace, run: &[SourceId]) -> Vec<PathBuf> {
+    let mut run = run.to_vec();
+    run.sort();
+    run.into_iter().map(|source| PathBuf::from(&trace.source(source).name)).collect()
 }
 
 /// The files of each run in `trace`, the earliest run first.
 fn runs_of(trace: &Trace, unrelated: Unrelated) -> Vec<Vec<PathBuf>> {
-    if trace.sources().len() < 2 {
-        return vec![trace.sources().iter().map(|source| PathBuf::from(&source.name)).collect()];
-    }
-    let files = |mut run: Vec<_>| {
-        run.sort();
-        run.into_iter().map(|source| PathBuf::from(&trace.source(source).name)).collect()
-    };
-    split::runs(trace, unrelated).into_iter().map(files).collect()
+    split::runs(trace, unrelated).iter().map(|run| paths_of(trace, run)).collect()
 }
 
 /// The runs among the `files` of one folder, the earliest first. This reads all of their events.
 pub(in crate::read) fn runs_among(files: &[PathBuf]) -> Option<Vec<Vec<PathBuf>>> {
-    let (trace, _) = crate::read::read(files).ok()?;
+    let (trace, _) = read(files).ok()?;
     Some(runs_of(&trace, Unrelated::SameRun))
 }
 
-/// The files that [`open_meant`] reads for the file `path`. If it has siblings, this reads all of their events.
+/// The files that [`open_meant`] reads for the file `path`. If it has siblings or earlier runs, this reads their events.
 pub(in crate::read) fn run_of_file(path: &Path) -> Vec<PathBuf> {
-    let family = family(path);
-    let trace = (family.len() > 1).then(|| crate::read::read(&family).ok()).flatten();
+    let mut files = family(path);
+    if earlier::folder(path).is_dir()
+        && let Ok((trace, _)) = read(&files)
+    {
+        files.extend(before::candidates(&trace));
+    }
+    run_with(path, &files)
+}
+
+/// Those of `files` that are of the same run as `path`.
+pub(in crate::read) fn run_with(path: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
+    let trace = (files.len() > 1).then(|| read(files).ok()).flatten();
     let runs = trace.map(|(trace, _)| runs_of(&trace, Unrelated::NextRun)).unwrap_or_default();
     runs.into_iter().find(|run| run.iter().any(|file| file == path)).unwrap_or_else(|| vec![path.to_owned()])
 }
@@ -136,13 +181,6 @@ fn family(path: &Path) -> Vec<PathBuf> {
     family
 }
 
-/// Whether both traces have the same mark of a run; `None` if neither has one.
-fn has_same_mark(one: &TraceHeader, other: &TraceHeader) -> Option<bool> {
-    let marks = MARKS.map(|key| (one.meta(key), other.meta(key)));
-    let is_marked = marks.iter().any(|(one, other)| one.is_some() || other.is_some());
-    is_marked.then(|| marks.iter().any(|(one, other)| one.is_some() && one == other))
-}
-
 /// Returns a note that names the other processes of its run, if the native trace `path` has any beside it.
 pub fn others_of_its_run(path: &Path) -> Option<String> {
     head(path)?;
@@ -160,7 +198,7 @@ pub fn others_of_its_run(path: &Path) -> Option<String> {
         return None;
     }
     let traces = count(others.len(), "trace");
-    let why = if MARKS.iter().any(|key| own.meta(key).is_some()) { "of the same run" } else { "from the same time" };
+    let why = if is_marked(&own) { "of the same run" } else { "from the same time" };
     let path = path.display();
     let folder = folder.display();
     Some(format!("{path}: did not read {traces} {why}: {}; to read them too, pass `{folder}`", names(&others)))

@@ -6,21 +6,39 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use peerscope_format::header::RUN;
+use peerscope_format::header::{RUN, TraceHeader};
+use peerscope_format::marks::OF_RUNNERS;
 
-use super::{FAR_APART_S, Starts, seconds};
+use super::starts::Starts;
+use super::{FAR_APART_S, seconds};
 use crate::model::{Dense, SourceId, Trace};
 use crate::read::clocks::moment;
 
 const SECOND_NS: u64 = 1_000_000_000;
 
-/// The `meta` keys whose value all files of a run share.
-pub(super) const MARKS: [&str; 2] = [RUN, "nextest_run"];
+/// Whether the header has the mark of a run, from the user or from a test runner.
+pub(super) fn is_marked(header: &TraceHeader) -> bool {
+    OF_RUNNERS.iter().chain([&RUN]).any(|key| header.meta(key).is_some())
+}
+
+/// Whether both traces have the same mark of a run; `None` if their marks say nothing about that.
+pub(super) fn has_same_mark(one: &TraceHeader, other: &TraceHeader) -> Option<bool> {
+    if one.meta(RUN).is_some() || other.meta(RUN).is_some() {
+        return Some(one.meta(RUN) == other.meta(RUN));
+    }
+    has_same_runner(one, other)
+}
+
+/// Whether one command of a test runner started both processes. A test may clear the environment of a process that it
+/// starts, so a missing mark gives `None`.
+fn has_same_runner(one: &TraceHeader, other: &TraceHeader) -> Option<bool> {
+    OF_RUNNERS.iter().find_map(|key| Some(one.meta(key)? == other.meta(key)?))
+}
 
 /// What the files after a pause are assumed to be, if nothing shows it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unrelated {
-    /// A folder collects the programs of one `cargo test`, which run one after another.
+    /// A folder collects programs that run one after another.
     SameRun,
     /// Each run takes the same file name again.
     NextRun,
@@ -28,6 +46,9 @@ pub(super) enum Unrelated {
 
 /// Returns the files of each run, the earliest run first.
 pub(super) fn runs(trace: &Trace, unrelated: Unrelated) -> Vec<Vec<SourceId>> {
+    if trace.sources().len() == 1 {
+        return vec![vec![SourceId::from_index(0)]];
+    }
     let starts = Starts::new(trace);
     let Some(lifetimes) = Lifetimes::new(trace, &starts) else {
         return vec![(0..trace.sources().len()).map(SourceId::from_index).collect()];
@@ -53,16 +74,15 @@ fn continues(
     (pause_ns, files): (u64, &[SourceId]),
     unrelated: Unrelated,
 ) -> bool {
-    let marks = |files: &[SourceId]| -> Vec<_> {
-        let headers = files.iter().map(|file| &trace.source(*file).header);
-        headers.flat_map(|header| MARKS.iter().filter_map(|key| header.meta(key))).collect()
-    };
-    let earlier_marks = marks(run);
-    let later_marks = marks(files);
-    if later_marks.iter().any(|mark| earlier_marks.contains(mark)) {
+    let header = |file: &SourceId| &trace.source(*file).header;
+    let marks = Vec::from_iter(files.iter().filter_map(|file| header(file).meta(RUN)));
+    if run.iter().filter_map(|file| header(file).meta(RUN)).any(|mark| marks.contains(&mark)) {
         return true;
     }
-    let has_other_mark = !earlier_marks.is_empty() && !later_marks.is_empty();
+    let same_runner = run.iter().rev().find_map(|file| has_same_runner(header(file), header(&files[0])));
+    if same_runner == Some(false) {
+        return false;
+    }
 
     let is_in = |starters: &BTreeSet<SourceId>, files: &[SourceId]| files.iter().any(|file| starters.contains(file));
     let mut from_scratch = 0;
@@ -76,9 +96,7 @@ fn continues(
     if resumed > 0 {
         return pause_ns / SECOND_NS <= FAR_APART_S.unsigned_abs();
     }
-    // One peer may be a server without a disk that has crashed. Several are a cluster that runs again.
-    let runs_again = from_scratch > 1 || from_scratch == 1 && has_other_mark;
-    !runs_again && unrelated == Unrelated::SameRun
+    from_scratch == 0 && (unrelated == Unrelated::SameRun || same_runner == Some(true))
 }
 
 /// When the process of each file was alive, on one clock, in ns.
@@ -191,10 +209,27 @@ mod tests {
     }
 
     #[test]
-    fn the_crash_of_a_single_server_stays_in_its_folders_run() {
+    fn a_single_server_that_starts_from_scratch_again_is_another_run() {
         let twice = |marks: [&str; 2]| [vec![process(1, 0..1, LOGS, marks[0]), process(1, 3..4, LOGS, marks[1])]];
-        assert_eq!(sizes(&twice(["", ""]), Unrelated::SameRun).0, [2]);
-        assert_eq!(sizes(&twice(["", ""]), Unrelated::NextRun).0, [1, 1]);
+        assert_eq!(sizes(&twice(["", ""]), Unrelated::SameRun).0, [1, 1]);
         assert_eq!(sizes(&twice([r#","run":"a""#, r#","run":"b""#]), Unrelated::SameRun).0, [1, 1]);
+        assert_eq!(sizes(&twice([r#","run":"a""#; 2]), Unrelated::NextRun).0, [2]);
+    }
+
+    #[test]
+    fn the_state_with_which_every_run_begins_is_not_restored() {
+        let files = [cluster(0..5, RESTORES, ""), cluster(7..9, RESTORES, "")];
+        assert_eq!(sizes(&files, Unrelated::SameRun), (vec![3, 3], true));
+    }
+
+    #[test]
+    fn one_cargo_test_is_one_run_until_its_peers_begin_again() {
+        let (first, second) = (r#","cargo_run":"1""#, r#","cargo_run":"2""#);
+        let after_peer_1 = |peer, last, mark| {
+            sizes(&[vec![process(1, 0..1, LOGS, first), process(peer, 3..4, last, mark)]], Unrelated::NextRun).0
+        };
+        assert_eq!(after_peer_1(2, LOGS, first), [2]);
+        assert_eq!(after_peer_1(1, LOGS, first), [1, 1]);
+        assert_eq!(after_peer_1(1, RESTORES, second), [1, 1]);
     }
 }

@@ -20,6 +20,10 @@ use crate::recording::context::task::NO_TASK;
 use crate::recording::recorder::{Recorder, protocol};
 use crate::recording::urgency::Urgency;
 
+/// Marks the id of a peer's context in the key of its restored term. That has a pin of its own, which later terms do not
+/// replace, because it tells a restart from a new run.
+const RESTORED_TERM: u64 = 1 << 32;
+
 /// The pinned object declarations of a ring-buffer trace.
 pub(in crate::recording::recorder) struct Objects {
     pub(in crate::recording::recorder) pinned: Mutex<Pinned>,
@@ -92,10 +96,17 @@ impl Objects {
     }
 
     /// Pins a record that changes the state of a peer, in place of the previous one about that part of the state.
-    pub(in crate::recording::recorder) fn keep_state(&self, recorder: &Recorder, kind: Kind, record: &Written) {
+    pub(in crate::recording::recorder) fn keep_state(
+        &self,
+        recorder: &Recorder,
+        kind: Kind,
+        is_restored: bool,
+        record: &Written,
+    ) {
         let Some(part) = state_pin(kind) else { return };
         let context = record.shape_and_context as u32;
-        let key = (part, u64::from(context));
+        let is_restored_term = is_restored && part == Kind::TermChange;
+        let key = (part, u64::from(context) | if is_restored_term { RESTORED_TERM } else { 0 });
         let mut pinned = self.lock();
         // Another thread of the peer may have pinned a later record already.
         if pinned.known.get(&key).is_some_and(|(ticks, _)| *ticks > record.ticks) {
@@ -112,7 +123,9 @@ impl Objects {
     /// Notes that an object was dropped, so that its pin can eventually be reused.
     pub(in crate::recording::recorder) fn forget(&self, recorder: &Recorder, kind: Kind, id: u64) {
         let mut pinned = self.lock();
-        if let Some((since, place)) = pinned.known.remove(&(kind, id)) {
+        let restored_term = (kind == Kind::TermChange).then_some(id | RESTORED_TERM);
+        for id in restored_term.into_iter().chain([id]) {
+            let Some((since, place)) = pinned.known.remove(&(kind, id)) else { continue };
             if recorder.file.may_be_in_older_chunk(since) {
                 pinned.gone.push_back((recorder.clock.ticks(), place));
             } else {

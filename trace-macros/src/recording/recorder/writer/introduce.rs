@@ -73,7 +73,7 @@ fn introduce_with(
 pub(crate) fn append_kept(
     recorder: &Recorder,
     scope: &Scope,
-    (kind, form): (Kind, Form),
+    (kind, is_restored, form): (Kind, bool, Form),
     line: Option<&'static Location<'static>>,
     max_len: usize,
     put: &dyn Fn(&mut Reserved),
@@ -88,7 +88,7 @@ pub(crate) fn append_kept(
         if let Some(objects) = &recorder.objects
             && scope.peer.is_some()
         {
-            objects.keep_state(recorder, kind, record);
+            objects.keep_state(recorder, kind, is_restored, record);
         }
     });
 }

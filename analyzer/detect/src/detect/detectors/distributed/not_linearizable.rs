@@ -125,7 +125,7 @@ fn may_hold_more(facts: &Facts<'_>) -> bool {
             return false;
         }
         let first = match event.body() {
-            Body::PeerStart(body) => return body.how == Some("restarted"),
+            Body::PeerStart(_) => return event.how_started() == Some("restarted"),
             Body::Commit(body) => body.index,
             Body::Apply(body) => body.index,
             Body::LogAppend(body) => body.first,

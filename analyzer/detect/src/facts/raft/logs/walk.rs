@@ -260,7 +260,7 @@ impl<'t> Walk<'t> {
                     now.durable = Some(last.saturating_add(1));
                 }
             }
-            Body::PeerStart(body) => now.start(body.how),
+            Body::PeerStart(_) => now.start(event.how_started()),
             _ => {}
         }
     }

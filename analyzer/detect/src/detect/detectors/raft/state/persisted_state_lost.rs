@@ -189,13 +189,13 @@ impl Walk<'_, '_> {
         }
         let is_new = event.incarnation() > *life;
         *life = event.incarnation();
-        let how = event.typed::<PeerStart<'_>>().map(|body| body.how);
-        if how == Some(Some("fresh")) {
+        let how = event.how_started();
+        if how == Some("fresh") {
             // The peer declares that it starts with an empty disk.
             self.disks.remove(&peer);
             return;
         }
-        if (is_new || how == Some(Some("restarted"))) && self.disks.contains_key(&peer) {
+        if (is_new || how == Some("restarted")) && self.disks.contains_key(&peer) {
             let begin = event.id();
             self.reads.insert(
                 peer,
