@@ -36,8 +36,8 @@ impl Planted {
         self.project.expect(&format!("{}; {line}", self.variables), status, &format!("not {PLANTED}\n{patterns}"))
     }
 
-    /// Runs each command that writes files. `tests` fail, and `program` does not.
-    fn run_all(&self, tests: &str, program: &str) {
+    /// Runs each command that writes files. `tests` fail, also after the `change`, and `program` does not.
+    fn run_all(&self, tests: &str, program: &str, change: &str) {
         const FEW: &str = "--seed 1 -j 1 -n 3 --for 60min";
         let reports =
             ["markdown", "html", "json", "junit", "sarif"].map(|it| format!("--report {it}=$OUT/report.{it}"));
@@ -48,7 +48,7 @@ impl Planted {
         self.expect(&format!("peerscope soak --simulate -n 2 --resume -o $OUT/soak -- {tests}"), 1, "");
         let report = self.expect(&format!("peerscope test --simulate --seed 1 -o $OUT/simulated -- {tests}"), 1, "");
         self.expect(&format!("peerscope search {FEW} --save {reports} -o $OUT/search -- {tests}"), 1, "");
-        self.project.write("notes.txt", "A change that fixes nothing.");
+        self.expect(change, 0, "");
         self.expect(&format!("peerscope confirm {FEW} -o $OUT/confirm -- {tests}"), 1, "");
 
         // The line still has the argument, for a shell on this machine.
@@ -83,9 +83,18 @@ fn scan(directory: &Path) -> usize {
 #[ignore = "needs Go"]
 fn a_go_program_keeps_its_secrets() {
     let planted = Planted::new(Project::new(folder("secrets/go")), "");
-    planted.run_all("$TESTS . -args -key=madeUpArgumentQz7x", "go run . -key=madeUpArgumentQz7x");
+    planted.run_all(
+        "$TESTS . -args -key=madeUpArgumentQz7x",
+        "go run . -key=madeUpArgumentQz7x",
+        "sed -i s/live/other/ main.go",
+    );
     // The replay still leads to the condition, and shows its values to a user who asks.
     planted.expect("peerscope why $OUT/simulated", 0, "main.go:38\nheader = <hidden>");
+    planted.expect(
+        "git checkout -q main.go && peerscope print $OUT/simulated main.go:38 --recorded",
+        0,
+        "pin=<hidden>\n^note: .*hides",
+    );
     let question = format!("{}; peerscope print $OUT/simulated main.go:38", planted.variables);
     planted.project.expect(&question, 0, "pin=73519086");
 }
@@ -114,5 +123,9 @@ fn a_rust_program_keeps_its_secrets() {
     project.expect("commit", 0, "");
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulate/target");
     let planted = Planted::new(project, &format!("CARGO_TARGET_DIR={target:?}"));
-    planted.run_all("$TESTS -- --skip=madeUpArgumentQz7x", "cargo run -q -- --key=madeUpArgumentQz7x");
+    planted.run_all(
+        "$TESTS -- --skip=madeUpArgumentQz7x",
+        "cargo run -q -- --key=madeUpArgumentQz7x",
+        "sed -i s/live/other/ lib.rs",
+    );
 }

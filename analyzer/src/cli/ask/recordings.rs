@@ -155,6 +155,9 @@ impl Run {
         if is_replay_for_question && self.recipe.lacks_sources() {
             notes.push("an earlier release recorded this run, so an edit since then is not noticed".into());
         }
+        if Replay::conceals(&recording.directory) {
+            notes.push("the recording of a report hides values that may be secrets; only a new replay has them".into());
+        }
         notes.extend(self.note_on_test());
         if let Some(difference) = &recording.extent.difference {
             let mut note = format!("the replay differs from the run, so this is about another run: {difference}");
