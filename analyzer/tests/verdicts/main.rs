@@ -23,6 +23,7 @@ mod project;
 mod questions;
 mod rafts;
 mod screening;
+mod secrets;
 mod stubs;
 mod versions;
 mod whole;
