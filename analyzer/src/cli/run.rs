@@ -5,7 +5,7 @@ mod simulated;
 mod stacks;
 
 use std::ffi::OsString;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use peerscope_explore::schedule::Schedule;
 use peerscope_format::header::StopReason;
+use peerscope_format::{earlier, wire};
 use peerscope_report::report::escape::quoted;
 use peerscope_report::settings::Settings;
 use peerscope_run::os::{self, Signals};
@@ -28,7 +29,6 @@ use peerscope_trace::read;
 
 use self::children::{Ended, FETCHED, Family};
 use super::live::printer::{self, Printer, Stream};
-use super::output::backup;
 use super::{Failure, args, input, live, progress};
 
 const HELP: &str = "\
@@ -180,12 +180,20 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     Ok(Exit::Status(ended.status))
 }
 
-/// Moves an earlier trace to a backup. The recorder itself avoids a file that another process is still writing.
+/// Moves the run that has the trace `path`, because a program with an older recorder would delete it. The recorder
+/// itself avoids the files of a run that continues.
 fn move_old_trace(path: &Path) -> Result<(), Failure> {
     let target = path.canonicalize().ok().filter(|_| path.is_symlink());
     let path = target.as_deref().unwrap_or(path);
-    if path.is_file() && !read::is_being_written(path) && backup::keep(path)?.is_some() {
-        fs::remove_file(path).map_err(|error| Failure::Input(format!("cannot replace {}: {error}", path.display())))?;
+    if !path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) {
+        return Ok(());
+    }
+    let siblings = wire::siblings(path);
+    let continues = read::is_being_written(path) || siblings.iter().any(|file| read::is_being_written(file));
+    if !continues {
+        let moved = earlier::move_run(path, &siblings);
+        let moved = moved.map_err(|error| Failure::Input(format!("cannot move {}: {error}", path.display())))?;
+        say(&format!("moved the previous {} to {}", path.display(), moved.display()));
     }
     Ok(())
 }

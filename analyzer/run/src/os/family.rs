@@ -30,7 +30,7 @@ impl Mark {
     #[cfg_attr(not(target_os = "linux"), expect(unused_variables))]
     pub(super) fn apply(command: &mut Command) -> Mark {
         // It is far from any real number of locks, and below the value for "unlimited".
-        let mark = Mark(RandomState::new().hash_one(0) >> 2 | 1 << 61);
+        let mark = Mark((RandomState::new().hash_one(0) >> 2) | (1 << 61));
         #[cfg(target_os = "linux")]
         {
             let limit = process::Rlimit { current: Some(mark.0), ..process::getrlimit(process::Resource::Locks) };

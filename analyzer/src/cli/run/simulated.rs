@@ -86,6 +86,8 @@ pub(super) fn run(
         for trace in own.files() {
             let target =
                 if is_file { place.path().into() } else { place.path().join(trace.file_name().unwrap_or_default()) };
+            // In a container, each run gets the same process IDs.
+            move_old_trace(&target)?;
             fs::copy(trace, &target).map_err(|error| Failure::Input(format!("{}: {error}", target.display())))?;
         }
         status = match end {

@@ -1,11 +1,9 @@
 //! Moves the traces of a run that has ended into the folder of [earlier runs](peerscope_format::earlier).
 
-use std::fs::{self, File};
-use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use peerscope_format::earlier;
-use peerscope_format::wire::{FILE_HEAD, FileHead};
 
 use crate::recording::recorder::os;
 
@@ -14,30 +12,11 @@ const ALWAYS_KEPT: usize = 5;
 /// Older runs are deleted while the folder is larger than this, so that a server in a crash loop cannot fill the disk.
 const MAX_BYTES: u64 = 1 << 30;
 
-/// Moves the trace `path`, and those of its `siblings` that a recorder has named.
+/// Moves the run of the trace `path`, and makes room in the folder.
 pub(super) fn move_run(path: &Path, siblings: &[PathBuf]) -> io::Result<()> {
-    let folder = earlier::folder(path);
-    fs::create_dir_all(&folder)?;
-    let number = earlier::runs(path).last_key_value().map_or(1, |(last, _)| last.saturating_add(1));
-    for sibling in siblings {
-        if let Some(suffix) = suffix_of_process(path, sibling) {
-            fs::rename(sibling, folder.join(format!("{number}.{suffix}.pscope")))?;
-        }
-    }
-    // This comes last, because another process may begin the new run as soon as the path is free.
-    fs::rename(path, folder.join(format!("{number}.pscope")))?;
+    earlier::move_run(path, siblings)?;
     prune(path, MAX_BYTES);
     Ok(())
-}
-
-/// Returns `4711.2` for `run.4711.2.pscope`, if process 4711 wrote it. A user may number traces too.
-fn suffix_of_process(path: &Path, sibling: &Path) -> Option<String> {
-    let mut head = Vec::new();
-    File::open(sibling).ok()?.take(FILE_HEAD as u64).read_to_end(&mut head).ok()?;
-    let id = FileHead::decode(&head).ok()?.header.pid?.to_string();
-    let name = if path.extension().is_some() { sibling.file_stem() } else { sibling.file_name() };
-    let suffix = name?.to_string_lossy().strip_prefix(&*path.file_stem()?.to_string_lossy())?.to_owned();
-    suffix.split('.').any(|part| part == id).then(|| suffix.trim_start_matches('.').to_owned())
 }
 
 /// Deletes the oldest runs until the rest fit in `max_bytes`, and says so.

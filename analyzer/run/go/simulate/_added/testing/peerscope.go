@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A simulated `go test` gets its timeout negated, which turns off the go command's watchdog. See rewrite/watchdog.go.
+// A simulated `go test` gets its timeout negated, which turns off the go command's watchdog. See rewrite/timeouts.go.
 func init() {
 	for i, arg := range os.Args {
 		if timeout, isNegated := strings.CutPrefix(arg, "-test.timeout=-"); isNegated {
