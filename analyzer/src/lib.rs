@@ -13,7 +13,7 @@
 //! use peerscope_analyzer::testing::trace_from_jsonl;
 //!
 //! let trace = trace_from_jsonl(r#"
-//!     {"ts":1000,"peer":2,"inc":0,"term":3,"kind":"vote","for":2,"src":"raft.rs:70"}
+//!     {"ts":1000,"peer":2,"inc":0,"term":3,"kind":"vote","for":0,"src":"raft.rs:70"}
 //!     {"ts":2000,"peer":2,"inc":1,"kind":"peer.start","how":"restarted"}
 //!     {"ts":3000,"peer":2,"inc":1,"term":3,"kind":"vote","for":1,"src":"raft.rs:83"}
 //!     {"ts":4000,"kind":"process.end","how":"exit 0"}
@@ -23,7 +23,7 @@
 //! assert!(report.fails(&options));
 //!
 //! let finding = report.findings.iter().find(|finding| finding.detector == "double-vote").unwrap();
-//! assert_eq!(finding.title, "peer 2 votes for itself and for peer 1 in term 3, across a restart");
+//! assert_eq!(finding.title, "peer 2 votes for peer 0 and for peer 1 in term 3, across a restart");
 //! report.write_text(&mut std::io::stdout(), Style::Plain)?;
 //! # Ok::<(), std::io::Error>(())
 //! ```

@@ -118,7 +118,7 @@ fn a_test_passes_only_with_a_recorded_pass_and_no_error() {
     let end = |test, verdict| json!({"kind": "test.end", "test": test, "verdict": verdict});
     let vote = |candidate| json!({"kind": "vote", "test": "lucky", "peer": 0, "term": 1, "for": candidate});
     let unfinished = json!({"kind": "test.begin", "test": "unfinished"});
-    let events = [end("good", "pass"), vote(0), vote(1), end("lucky", "pass"), end("bad", "fail"), unfinished];
+    let events = [end("good", "pass"), vote(1), vote(0), end("lucky", "pass"), end("bad", "fail"), unfinished];
     let page = page(&[&Folder::new().file("t.jsonl", trace(events))], 1);
     assert_eq!(
         texts(&page, "section summary")[..4],
@@ -146,7 +146,7 @@ fn a_raft_proof_has_peers_roles_and_both_directions_of_its_rpc() {
 fn messages_are_drawn_when_one_task_simulates_all_peers() {
     let message = |kind, peer| json!({"kind": kind, "task": 1, "peer": peer, "msg": 7});
     let vote = |candidate| json!({"kind": "vote", "task": 1, "peer": 0, "term": 1, "for": candidate});
-    let events = [vote(0), message("msg.send", 1), message("msg.recv", 0), vote(1)];
+    let events = [vote(1), message("msg.send", 1), message("msg.recv", 0), vote(0)];
     let page = page(&[&Folder::new().file("t.jsonl", trace(events)), "--only", "double-vote"], 1);
     assert_eq!(texts(&page, "proof head").len(), 1);
 }
@@ -187,7 +187,7 @@ fn the_cluster_state_shows_divergence_commits_and_faults() {
     let vote = |candidate| json!({"kind": "vote", "peer": 0, "term": 3, "for": candidate});
     let commit = json!({"kind": "commit", "peer": 0, "term": 3, "index": 1});
     let fault = json!({"kind": "fault", "what": "disconnect", "peers": [1]});
-    let events = [append(0, 2), append(1, 3), commit, fault, vote(0), vote(1)];
+    let events = [append(0, 2), append(1, 3), commit, fault, vote(1), vote(0)];
     let page = page(&[&Folder::new().file("t.jsonl", trace(events)), "--only", "double-vote"], 1);
     assert_eq!(texts(&page, "state diverges"), ["2", "3"]);
     assert_eq!(texts(&page, "state committed"), ["1"]);

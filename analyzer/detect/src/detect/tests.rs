@@ -15,6 +15,7 @@ mod limits;
 mod locks;
 mod losses;
 mod nonsense;
+mod nothing_to_check;
 mod raft;
 mod raft_variants;
 mod reading;

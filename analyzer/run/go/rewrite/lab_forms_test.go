@@ -110,3 +110,63 @@ func TestStatusInPlaceOfAFlag(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"topic": "coverage"})
 	expectEvents(t, events, 0, traceEvent{"success": "false"})
 }
+
+// electionOf lists the votes and roles of a peer, with their marks.
+func electionOf(events []traceEvent, peer string) string {
+	var steps []string
+	for _, event := range events {
+		if event["context"] == "TestSteps//"+peer && listed("vote role", event["kind"]) && event["restored"] == "" {
+			step := event["role"] + event["for"]
+			if event["unchanged"] != "" {
+				step += "(unchanged)"
+			}
+			steps = append(steps, step)
+		}
+	}
+	return strings.Join(steps, " ")
+}
+
+func TestVotesOfOneCriticalSection(t *testing.T) {
+	const section = "\nrf.mu.Lock(); rf.term++; "
+	events := runEditedLab(t,
+		"rf.nextIndex[1] = 0", section+`rf.role = "follower"; rf.mu.Unlock()`+section+`rf.votedFor = 0; rf.role = "leader"; rf.mu.Unlock()`,
+		"Entry{rf.term, command}", "Entry{1, command}",
+		grant, grant+section+"rf.votedFor = 0; rf.mu.Unlock()"+section+"rf.votedFor = -1; rf.votedFor = 0; rf.mu.Unlock()")
+	if got := electionOf(events, "0"); !strings.Contains(got, "leader follower 0 leader") {
+		t.Errorf("the own vote does not precede the role: %s", got)
+	}
+	if got := electionOf(events, "1"); got != "follower 0 0(unchanged) 0" {
+		t.Errorf("only the vote that was not cleared is unchanged: %s", got)
+	}
+	expectEvents(t, events, 0, traceEvent{"kind": "role", "inferred": "true"})
+}
+
+func TestDroppedEntriesDifferFromAnUnmappedCompaction(t *testing.T) {
+	const uncommitted = "rf.mu.Lock(); rf.log = append(rf.log, Entry{1, 9}); rf.mu.Unlock(); "
+	for _, c := range []struct{ change, truncatedFrom string }{
+		{"rf.log = rf.log[:2]", "2"},
+		{uncommitted + "rf.log = rf.log[:1]", "1"},
+		{"rf.log = rf.log[2:]", ""},
+		{"rf.log = rf.log[4:]", ""},
+		{uncommitted + "rf.log = rf.log[1:]", ""},
+	} {
+		events, at := runLab(t,
+			"rf.applyCh <- <-rf.queue", "rf.applyCh <- <-rf.queue\nif command == 4 { rf.mu.Unlock(); "+c.change+"; rf.persist(); rf.mu.Lock() } // change",
+			"func (rf *Raft) Start(command interface{}) (int, int, bool) {", "func (rf *Raft) Start(command interface{}) (int, int, bool) { if command == 5 { return 0, 0, false }",
+			"func (rf *Raft) Snapshot(index int, data []byte) {", "func (rf *Raft) Snapshot(int, []byte) {}\nfunc (rf *Raft) unused(index int) {")
+		if c.truncatedFrom == "" {
+			expectEvents(t, events, 1, traceEvent{"topic": "coverage"})
+			expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
+		} else {
+			expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+			expectEvents(t, events, 1, traceEvent{"kind": "log.truncate", "from": c.truncatedFrom, "src": at("// change")})
+		}
+	}
+}
+
+func TestRoleWithoutAFieldIsMarked(t *testing.T) {
+	events := runEditedLab(t, `rf.role == "leader"`, `rf.is("leader")`, "role                                string", "role interface{}",
+		"type Clerk", "func (rf *Raft) is(role string) bool { return rf.role == role }; type Clerk")
+	expectEvents(t, events, 1, traceEvent{"role": "leader", "inferred": "true"})
+	expectEvents(t, events, 0, traceEvent{"kind": "role", "inferred": ""})
+}

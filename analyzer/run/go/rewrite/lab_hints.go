@@ -21,11 +21,19 @@ func (m *stateMapping) markHints() {
 			for _, target := range m.targets(node) {
 				field, ok := target.(*ast.SelectorExpr)
 				if ok && sources[m.p.Info.Uses[field.Sel]] && m.isReply(fn, reply, field.X) {
-					fn.file.Insert(in.Pos(), fmt.Sprintf("_ps.SetsHint(%s, %q);", fn.file.Site(node.Pos()), field.Sel.Name))
+					fn.file.Insert(in.Pos(), fmt.Sprintf("_ps.SetsHint(%s, %s, %q);", fn.file.Site(node.Pos()), m.replyPointer(fn, field.X), field.Sel.Name))
 				}
 			}
 		})
 	}
+}
+
+// replyPointer returns the code for reply if that is a parameter. A local copy does not show whose reply it becomes.
+func (m *stateMapping) replyPointer(fn *labFunc, reply ast.Expr) string {
+	if _, isName := reply.(*ast.Ident); isName && m.parameterOf(fn, reply) >= 0 {
+		return types.ExprString(reply)
+	}
+	return "nil"
 }
 
 // sourcesOfNextIndex returns the variables and fields whose value can reach nextIndex without arithmetic.

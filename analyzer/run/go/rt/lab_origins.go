@@ -50,10 +50,27 @@ func (p *labPeer) checkRestoredApplied(g *G) {
 }
 
 // SetsHint precedes an assignment to a field of a reply that the leader copies into nextIndex.
-func SetsHint(site *Site, field string) {
-	if call := labTaskOf(Current()).handling; call != nil {
+func SetsHint(site *Site, reply interface{}, field string) {
+	g := Current()
+	labMu.Lock()
+	defer labMu.Unlock()
+	call := labTaskOf(g).handling
+	if p := labPeerOf(g); call == nil && p != nil {
+		call = p.requestOf(addressOf(reflect.ValueOf(reply)))
+	}
+	if call != nil {
 		call.hints.put(hashString(field), site)
 	}
+}
+
+// requestOf returns the request whose reply has this address. An event loop fills in replies for their handlers.
+func (p *labPeer) requestOf(reply uint64) *RPC {
+	for _, call := range p.openRequests {
+		if addressOf(call.reply) == reply {
+			return call
+		}
+	}
+	return nil
 }
 
 // checkHints records the hints of a rejection that offers no index from 1 to prevLogIndex. If it offers one, the leader
@@ -66,6 +83,9 @@ func (call *RPC) checkHints(g *G, reply []interface{}) {
 	var useless []string
 	for i := 0; i < len(reply); i += 2 {
 		name, _ := reply[i].(string)
+		if name == "success" && reply[i+1] == true {
+			return
+		}
 		value, isNumber := reply[i+1].(*int)
 		if !isNumber || name == "to" || strings.Contains(strings.ToLower(name), "term") {
 			continue

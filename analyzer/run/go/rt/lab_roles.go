@@ -8,12 +8,21 @@ import "strings"
 // infersRole reports whether the term is mapped and the role is not.
 func (p *labPeer) infersRole() bool { return p.ready && p.has(PartTerm) && p.Mapped&PartRole == 0 }
 
+// emitRole records the current role. One that no field holds is marked, because it proves no error.
+func (p *labPeer) emitRole(g *G, site *Site) {
+	if p.infersRole() {
+		g.Emit(site, "role", "role", roleNames[p.role], "inferred", true)
+	} else {
+		g.Emit(site, "role", "role", roleNames[p.role])
+	}
+}
+
 // inferRole records a change within the current term. Only a candidate becomes leader, so that a deposed leader which
 // sends a request with its new term is not taken for that term's leader.
 func (p *labPeer) inferRole(g *G, site *Site, from, to int) {
 	if p.infersRole() && !p.stopped && p.role == from {
 		p.role, p.elected = to, to == RoleLeader
-		g.Emit(site, "role", "role", roleNames[to])
+		p.emitRole(g, site)
 	}
 }
 

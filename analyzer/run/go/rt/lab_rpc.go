@@ -158,6 +158,16 @@ func intField(fields []interface{}, name string) (int, bool) {
 	return 0, false
 }
 
+// lastOfRequest returns the index at which the entries of an AppendEntries request end, and -1 for another request.
+func lastOfRequest(fields []interface{}) int {
+	previous, replicates := intField(fields, "prev_index")
+	if !replicates {
+		return -1
+	}
+	count, _ := intField(fields, "count")
+	return previous + count
+}
+
 // fields returns the fields of an event, which are valid until the next call.
 func (call *RPC) fields(direction interface{}, message reflect.Value) []interface{} {
 	fields := append(fieldBuffer, "rpc", &call.id, "method", &call.method)
@@ -334,8 +344,10 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 	call.site = site
 	call.term, _ = intField(fields, "msg_term")
 	call.previous, _ = intField(fields, "prev_index")
+	call.last = lastOfRequest(fields)
 	g.Emit(call.site, "rpc.recv", fields...)
 	if p := labPeerOf(g); p != nil {
+		p.openRequests = push(p.openRequests, call)
 		p.expectSnapshot(t.snapshot)
 		p.inferReceiver(g, call)
 	}
@@ -351,6 +363,9 @@ func ReplyRPC() {
 		site := call.replySite()
 		labMu.Lock()
 		fields := call.fields("to", call.reply)
+		if p := labPeerOf(g); p != nil {
+			p.openRequests = without(p.openRequests, call)
+		}
 		call.checkHints(g, fields)
 		g.Emit(site, "rpc.reply", fields...)
 		labMu.Unlock()

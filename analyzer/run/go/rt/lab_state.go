@@ -94,7 +94,8 @@ type raftShadow struct {
 	lastApplied                int  // the solution's field, at its latest assignment
 	isMadeUp                   bool // a test has assigned its state
 	ledTerms                   table[bool]
-	hasUnknownSender           bool // a request has arrived whose send is not recorded
+	openRequests               []*RPC // whose handlers are running, perhaps waiting for an event loop
+	hasUnknownSender           bool   // a request has arrived whose send is not recorded
 	logShadow
 }
 
@@ -401,7 +402,7 @@ func (p *labPeer) recordInitial(g *G) {
 	if restored {
 		p.checkRestoredApplied(g)
 	}
-	g.Emit(p.site, "role", "role", roleNames[p.role])
+	p.emitRole(g, p.site)
 }
 
 func (p *labPeer) orRestoreSite(site *Site) *Site {
@@ -454,34 +455,60 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 		p.scope.SetTerm(int64(term))
 		g.Emit(t.site(PartTerm), "term")
 	}
-	if role != p.role || newTerm && role == RoleCandidate {
-		if p.elected = role == RoleLeader; p.elected && t.reply != nil && t.reply.isVote() {
-			t.useReply(g, roleSite, "become leader")
-		}
-		if p.elected && p.node != nil {
-			p.ledTerms.put(uint64(term), true)
-		}
-		p.role, roleAgrees[role] = role, true
-		g.Emit(roleSite, "role", "role", roleNames[role])
+	// A candidate can win within the critical section in which it has voted for itself.
+	if role == RoleLeader {
+		p.recordVote(g, t, dirty, role, vote)
+		p.recordRole(g, t, roleSite, role, newTerm)
+	} else {
+		p.recordRole(g, t, roleSite, role, newTerm)
+		p.recordVote(g, t, dirty, role, vote)
+	}
+}
+
+func (p *labPeer) recordRole(g *G, t *labTask, site *Site, role int, isNewTerm bool) {
+	campaignsAgain := isNewTerm && role == RoleCandidate
+	if role == p.role && !campaignsAgain {
+		return
+	}
+	if p.elected = role == RoleLeader; p.elected && t.reply != nil && t.reply.isVote() {
+		t.useReply(g, site, "become leader")
+	}
+	if p.elected && p.node != nil {
+		p.ledTerms.put(uint64(p.term), true)
+	}
+	p.role, roleAgrees[role] = role, true
+	p.emitRole(g, site)
+}
+
+// recordVote records the vote of a peer that ends its critical section in role.
+func (p *labPeer) recordVote(g *G, t *labTask, dirty Parts, role, vote int) {
+	isWritten, isOwn, clearedAt := dirty&PartVote != 0, vote == p.server.id, t.clearedAt
+	if isWritten {
+		t.clearedAt = nil
 	}
 	// A follower that asks for pre-votes may overwrite its vote with its own id. No request carries that vote.
-	if dirty&PartVote != 0 && role == RoleFollower && vote == p.server.id && p.vote >= 0 && term == p.voteTerm {
+	if isWritten && isOwn && role == RoleFollower && p.vote >= 0 && p.term == p.voteTerm {
 		p.voteIsOverwritten = vote != p.vote
-		p.server.overwritten = castVote{term, p.vote}
-	} else if (dirty&PartVote != 0 || p.voteIsOverwritten) && (vote != p.vote || term != p.voteTerm) {
-		p.voteIsOverwritten = false
-		if t.clearedAt != nil && term == p.voteTerm && p.has(PartVote) && !p.stopped {
-			g.Emit(t.clearedAt, "vote", "for", nil)
-		}
-		if p.vote, p.voteTerm = vote, term; vote >= 0 && p.has(PartVote) && p.verifyVote(g, t) {
-			g.Emit(t.site(PartVote), "vote", "for", vote)
-		} else if role == RoleCandidate && p.hasVoteBeyondMembers() {
-			// Such a number reads as no vote, but a candidate has voted. So the field may count in another way.
-			p.verifyVote(g, t)
-		}
+		p.server.overwritten = castVote{p.term, p.vote}
+		return
 	}
-	if dirty&PartVote != 0 {
-		t.clearedAt = nil
+	if !isWritten && !p.voteIsOverwritten || vote == p.vote && p.term == p.voteTerm {
+		return
+	}
+	if clearedAt != nil && p.term == p.voteTerm && p.has(PartVote) && !p.stopped {
+		g.Emit(clearedAt, "vote", "for", nil)
+	}
+	// A solution that stores the term of its vote never clears it, and may write the old one again with a new term.
+	fields, campaigns := []interface{}{"for", vote}, isOwn && role != RoleFollower
+	if vote == p.vote && clearedAt == nil && !campaigns {
+		fields = append(fields, "unchanged", true)
+	}
+	p.vote, p.voteTerm, p.voteIsOverwritten = vote, p.term, false
+	if vote >= 0 && p.has(PartVote) && p.verifyVote(g, t) {
+		g.Emit(t.site(PartVote), "vote", fields...)
+	} else if role == RoleCandidate && p.hasVoteBeyondMembers() {
+		// Such a number reads as no vote, but a candidate has voted. So the field may count in another way.
+		p.verifyVote(g, t)
 	}
 }
 

@@ -209,7 +209,7 @@ func (p *labPeer) verifyRole(g *G, call *RPC) {
 	case call.isVote():
 		if !roleAgrees[RoleCandidate] && !strings.Contains(call.method, "Pre") && p.role == RoleFollower && p.vote == p.server.id && p.voteTerm == p.term {
 			p.role, roleAgrees[RoleCandidate], candidateIsUnknown = RoleCandidate, true, true
-			g.Emit(call.site, "role", "role", roleNames[p.role])
+			p.emitRole(g, call.site)
 		}
 	// If the field denies it too, GetState shows whether the mapping or the solution is wrong.
 	case !roleAgrees[RoleLeader] && p.state.Read(PartRole, 0) == RoleLeader:
@@ -248,10 +248,7 @@ func (p *labPeer) verifyRequest(g *G, call *RPC, fields []interface{}) {
 	site := call.site
 	call.term, _ = intField(fields, "msg_term")
 	previous, replicates := intField(fields, "prev_index")
-	count, _ := intField(fields, "count")
-	if call.last = -1; replicates {
-		call.last = previous + count
-	}
+	call.last = lastOfRequest(fields)
 	if p.ready && p.term > 0 && call.term == p.term {
 		termAgrees, leaderAgrees = true, leaderAgrees || replicates && p.role == RoleLeader
 	}
@@ -306,14 +303,54 @@ func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length in
 	case t.snapshot > p.base && base != t.snapshot && (shrinks || base != p.base):
 		why = "the log starts after " + strconv.Itoa(base) + " following a snapshot up to " + strconv.Itoa(t.snapshot)
 	case p.Indexed && !p.has(PartOffset): // The first entry stores its own index.
-	case shrinks && t.handling == nil && base+length-skip < p.commit:
-		why = "the log has dropped committed entries, by a compaction or a bug, and its first index did not change"
+	case shrinks && p.mayHaveCompacted(t, skip, length):
+		why = "the log seems to have been compacted, but its first index did not change"
 	}
 	if why != "" {
 		p.fail(g, site, indexParts, "snapshot_index", why)
 	}
 	offsetAgrees = offsetAgrees || base > p.base
 	return why == ""
+}
+
+// mayHaveCompacted reports whether a log that has become shorter may have lost its start to a snapshot whose index is
+// not mapped. Otherwise it has lost its end, and the detectors decide whether that was allowed.
+func (p *labPeer) mayHaveCompacted(t *labTask, skip, length int) bool {
+	// In a lab, only a snapshot's own handler compacts, and its index is known.
+	if t.handling != nil && p.node == nil {
+		return false
+	}
+	end, blank := p.entries[len(p.entries)-1], commandDigest(nil)
+	var hasMovedEnd, hasEnd, hasStart bool
+	for position := skip; position < length; position++ {
+		term, _, command := p.state.Entry(position)
+		digest, old := commandDigest(command), p.entries[position-skip]
+		isEnd, isInPlace := term == end.term && digest == end.digest, term == old.term && digest == old.digest
+		hasEnd, hasMovedEnd = hasEnd || isEnd, hasMovedEnd || isEnd && !isInPlace
+		// An entry without a command may be the placeholder of a snapshot.
+		hasStart = hasStart || isInPlace && digest != blank
+	}
+	isCommitted := p.last() <= p.commit || p.last() <= p.applied || p.has(PartCommit) && p.last() <= p.absolute(p.readCommit())
+	switch newLast := p.base + length - skip; {
+	case hasMovedEnd:
+		return true
+	case newLast >= p.commit && !isCommitted, p.isHandlingRequestUpTo(t, newLast):
+		return false
+	case hasEnd: // The entries are alike, so either end may be gone.
+		return true
+	default: // A snapshot can replace the whole log if all of it is committed, or if a leader has sent it.
+		return !hasStart && (isCommitted || p.latestOffer > p.base || t.snapshot > p.base)
+	}
+}
+
+// isHandlingRequestUpTo reports whether the peer is handling an AppendEntries request whose entries end at index.
+func (p *labPeer) isHandlingRequestUpTo(t *labTask, index int) bool {
+	for _, call := range p.openRequests {
+		if call.last == index {
+			return true
+		}
+	}
+	return t.handling != nil && t.handling.last == index
 }
 
 func (p *labPeer) verifyApply(g *G, site *Site, index int, digest interface{}) bool {

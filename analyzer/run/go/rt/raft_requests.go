@@ -26,6 +26,7 @@ func (v NodeVisit) Handles(site *Site, request interface{}, sender string) NodeV
 		return v
 	}
 	t := labTaskOf(v.g)
+	call.last = lastOfRequest(fields)
 	v.outerRequest, v.handles, t.handling = t.handling, true, call
 	if strings.Contains(call.method, "Snap") {
 		t.snapshot, _ = intField(fields, "last_index")

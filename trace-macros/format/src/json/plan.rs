@@ -62,8 +62,12 @@ impl Plan {
             }
             let (owner, ty) = expected(kind, name);
             let step = step(raw, ty.unwrap_or(FieldType::Any));
-            let is_untyped =
-                matches!((kind, name), (Some(Kind::Apply), "digest") | (Some(Kind::ReplyUsed), "inferred"));
+            let is_untyped = matches!(
+                (kind, name),
+                (Some(Kind::Apply), "digest")
+                    | (Some(Kind::ReplyUsed | Kind::Role), "inferred")
+                    | (Some(Kind::Vote), "unchanged")
+            );
             if !is_untyped && ty.is_none_or(|ty| !sample_fits(raw, step, ty)) {
                 unexpected.push(troubles.unexpected(owner, name));
             }

@@ -5,6 +5,7 @@ mod advice_tests;
 pub(crate) mod election;
 pub(crate) mod elections;
 mod indexes;
+mod inferred_roles;
 mod limits;
 pub(crate) mod liveness;
 pub(crate) mod message_replies;

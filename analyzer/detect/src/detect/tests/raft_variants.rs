@@ -163,7 +163,7 @@ fn remembering_the_leader_is_not_a_second_vote() {
         )
     };
     expect(&replies("success"), &[]);
-    expect(&replies("granted"), &["error double-vote"]);
+    expect(&replies("granted"), &["warning double-vote"]);
 }
 
 #[test]

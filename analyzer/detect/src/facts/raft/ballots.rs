@@ -23,6 +23,8 @@ pub struct Ballot {
     pub event: EventId,
     /// Whether the vote was restored from disk, and so was cast earlier.
     pub restored: bool,
+    /// Whether it may only be left from an earlier term. A peer that stores the term of its vote need not clear it.
+    pub is_unchanged: bool,
 }
 
 /// All votes of a trace whose term is known.
@@ -115,6 +117,15 @@ pub(crate) fn vote_term(vote: Event<'_>) -> Option<Term> {
     vote.term()
 }
 
+/// Marks the restored votes that only repeat a vote of an earlier term. `all` is sorted by voter and term.
+fn mark_restored_leftovers(all: &mut [Ballot]) {
+    for place in 1..all.len() {
+        let (previous, ballot) = (all[place - 1], &mut all[place]);
+        let is_repeated = ballot.restored && (previous.voter, previous.candidate) == (ballot.voter, ballot.candidate);
+        ballot.is_unchanged |= is_repeated && (previous.term < ballot.term || previous.is_unchanged);
+    }
+}
+
 impl Ballots {
     pub(crate) fn new(trace: &Trace) -> Self {
         let mut lives = Lives::new(trace);
@@ -126,7 +137,8 @@ impl Ballots {
             }
             match (vote_term(event), Voted::of(event)) {
                 (Some(term), Voted::For(candidate)) => {
-                    all.push(Ballot { voter, term, candidate, event: event.id(), restored: event.restored() });
+                    let (restored, is_unchanged) = (event.restored(), event.field("unchanged") == Some(true));
+                    all.push(Ballot { voter, term, candidate, event: event.id(), restored, is_unchanged });
                 }
                 (_, Voted::Nobody) => cleared.extend((!event.restored()).then_some((voter, event.id()))),
                 _ => unreadable.push(voter),
@@ -139,6 +151,7 @@ impl Ballots {
         unreadable.sort();
         unreadable.dedup();
         all.sort_by_key(|ballot| (ballot.voter, ballot.term));
+        mark_restored_leftovers(&mut all);
         let mut by_candidate: Vec<u32> = (0..all.len() as u32).collect();
         by_candidate.sort_by_key(|place| (all[*place as usize].candidate, all[*place as usize].term));
         cleared.sort();

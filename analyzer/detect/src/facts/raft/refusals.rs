@@ -2,7 +2,7 @@
 //! votes.
 //!
 //! Some implementations set the field whenever they adopt a term. They set it to a candidate whose request they then
-//! reject, or to the peer whose reply carried the higher term.
+//! reject, or to the peer whose reply carried the higher term. Others keep the vote of an earlier term in it.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -65,11 +65,12 @@ impl<'f, 't> Refusals<'f, 't> {
         Refusals { facts, replies: refusals, requests }
     }
 
-    /// Whether the voter never granted the candidate its vote in that term, and either rejected it after `ballot` or
-    /// had no request from it to decide.
+    /// Whether the voter never granted the candidate its vote in that term, and either has left its vote unchanged,
+    /// rejected the candidate after `ballot`, or had no request from it to decide.
     pub(crate) fn cancel(&self, ballot: &Ballot) -> bool {
         match self.replies.get(&(ballot.voter, ballot.term, ballot.candidate)) {
             Some(None) => false,
+            _ if ballot.is_unchanged => true,
             Some(Some(refusal)) if *refusal > ballot.event => true,
             _ => !ballot.restored && ballot.candidate != ballot.voter && self.is_unrequested(ballot),
         }

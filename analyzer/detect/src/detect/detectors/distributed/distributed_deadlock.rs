@@ -52,7 +52,12 @@ the term and the role.",
         Kind::LockRelease,
     ],
     thresholds: &[],
-    idle: |facts| (!gaps::written(facts, &[Kind::RpcSend])).then_some("no request is sent"),
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::RpcSend]) {
+            return Some("no request is sent");
+        }
+        (!gaps::written(facts, &[Kind::RpcRecv])).then_some("no request is received")
+    },
     run,
 };
 

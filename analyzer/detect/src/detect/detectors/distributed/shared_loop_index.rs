@@ -58,7 +58,7 @@ integer into the closure instead of sharing it through an `Arc`.",
     idle: |facts| match (gaps::written(facts, &[Kind::RpcSend]), gaps::written(facts, &[Kind::TaskSpawn])) {
         (false, _) => Some("no request is sent"),
         (true, false) => Some("no task is spawned"),
-        (true, true) => None,
+        (true, true) => facts.rpcs().all().all(|rpc| rpc.callee.is_none()).then_some("no request names its receiver"),
     },
     run,
 };

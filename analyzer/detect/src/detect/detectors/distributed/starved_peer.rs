@@ -48,7 +48,12 @@ The finding names the holder and what it waits for. If the holder is deadlocked,
     needs: &[Need::Holds, Need::Waits, Need::Rpcs, Need::WaitGraph],
     judges_by: &[Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::LockWait, Kind::LockAcquire, Kind::LockRelease],
     thresholds: &[REQUESTS],
-    idle: |facts| (!gaps::written(facts, &[Kind::RpcRecv])).then_some("no request is received"),
+    idle: |facts| {
+        if !gaps::written(facts, &[Kind::RpcRecv]) {
+            return Some("no request is received");
+        }
+        (!gaps::written(facts, &[Kind::LockAcquire])).then_some("no lock is acquired")
+    },
     run,
 };
 

@@ -28,6 +28,8 @@ pub(crate) fn outlives_its_term(method: Option<&str>) -> bool {
 pub(crate) struct ReplyUses {
     pub(crate) findings: Vec<Finding>,
     pub(crate) unknown: Vec<PeerId>,
+    /// The peers that use a reply to a vote request after their election is over, if that may have granted the vote.
+    pub(crate) without_verdict: Vec<PeerId>,
 }
 
 /// Checks every use of a reply that arrived as a message.
@@ -48,13 +50,22 @@ pub(crate) fn evaluate(facts: &Facts<'_>) -> ReplyUses {
     for (used, (message, peer)) in uses {
         let answer = received.get(&(message, peer)).copied().filter(|answer| *answer < used.id());
         match answer.and_then(|answer| Some((answer, trace.event(answer).typed::<MsgRecv<'_>>()?.msg_term?))) {
-            Some((answer, given)) if used.term().is_some() => {
-                checked.findings.extend(void(facts, changes, (answer, given), used, peer));
-            }
+            Some((answer, given)) if used.term().is_some() => match void(facts, changes, (answer, given), used, peer) {
+                Some(finding) => checked.findings.push(finding),
+                None => checked.without_verdict.extend(may_be_late_vote(facts, answer, used, peer).then_some(peer)),
+            },
             _ => checked.unknown.push(peer),
         }
     }
     checked
+}
+
+/// Whether a follower uses the reply to a vote request, and the trace does not say if that grants the vote.
+fn may_be_late_vote(facts: &Facts<'_>, answer: EventId, used: Event<'_>, peer: PeerId) -> bool {
+    let Some(body) = facts.trace().event(answer).typed::<MsgRecv<'_>>() else { return false };
+    let role = facts.roles().stated_at(peer, used.incarnation(), used.id());
+    let is_follower = role.is_some_and(|role| &*role.role == "follower");
+    is_follower && is_named(body.method, &["vote"]) && body.granted.or(body.success).is_none()
 }
 
 /// The first arrival of each message at each receiver.

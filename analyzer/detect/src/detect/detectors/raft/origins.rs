@@ -7,10 +7,10 @@ use peerscope_trace::model::{Event, EventId};
 
 use crate::describe::Words;
 use crate::detect::finding::Finding;
-use crate::facts::Facts;
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::Run;
 use crate::facts::raft::steps::last_input;
+use crate::facts::{Facts, Rpc};
 
 pub(super) const RESTORE_LAST_APPLIED: &str =
     "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)";
@@ -48,7 +48,8 @@ pub(super) fn restored_applied<'t>(facts: &Facts<'t>, read: EventId) -> Option<(
 
 /// If the finding blames a `nextIndex` that the leader has only copied from a reply, blames the follower's hint.
 pub(super) fn blame_hint(facts: &Facts<'_>, finding: &mut Finding) {
-    if let Some(write) = copied_hint(facts, facts.trace().event(finding.deed)) {
+    let blamed = facts.trace().event(finding.deed);
+    if let Some(write) = copied_hint(facts, blamed).or_else(|| repeated_hint(facts, blamed)) {
         let fix = "the leader uses this hint as nextIndex, so it must be from 1 to prevLogIndex: send the last log index \
             + 1 if the log is too short, and otherwise the first index of the conflicting term (section 5.3)";
         blame(facts, finding, write, fix);
@@ -62,10 +63,26 @@ fn copied_hint<'t>(facts: &Facts<'t>, assignment: Event<'_>) -> Option<Event<'t>
     // A task that has not made the call itself shows only that it has used the reply.
     let is_reply = |event: &Event<'_>| matches!(event.kind(), Some(Kind::RpcReturn | Kind::ReplyUsed));
     let reply = earlier.iter().rev().map(|it| trace.event(it)).find(is_reply)?;
-    let rpc = facts.rpcs().get(trace.tables().rpcs.get((), reply.field("rpc")?)?);
-    let hint = last_write(facts, "useless_hint", progress.next?.0, *rpc.replies.first()?)?;
-    let is_in_reply = last_input(facts, hint.id())?.id() == *rpc.recvs.first()?;
-    (is_in_reply && hint.peer() == trace.peer_of(assignment, progress.of?)).then_some(hint)
+    let hint = useless_hint(facts, &rpc_of(facts, reply)?, progress.next?.0)?;
+    (hint.peer() == trace.peer_of(assignment, progress.of?)).then_some(hint)
+}
+
+/// The hint in the reply that `arrival` receives, if it asks for the rejected request again. An event loop assigns
+/// `nextIndex` in another task, so only the arrival is known.
+fn repeated_hint<'t>(facts: &Facts<'t>, arrival: Event<'_>) -> Option<Event<'t>> {
+    let rpc = rpc_of(facts, arrival).filter(|rpc| rpc.return_ == Some(arrival.id()))?;
+    let previous: u64 = facts.trace().event(rpc.send?).field("prev_index")?;
+    useless_hint(facts, &rpc, previous.checked_add(1)?)
+}
+
+fn rpc_of<'f>(facts: &'f Facts<'_>, event: Event<'_>) -> Option<Rpc<'f>> {
+    Some(facts.rpcs().get(facts.trace().tables().rpcs.get((), event.field("rpc")?)?))
+}
+
+/// The write that has put the useless hint `index` into the reply of `rpc`.
+fn useless_hint<'t>(facts: &Facts<'t>, rpc: &Rpc<'_>, index: u64) -> Option<Event<'t>> {
+    let hint = last_write(facts, "useless_hint", index, *rpc.replies.first()?)?;
+    (last_input(facts, hint.id())?.id() == *rpc.recvs.first()?).then_some(hint)
 }
 
 /// Returns the advice for entries that were lost to a snapshot, if they were.

@@ -9,7 +9,7 @@ use rustc_hash::FxHashSet;
 
 use crate::detect::finding::Gap;
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::Facts;
+use crate::facts::{Facts, Voted};
 
 /// The gaps of a detector that depends on these event kinds. They cover missing parts of the trace, peers that record
 /// no Raft state, programs that never record a kind which others do, and events that name no peer.
@@ -49,6 +49,27 @@ pub(crate) fn log_gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
         gap.advise("record `snapshot` where a snapshot is installed, and mark state read after a restart as `restored`")
     }));
     gaps
+}
+
+/// The gaps for the votes whose term or candidate is not recorded.
+pub(crate) fn unreadable_votes(facts: &Facts<'_>) -> impl Iterator<Item = Gap> {
+    let termless = gaps::termless(facts, |body| matches!(body, Body::Vote(_)));
+    let votes = facts.trace().events_of(&[Kind::Vote]).filter(|vote| vote.term().is_some());
+    let unnamed = votes.filter(|vote| Voted::of(*vote) == Voted::Unrecorded).filter_map(Event::peer);
+    let unnamed = gaps::of_peers(facts, unnamed.collect(), |one| {
+        format!("{} without recording the candidate", if one { "votes" } else { "vote" })
+    });
+    termless.into_iter().chain(unnamed)
+}
+
+/// Why a detector of votes is not applicable, if it is not. To clear or restore a vote is not to cast one.
+pub(crate) fn no_votes(facts: &Facts<'_>) -> Option<&'static str> {
+    facts.ballots().by_term().flatten().all(|ballot| ballot.restored).then_some("no peer votes")
+}
+
+/// Why a detector of leaders is not applicable, if it is not.
+pub(crate) fn no_leaders(facts: &Facts<'_>) -> Option<&'static str> {
+    facts.roles().claims().is_empty().then_some("no peer becomes leader")
 }
 
 /// The peers that a detector of logs could not check.

@@ -2,6 +2,8 @@
 //!
 //! A peer has one vote per term, so neither the order of the votes nor restarts between them matter. A vote restored
 //! from disk counts as cast earlier. A vote does not count if a crash erased it before it was persisted or sent.
+//!
+//! A candidate's own vote helps no other peer. To give it up breaks Figure 2, but is harmless unless it leads that term.
 
 use std::cell::OnceCell;
 
@@ -14,12 +16,11 @@ use crate::describe::Words;
 use crate::detect::chains::section;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::remembers_leader;
-use crate::detect::detectors::raft::protocol;
+use crate::detect::detectors::raft::{inferred_roles, protocol};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
-use crate::detect::gaps;
 use crate::facts::raft::refusals::Refusals;
 use crate::facts::raft::steps::{Section, last_of_section};
-use crate::facts::{Ballot, Facts, Voted};
+use crate::facts::{Ballot, Facts};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -28,7 +29,8 @@ pub const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 A peer grants its vote to two different candidates in the same term. Each peer has one vote per term, even across \
-restarts (section 5.2). Granting it again to the same candidate is correct.",
+restarts (section 5.2). Granting it again to the same candidate is correct. It is only a warning if a candidate \
+gives up its own vote, and never leads that term.",
         why_it_matters: "\
 Election Safety depends on two majorities sharing a peer that votes only once. With a second vote, two candidates can \
 win the same term and append conflicting entries.",
@@ -43,7 +45,7 @@ vote is also forgotten if its file or its directory was not synced before a loss
     needs: &[Need::Order, Need::Ballots, Need::Holds],
     judges_by: &[Kind::Vote],
     thresholds: &[],
-    idle: |facts| (!gaps::written(facts, &[Kind::Vote])).then_some("no peer votes"),
+    idle: protocol::no_votes,
     run,
 };
 
@@ -53,15 +55,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let evaluate = |ballots: &[Ballot]| evaluate(&words, ballots.iter().filter(|ballot| !refusals.cancel(ballot)));
     let findings = facts.ballots().by_term().filter_map(evaluate).collect();
     let mut gaps = protocol::gaps(facts, &[Kind::Vote]);
-    gaps.extend(gaps::termless(facts, |body| matches!(body, Body::Vote(_))));
-    let unnamed = facts
-        .trace()
-        .events_of(&[Kind::Vote])
-        .filter(|vote| vote.term().is_some())
-        .filter_map(|vote| vote.peer().filter(|_| Voted::of(vote) == Voted::Unrecorded));
-    gaps.extend(gaps::of_peers(facts, unnamed.collect(), |one| {
-        format!("{} without recording the candidate", if one { "votes" } else { "vote" })
-    }));
+    gaps.extend(protocol::unreadable_votes(facts));
     Outcome::new(findings, gaps)
 }
 
@@ -152,6 +146,7 @@ fn evaluate<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Bal
     let (facts, peers) = (given.facts, given.facts.trace().peers());
     let life = |ballot: &Ballot| facts.trace().event(ballot.event).incarnation();
     let mut kept = ballots.next()?;
+    let mut harmless = None;
     for ballot in ballots {
         if ballot.candidate == kept.candidate {
             // A vote that is repeated after a restart was not forgotten.
@@ -174,10 +169,22 @@ fn evaluate<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Bal
         {
             kept = ballot;
         } else if !ballot.restored && !is_unfinished() {
-            return Some(report(facts, kept, ballot));
+            let mut finding = report(facts, kept, ballot);
+            if kept.candidate != kept.voter || has_led(facts, kept) {
+                return Some(finding);
+            }
+            finding.downgrade();
+            // A third vote would be the second that another peer can count.
+            (kept, harmless) = (ballot, Some(finding));
         }
     }
-    None
+    harmless
+}
+
+/// Whether the voter leads the term of `ballot` at any time, by its role or by the requests that it sends.
+fn has_led(facts: &Facts<'_>, ballot: &Ballot) -> bool {
+    let has_role = facts.roles().claim(ballot.voter, ballot.term).is_some() && !inferred_roles::are_inferred(facts);
+    has_role || facts.rounds().leaders.iter().any(|leader| (leader.peer, leader.term) == (ballot.voter, ballot.term))
 }
 
 fn report(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
@@ -320,7 +327,7 @@ mod tests {
 
     #[test]
     fn a_vote_that_no_message_has_followed_binds_nobody() {
-        let double = "error double-vote: peer 1 votes for itself and for peer 2 in term 2, across a restart
+        let double = "warning double-vote: peer 1 votes for itself and for peer 2 in term 2, across a restart
               vote peer 1 votes for itself in term 2
               vote peer 1 votes for peer 2 in term 2";
         let unlock = r#"{"ts":4,"peer":1,"inc":0,"task":1,"kind":"lock.release","lock":1}"#;
@@ -410,5 +417,56 @@ mod tests {
             gap double-vote: peer 1 records `term`, `role` or `vote` without a readable term (1)
             "#,
         );
+    }
+
+    #[test]
+    fn a_candidate_that_gives_up_gets_a_warning_unless_its_vote_can_count_twice() {
+        let own = "double-vote: peer 2 votes for itself and for peer 0 in term 3
+              vote peer 2 votes for itself in term 3
+              vote peer 2 votes for peer 0 in term 3";
+        let others = "error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3
+              vote peer 2 votes for peer 0 in term 3
+              vote peer 2 votes for peer 1 in term 3";
+        for (then, verdict) in [
+            (r#""kind":"role","role":"follower""#, format!("warning {own}")),
+            (r#""kind":"role","role":"leader""#, format!("error {own}")),
+            (r#""kind":"rpc.send","rpc":1,"to":1,"prev_index":0,"count":0"#, format!("error {own}")),
+            (r#""kind":"vote","for":1"#, others.to_owned()),
+        ] {
+            check_ended(&format!(
+                r#"
+                {{"ts":1,"peer":2,"term":3,"kind":"vote","for":2}}
+                {{"ts":2,"peer":2,"term":3,"kind":"vote","for":0}}
+                {{"ts":3,"peer":2,"term":3,{then}}}
+
+                {verdict}
+                "#
+            ));
+        }
+    }
+
+    #[test]
+    fn a_vote_that_is_left_from_an_earlier_term_counts_only_if_a_reply_grants_it() {
+        let grant = r#"{"ts":3,"peer":2,"term":3,"kind":"msg.send","msg":1,"to":0,"method":"Vote","granted":true}"#;
+        for (mark, text) in [("unchanged", "votes for peer 0"), ("restored", "restores its vote for peer 0")] {
+            let restart = if mark == "restored" { ", across a restart" } else { "" };
+            let double = format!(
+                "error double-vote: peer 2 votes for peer 0 and for peer 1 in term 3{restart}
+                   vote peer 2 {text} in term 3
+                   vote peer 2 votes for peer 1 in term 3"
+            );
+            for (reply, verdict) in [("", "clean double-vote"), (grant, &double)] {
+                check_ended(&format!(
+                    r#"
+                    {{"ts":1,"peer":2,"term":2,"kind":"vote","for":0}}
+                    {{"ts":2,"peer":2,"term":3,"kind":"vote","for":0,"{mark}":true}}
+                    {reply}
+                    {{"ts":4,"peer":2,"term":3,"kind":"vote","for":1}}
+
+                    {verdict}
+                    "#
+                ));
+            }
+        }
     }
 }

@@ -10,6 +10,7 @@ use crate::describe;
 use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Commitment, committed_log};
@@ -46,7 +47,7 @@ whose file or directory was not synced.",
         if facts.logs().is_empty() {
             return Some("no peer appends an entry");
         }
-        facts.steps().is_empty().then_some("no peer commits an entry")
+        facts.steps().is_empty().then_some("no peer commits an entry").or_else(|| protocol::no_leaders(facts))
     },
     run,
 };
@@ -135,7 +136,7 @@ fn report(
     finding.acts = vec![Object::History(scope)];
     finding.suffers = vec![(Object::History(scope), claim.event), (Object::Election(scope, claim.term), claim.event)];
     finding.suffers.push((Object::History(scope), committed.at.event));
-    finding
+    inferred_roles::weaken(facts, finding)
 }
 
 #[cfg(test)]

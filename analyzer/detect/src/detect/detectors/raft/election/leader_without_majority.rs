@@ -14,12 +14,13 @@ use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::{Past, is_refusal};
+use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::quorums::{Minority, Quorum, Quorums};
 use crate::facts::raft::steps::last_input;
-use crate::facts::{Claim, Facts};
+use crate::facts::{Ballot, Claim, Facts};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -50,7 +51,7 @@ All Servers).",
         if !gaps::written(facts, &[Kind::Vote]) {
             return Some("no peer votes");
         }
-        facts.roles().claims().is_empty().then_some("no peer becomes leader")
+        protocol::no_leaders(facts)
     },
     run,
 };
@@ -115,8 +116,8 @@ fn grants_by_candidacy(facts: &Facts<'_>) -> BTreeMap<(PeerId, Term), Vec<(PeerI
     grants
 }
 
-/// The peers whose votes may have preceded the claim to lead. The candidate's own vote counts unless it voted for
-/// another peer, because some programs do not record it.
+/// The peers whose votes may have preceded the claim to lead. The candidate's own vote counts unless it first voted
+/// for another peer, because some programs record it after the role, or not at all.
 fn voters(facts: &Facts<'_>, claim: &Claim, granted: &[(PeerId, EventId)]) -> Vec<PeerId> {
     let in_time = facts
         .ballots()
@@ -124,7 +125,9 @@ fn voters(facts: &Facts<'_>, claim: &Claim, granted: &[(PeerId, EventId)]) -> Ve
         .filter(|ballot| !facts.order().before(claim.event, ballot.event));
     let mut voters: Vec<_> = in_time.map(|ballot| ballot.voter).collect();
     voters.extend(granted.iter().filter(|(_, reply)| *reply < claim.event).map(|(voter, _)| *voter));
-    if facts.ballots().of(claim.peer, claim.term).is_empty() {
+    let is_cast = |ballot: &&Ballot| !ballot.is_unchanged;
+    if facts.ballots().of(claim.peer, claim.term).iter().find(is_cast).is_none_or(|first| first.candidate == claim.peer)
+    {
         voters.push(claim.peer);
     }
     voters.sort();
@@ -184,7 +187,7 @@ fn report(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
     finding.acts = vec![Object::Election(scope, term), Object::History(scope)];
     finding.suffers = election.stands_on(facts);
     finding.suffers.retain(|(object, _)| !matches!(object, Object::Election(..)));
-    finding
+    inferred_roles::weaken(facts, finding)
 }
 
 /// The maximum number of votes shown as witnesses.
@@ -308,5 +311,26 @@ mod tests {
             gap leader-without-majority: peer 0 leads and never records the cluster's members (0)
             "#,
         );
+    }
+
+    #[test]
+    fn the_own_vote_counts_although_it_is_recorded_after_the_role() {
+        let alone = "error leader-without-majority: peer 0 leads term 1 with votes from 1 of 3 voters
+              role peer 0 becomes leader in term 1";
+        for (second_vote, verdict) in [(0, "clean leader-without-majority"), (1, alone)] {
+            check_ended(&format!(
+                r#"
+                {{"ts":1,"peer":0,"term":0,"kind":"peer.start","how":"fresh","members":[0,1,2]}}
+                {{"ts":1,"peer":1,"term":0,"kind":"peer.start","how":"fresh","members":[0,1,2]}}
+                {{"ts":1,"peer":2,"term":0,"kind":"peer.start","how":"fresh","members":[0,1,2]}}
+                {{"ts":2,"peer":1,"task":1,"term":1,"kind":"vote","for":{second_vote}}}
+                {{"ts":2,"peer":2,"task":2,"term":1,"kind":"vote","for":2}}
+                {{"ts":3,"peer":0,"task":3,"term":1,"kind":"role","role":"leader"}}
+                {{"ts":4,"peer":0,"task":3,"term":1,"kind":"vote","for":0}}
+
+                {verdict}
+                "#
+            ));
+        }
     }
 }

@@ -17,7 +17,7 @@ use crate::describe;
 use crate::describe::Words;
 use crate::detect::chains::section;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::detectors::raft::{message_replies, protocol};
+use crate::detect::detectors::raft::{inferred_roles, message_replies, protocol};
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::exchanges::{REPLICATION, is_consensus, is_named};
@@ -77,7 +77,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let past = Past { facts };
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
-    let (mut unknown, mut unasked) = (Vec::new(), Vec::new());
+    let (mut unknown, mut unasked, mut without_verdict) = (Vec::new(), Vec::new(), uncounted_votes(facts));
     let mut inferred = InferredUses::new(facts);
     for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous) {
         let Some(send) = rpc.send else {
@@ -88,6 +88,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             match past.evaluate(&rpc, send, used) {
                 stale if inferred.is_doubtful(&rpc, used, stale.is_some()) => {}
                 Some(Stale::Unknown(peer)) => unknown.push(peer),
+                Some(Stale::WithoutVerdict(peer)) => without_verdict.push(peer),
+                Some(stale @ Stale::Role { .. }) => {
+                    outcome.findings.push(inferred_roles::weaken(facts, report(&past, &rpc, send, used, &stale)));
+                }
                 Some(stale) => outcome.findings.push(report(&past, &rpc, send, used, &stale)),
                 None => {}
             }
@@ -105,11 +109,32 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let by_message = message_replies::evaluate(facts);
     outcome.findings.extend(by_message.findings);
     outcome.gaps.extend(answers_by_message(facts, by_message.unknown));
+    without_verdict.extend(by_message.without_verdict);
+    let gap = gaps::of_peers(facts, without_verdict, |one| {
+        format!("{} replies that do not show whether a vote was granted", if one { "receives" } else { "receive" })
+    });
+    outcome.gaps.extend(gap.map(|gap| gap.advise("record `granted` in the reply, or name its field as in Figure 2")));
     outcome.gaps.extend(gaps::unpaired_rpcs(facts));
     outcome
         .gaps
         .extend(gaps::peerless(facts, &[Kind::RpcSend, Kind::ReplyUsed]).filter(|_| !only_clients_lack_a_peer(facts)));
     outcome
+}
+
+/// Whether `rpc` asks for a vote, and neither side records if its reply grants it.
+fn lacks_verdict(facts: &Facts<'_>, rpc: &Rpc<'_>) -> bool {
+    is_named(rpc.method, &["vote"]) && answers(facts, rpc).all(|(_, granted)| granted.is_none())
+}
+
+/// The candidates whose replies have no verdict, in a program that records the use of other replies only. A recorder that
+/// derives uses from the peer's state needs the verdict to see that a vote was counted.
+fn uncounted_votes(facts: &Facts<'_>) -> Vec<PeerId> {
+    let votes = || facts.rpcs().delivered().filter(|rpc| is_named(rpc.method, &["vote"]));
+    // Without any use, `uses_unseen` has the gap.
+    if !facts.coverage().writes(Kind::ReplyUsed) || votes().any(|rpc| !rpc.used.is_empty()) {
+        return Vec::new();
+    }
+    votes().filter(|rpc| rpc.outcome == Some("ok") && lacks_verdict(facts, rpc)).filter_map(|rpc| rpc.caller).collect()
 }
 
 /// Whether all calls were recorded only because of their protocol, in a program that has no terms.
@@ -136,6 +161,8 @@ enum Stale {
     Role { asked: String, now: String, sure: bool },
     /// The trace does not say which term it was.
     Unknown(PeerId),
+    /// The trace does not say whether it was a late vote, or a refusal that announced a higher term.
+    WithoutVerdict(PeerId),
 }
 
 /// Compares a peer's state when it sent a request with its state when it used the reply.
@@ -153,8 +180,16 @@ impl Past<'_, '_> {
         let role = self.facts.roles().stated_at(peer, asked.incarnation(), send);
         let is_forwarded =
             role.is_some_and(|role| is_passive(&role.role) && role.term == asked.term()) && !is_consensus(rpc.method);
-        (!is_forwarded && !message_replies::outlives_its_term(rpc.method) && !self.is_news(rpc, send, used))
-            .then_some(stale)
+        if is_forwarded || message_replies::outlives_its_term(rpc.method) {
+            return None;
+        }
+        if self.is_news(rpc, send, used) {
+            // The voter may have granted the vote, and reached its term before it recorded the reply.
+            let has_term = |event: &EventId| trace.event(*event).field::<u64>("msg_term").is_some();
+            let is_empty = lacks_verdict(self.facts, rpc) && !rpc.replies.iter().chain(&rpc.return_).any(has_term);
+            return is_empty.then_some(Stale::WithoutVerdict(peer));
+        }
+        Some(stale)
     }
 
     fn staleness(&self, peer: PeerId, asked: Event<'_>, now: Event<'_>) -> Option<Stale> {
@@ -247,7 +282,7 @@ fn report(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stal
             let perhaps = if *sure { "" } else { "possibly " };
             format!("{peer} {perhaps}acts as {now} on {reply}, requested as {asked}")
         }
-        Stale::Unknown(_) => format!("{peer} acts on {reply}"),
+        Stale::Unknown(_) | Stale::WithoutVerdict(_) => format!("{peer} acts on {reply}"),
     };
     let fix = match stale {
         Stale::Term { .. } => "keep the term of the request, and drop its reply unless currentTerm still equals it",

@@ -17,6 +17,7 @@ use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::{Election, Past, is_refusal};
+use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::changes::Changes;
@@ -135,7 +136,7 @@ fn report(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     finding.suffers.dedup();
     finding.peers = peers;
     finding.term = Some(term);
-    finding
+    inferred_roles::weaken(facts, finding)
 }
 
 /// Describes the counting of a stale vote, as in `peer 0 counts a vote of term 1 in term 2`.

@@ -45,12 +45,7 @@ voter's (Figure 2, RequestVote, step 2; section 5.4.1).",
     needs: &[Need::Order, Need::Ballots, Need::Logs, Need::Roles],
     judges_by: &[Kind::Vote, Kind::LogAppend, Kind::LogTruncate, Kind::Snapshot],
     thresholds: &[],
-    idle: |facts| {
-        if !gaps::written(facts, &[Kind::Vote]) {
-            return Some("no peer votes");
-        }
-        facts.logs().is_empty().then_some("no peer appends an entry")
-    },
+    idle: |facts| protocol::no_votes(facts).or_else(|| facts.logs().is_empty().then_some("no peer appends an entry")),
     run,
 };
 
@@ -74,6 +69,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let findings = given.filter_map(|ballot| evaluate(facts, &claimed, ballot, &mut unsure)).collect();
     let mut outcome = Outcome::new(findings, gaps);
     outcome.gaps.extend(unsure.gaps(facts));
+    outcome.gaps.extend(protocol::unreadable_votes(facts));
     outcome
 }
 

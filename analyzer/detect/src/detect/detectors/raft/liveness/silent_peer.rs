@@ -42,8 +42,10 @@ every role but leader, also after a vote, until the peer is killed.",
     judges_by: &[Kind::RpcSend, Kind::RpcRecv, Kind::Role, Kind::Fault],
     thresholds: &[],
     idle: |facts| {
-        let has_calls = facts.trace().may_have_field(Kind::RpcSend, "msg_term");
-        (!has_calls).then_some("no Raft request is recorded as a call")
+        if !facts.trace().may_have_field(Kind::RpcSend, "msg_term") {
+            return Some("no Raft request is recorded as a call");
+        }
+        (!gaps::written(facts, &[Kind::Role])).then_some("no peer records a role")
     },
     run,
 };

@@ -12,6 +12,7 @@ use crate::describe;
 use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
@@ -45,7 +46,9 @@ a no-op entry on election so that earlier entries need not wait for the next com
         if facts.logs().is_empty() {
             return Some("no peer appends an entry");
         }
-        (!gaps::written(facts, &[Kind::Commit])).then_some("no peer commits an entry")
+        (!gaps::written(facts, &[Kind::Commit]))
+            .then_some("no peer commits an entry")
+            .or_else(|| protocol::no_leaders(facts))
     },
     run,
 };
@@ -199,7 +202,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, comm
         finding.title += "; this is safe only because a majority had acknowledged the entry in that term";
         finding.downgrade();
     }
-    finding
+    inferred_roles::weaken(facts, finding)
 }
 
 #[cfg(test)]

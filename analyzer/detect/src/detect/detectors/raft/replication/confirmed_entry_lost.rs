@@ -56,11 +56,19 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let rewrites = facts.logs().rewrites().iter().copied().filter(|rewrite| has_of_own_term(facts, rewrite));
     let mut unsure = Unsure::default();
+    let termless = facts.logs().rewrites().iter().filter(|rewrite| lacks_term(facts, rewrite));
+    unsure.unknown.extend(termless.map(|rewrite| rewrite.peer));
     let runs = runs(facts, rewrites);
     let findings = runs.iter().filter_map(|run| evaluate(facts, run, &mut unsure)).collect();
     let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[]));
     outcome.gaps.extend(unsure.gaps(facts));
     outcome
+}
+
+/// Whether the term of the peer, or that of its last entry, is not recorded.
+fn lacks_term(facts: &Facts<'_>, rewrite: &Rewrite) -> bool {
+    let last = facts.logs().before(rewrite.peer, rewrite.event).and_then(|log| log.reaches());
+    last.is_some_and(|last| last.term.is_none() || facts.trace().event(rewrite.event).term().is_none())
 }
 
 /// Whether the peer is not the leader, and its last entry was of its current term. Terms never decrease along a log, so

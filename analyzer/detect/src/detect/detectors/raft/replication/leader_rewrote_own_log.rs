@@ -7,6 +7,7 @@ use crate::describe;
 use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Run, first_lost, runs};
@@ -39,7 +40,7 @@ section.",
         if facts.logs().is_empty() {
             return Some("no peer appends an entry");
         }
-        facts.roles().claims().is_empty().then_some("no peer becomes leader")
+        protocol::no_leaders(facts)
     },
     run,
 };
@@ -103,7 +104,7 @@ fn report(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&E
     finding.term = role.term;
     finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
     finding.suffers.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
-    finding
+    inferred_roles::weaken(facts, finding)
 }
 
 #[cfg(test)]

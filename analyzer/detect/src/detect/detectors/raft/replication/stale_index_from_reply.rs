@@ -42,7 +42,10 @@ State and Leaders). After InstallSnapshot, use lastIncludedIndex. After each ele
     needs: &[Need::Order, Need::Rpcs],
     judges_by: &[Kind::Progress, Kind::RpcReturn, Kind::MsgRecv],
     thresholds: &[],
-    idle: |facts| (!gaps::written(facts, &[Kind::Progress])).then_some("no leader records matchIndex (`progress`)"),
+    idle: |facts| {
+        let mut with_match = facts.trace().events_with_field(&[Kind::Progress], "match");
+        with_match.next().is_none().then_some("no leader records matchIndex (`progress`)")
+    },
     run,
 };
 

@@ -15,7 +15,7 @@ use super::rules::{Deviation, Harm, RULES};
 use super::{crashes, get_state, start, witnesses};
 use crate::course;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::detectors::raft::{origins, protocol, stalls};
+use crate::detect::detectors::raft::{inferred_roles, origins, protocol, stalls};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
@@ -135,7 +135,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         };
         let event = facts.trace().event(deviation.event);
         let series = found.entry((event.peer().unwrap_or(step.peer), row, deviation.harm)).or_default();
-        series.add(deviation, event.term(), |deviation| report(&cx, step, nature, deviation));
+        series.add(deviation, event.term(), |deviation| {
+            let finding = report(&cx, step, nature, deviation);
+            if RULES[row].needs_role { inferred_roles::weaken(facts, finding) } else { finding }
+        });
     });
     let repeats = thresholds.value(&REPEATS);
     found.retain(|(.., harm), series| *harm != Harm::Stall || series.findings[0].count as u64 >= repeats);

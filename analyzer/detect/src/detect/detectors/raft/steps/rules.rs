@@ -65,21 +65,29 @@ pub(super) struct Rule {
     pub(super) check: fn(&Context<'_, '_>, &Step<'_>) -> Option<Deviation>,
     /// Whether it can report [`Harm::Proven`]. The other rules are skipped in tests that pass.
     pub(super) can_prove: bool,
+    /// Whether its deviation rests on a peer's role.
+    pub(super) needs_role: bool,
+}
+
+impl Rule {
+    const fn of_role(self) -> Rule {
+        Rule { needs_role: true, ..self }
+    }
 }
 
 const fn rule(check: fn(&Context<'_, '_>, &Step<'_>) -> Option<Deviation>) -> Rule {
-    Rule { check, can_prove: false }
+    Rule { check, can_prove: false, needs_role: false }
 }
 
 const fn safety(check: fn(&Context<'_, '_>, &Step<'_>) -> Option<Deviation>) -> Rule {
-    Rule { check, can_prove: true }
+    Rule { check, can_prove: true, needs_role: false }
 }
 
 pub(super) const RULES: &[Rule] = &[
     // A request must be right before its handler can be blamed.
-    safety(requests::sent_without_leading),
-    rule(requests::sent_without_campaigning),
-    rule(requests::next_index_kept),
+    safety(requests::sent_without_leading).of_role(),
+    rule(requests::sent_without_campaigning).of_role(),
+    rule(requests::next_index_kept).of_role(),
     rule(requests::next_index_beyond_log),
     rule(requests::wrong_previous_entry),
     safety(requests::entries_of_other_index),
@@ -91,7 +99,7 @@ pub(super) const RULES: &[Rule] = &[
     // All servers.
     rule(roles::stale_request_accepted),
     safety(roles::higher_term_not_adopted),
-    rule(roles::role_kept_in_higher_term),
+    rule(roles::role_kept_in_higher_term).of_role(),
     rule(roles::wrong_reply_term),
     rule(requests::reply_changed),
     // AppendEntries.
@@ -108,11 +116,11 @@ pub(super) const RULES: &[Rule] = &[
     rule(roles::vote_not_remembered),
     rule(votes::vote_without_candidate),
     // Candidates.
-    rule(roles::own_vote_given_away),
+    rule(roles::own_vote_given_away).of_role(),
     safety(roles::campaign_before_persist),
-    rule(roles::candidate_ignores_leader),
+    rule(roles::candidate_ignores_leader).of_role(),
     // Leaders.
-    safety(roles::entry_without_leading),
-    rule(roles::leader_campaigns),
-    rule(roles::leader_steps_down),
+    safety(roles::entry_without_leading).of_role(),
+    rule(roles::leader_campaigns).of_role(),
+    rule(roles::leader_steps_down).of_role(),
 ];
