@@ -48,6 +48,10 @@ impl Call {
         self.maker.as_ref().map_or("", |(_, site)| site.as_str())
     }
 
+    pub(super) fn is_accepted(&self) -> bool {
+        self.reply.iter().flatten().any(|field| *field == ("success", true.into()))
+    }
+
     pub(super) fn is_granted(&self) -> bool {
         self.reply.iter().flatten().any(|field| *field == ("granted", true.into()))
     }

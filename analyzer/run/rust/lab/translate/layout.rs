@@ -159,7 +159,7 @@ impl Layout {
         }
         let mut evidence = Evidence::new(&layout.initial, snapshots);
         peers.iter().for_each(|peer| evidence.add_peer(peer, calls, peers));
-        let Evidence { trials, keys, messages, votes, numbers, .. } = evidence;
+        let Evidence { trials, keys, messages, votes, numbers, of_followers, .. } = evidence;
         layout.has_standard_votes = !votes.fails();
         for implied in [role::CANDIDATE, role::LEADER] {
             let own = numbers
@@ -167,13 +167,17 @@ impl Layout {
                 .filter(|((role, number), _)| *role == implied && *number != layout.initial.get(Key::Role));
             layout.roles.extend(own.max_by_key(|(_, count)| **count).map(|((role, number), _)| (*number, *role)));
         }
+        let mut followers = Tally::default();
+        for value in of_followers {
+            followers.add(layout.roles.get(&value).copied().unwrap_or(value) != role::LEADER);
+        }
         let best = trials.into_iter().min_by_key(|trial| Reverse(trial.score)).unwrap_or_default();
         (layout.start, layout.has_standard_messages) = (best.start, !messages.into_iter().any(Tally::fails));
         let fails = |key: Key| keys[key as usize].fails();
         let log = [Key::Log, Key::Commit, Key::Applied, Key::Next, Key::Match];
         let (all, of_log) = (format!("{WRONG_MAPPING}:"), format!("{WRONG_MAPPING} for the log:"));
         let has_other_commit = layout.initial.get(Key::Commit) > 1 || fails(Key::Commit);
-        let checks: [(bool, &[Key], &str, &str, &str); 8] = [
+        let checks: [(bool, &[Key], &str, &str, &str); 9] = [
             (fails(Key::Term), Key::ALL, "term", &all, "requests carry another term"),
             (
                 fails(Key::Role),
@@ -182,6 +186,7 @@ impl Layout {
                 &all,
                 "peers that are no leaders send entries",
             ),
+            (followers.fails(), &[Key::Role, Key::Next, Key::Match], "role", &all, "leaders accept another's entries"),
             (
                 fails(Key::Vote),
                 &[Key::Vote],
@@ -251,6 +256,8 @@ struct Evidence<'a> {
     votes: Tally,
     /// How often a role that is a mere number has had each value, by the role that a request implies.
     numbers: BTreeMap<(i64, i64), usize>,
+    /// The role of each peer that has accepted a request of its term's leader.
+    of_followers: Vec<i64>,
     /// The values that the current peer's term has had so far.
     terms: BTreeSet<i64>,
 }
@@ -286,6 +293,7 @@ impl<'a> Evidence<'a> {
             messages: Default::default(),
             votes: Tally::default(),
             numbers: BTreeMap::new(),
+            of_followers: Vec::new(),
             terms: BTreeSet::new(),
         }
     }
@@ -294,7 +302,9 @@ impl<'a> Evidence<'a> {
         let time = |call: &Call| match call.replied {
             _ if call.id == 0 || call.purpose == Purpose::Service || call.method.contains("Pre") => None,
             _ if call.sent.peer == peer.start.peer => Some(call.sent.ts),
-            Some(replied) if replied.peer == peer.start.peer && call.is_granted() => Some(replied.ts),
+            Some(replied) if replied.peer == peer.start.peer && (call.is_granted() || call.is_accepted()) => {
+                Some(replied.ts)
+            }
             _ => None,
         };
         let mut own = Vec::from_iter(calls.all.iter().filter_map(|call| Some((time(call)?, call))));
@@ -319,15 +329,19 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    /// `fields` are those of `peer`, which sends the request or grants it.
+    /// `fields` are those of `peer`, which sends the request, or grants or accepts it.
     fn add_call(&mut self, fields: &Fields, call: &Call, peer: &Peer, peers: &[Peer]) {
         let mut add = |key: Key, agrees| self.keys[key as usize].add(agrees);
         let is_current = call.argument("msg_term").is_none_or(|term| term == fields.get(Key::Term));
         // A vote that is missing says nothing about the mapping.
-        if call.purpose == Purpose::Vote && is_current && fields.get(Key::Vote) != self.initial.get(Key::Vote) {
+        let shows_vote = call.purpose == Purpose::Vote && (call.sent.peer == peer.start.peer || call.is_granted());
+        if shows_vote && is_current && fields.get(Key::Vote) != self.initial.get(Key::Vote) {
             add(Key::Vote, fields.get(Key::Vote) == peers[call.sent.peer].position as i64);
         }
         if call.sent.peer != peer.start.peer {
+            if call.purpose == Purpose::Replication && is_current {
+                self.of_followers.push(fields.get(Key::Role));
+            }
             return;
         }
         // A task can send a request long after it was built.

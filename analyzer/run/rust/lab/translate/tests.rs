@@ -336,3 +336,34 @@ fn a_store_is_recorded_only_if_the_run_confirms_it() {
     });
     assert!(stray.contains("also changes outside") && !stray.contains("service="), "{stray}");
 }
+
+#[test]
+fn dropped_committed_entries_are_a_truncation_and_no_gap() {
+    for kept in [0, 1] {
+        let mut run = Run::new(false, 0);
+        run.log(0, &[11, 12, 13]);
+        run.set(Key::Commit, 2, "commit");
+        run.next_step();
+        run.log(kept, &[]);
+        assert_eq!(run.events(&["log.truncate", "log"]), [format!("1 log.truncate from={} src=log", kept + 1)]);
+    }
+}
+
+#[test]
+fn a_field_that_makes_followers_leaders_is_not_the_role() {
+    for (value, is_wrong) in [(protocol::role::LEADER, true), (protocol::role::FOLLOWER, false)] {
+        let mut run = Run::new(false, 0);
+        run.actor.peer = 2;
+        run.set(Key::Role, protocol::role::LEADER, "elected");
+        run.next_step();
+        run.note(Kind::Send, &[1], &["", "0", "raft.append_entries", "a::Reply", "Args"]);
+        (run.actor.peer, run.actor.task) = (1, 11);
+        run.note(Kind::Receive, &[1], &[]);
+        run.set(Key::Role, value, "known_leader");
+        run.next_step();
+        run.note(Kind::Reply, &[1, 1], &["Reply\tsuccess: true"]);
+        let events = run.events(&["role", "log"]).join("\n");
+        assert_eq!(events.contains("failed verification: leaders accept"), is_wrong, "{events}");
+        assert!(!events.contains("role=leader src=known_leader"), "{events}");
+    }
+}
