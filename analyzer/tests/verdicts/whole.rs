@@ -117,11 +117,12 @@ fn a_raft_over_sockets_is_checked_without_the_lab() {
 
 #[test]
 #[ignore = "slow; .ci/long runs it"]
-fn a_mapping_that_fails_in_one_run_casts_doubt_on_the_findings_of_others() {
+fn a_mapping_that_fails_in_one_run_proves_nothing_in_the_others() {
     let lab = lab();
     lab.write("peerscope.toml", "[go]\nsnapshot_index = 'none'\n");
     let search = "LAB_BUG=truncate peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 25 -- go test";
-    let expected = "^fails in a scenario, unless Peerscope has misread\nfailed verification";
+    // One run panics, which needs no mapping. Another fails only by a detector of logs.
+    let expected = "^fails in a scenario: .* panicked\n^1 of 25 scenarios failed\nfailed verification";
     lab.expect(&format!("cd raft && {search}"), 1, expected);
 }
 

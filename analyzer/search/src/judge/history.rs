@@ -89,6 +89,8 @@ pub struct History {
     /// Those of the runs whose failure has a suspect.
     pub(crate) suspected: Vec<(Suspect, Purpose, Shown)>,
     pub(crate) controls: BTreeSet<(Suspect, Control)>,
+    /// How many of the proofs are of runs whose assertions have passed, by their detector.
+    only_proved: BTreeMap<(&'static str, Purpose), u64>,
     /// How many of its failures in batches have been repeated alone.
     repeated_alone: u64,
     /// Whether a run had taken far too long when it was stopped, but not long enough to count as a hang.
@@ -100,6 +102,19 @@ pub struct History {
 impl History {
     pub fn add(&mut self, purpose: Purpose, shown: Shown) {
         *self.runs.entry((purpose, shown)).or_default() += 1;
+    }
+
+    /// Notes that only `detector` has failed one of the runs that have shown a proof.
+    pub(crate) fn note_sole_objection(&mut self, detector: &'static str, purpose: Purpose) {
+        *self.only_proved.entry((detector, purpose)).or_default() += 1;
+    }
+
+    /// Counts the runs as passed that have failed only by a detector which `is_distrusted`.
+    pub(crate) fn withdraw_proofs(&mut self, is_distrusted: impl Fn(&str) -> bool) {
+        for ((_, purpose), count) in self.only_proved.extract_if(.., |(detector, _), _| is_distrusted(detector)) {
+            self.runs.entry((purpose, Shown::Proof)).and_modify(|proofs| *proofs -= count);
+            *self.runs.entry((purpose, Shown::Pass)).or_default() += count;
+        }
     }
 
     pub fn count(&self, is_wanted: impl Fn(Purpose, Shown) -> bool) -> u64 {
@@ -131,5 +146,26 @@ impl History {
 
     pub fn has_failed(&self, purpose: Purpose) -> bool {
         self.count(|own, shown| own == purpose && shown.is_failure()) > 0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::test::{TestResult, verdict};
+
+    #[test]
+    fn a_distrusted_detector_fails_no_run_but_a_failed_assertion_still_does() {
+        for (sole_objections, distrusted, result) in [
+            (2, "log-divergence", TestResult::Passed),
+            (1, "log-divergence", TestResult::Flaky),
+            (2, "double-vote", TestResult::Fails),
+        ] {
+            let mut history = History::default();
+            (0..2).for_each(|_| history.add(Purpose::Sample, Shown::Proof));
+            (0..sole_objections).for_each(|_| history.note_sole_objection("log-divergence", Purpose::Sample));
+            history.withdraw_proofs(|detector| detector == distrusted);
+            assert_eq!(verdict(&history).result, result);
+        }
     }
 }

@@ -82,6 +82,8 @@ impl Summary {
         session: &Session,
         results_of: ResultsOf<'_>,
     ) -> Result<(), Error> {
+        // A state mapping that has failed in one run proves nothing in the others.
+        test.withdraw_proofs(|detector| is_distrusted(detector, &self.gaps));
         let verdict = test.verdict().at_end();
         let stub = test.stub();
         let result = if stub.is_some() { TestResult::Unfinished } else { verdict.result };
@@ -165,7 +167,7 @@ impl Summary {
         let is_simulated = done.run.seed.is_some();
         let repeat = Repeat::of(&done);
         let (results, verdict) = results_of(done)?;
-        let may_be_misread = is_distrusted(&verdict, &self.gaps);
+        let may_be_misread = verdict.finding().0.is_some_and(|detector| is_distrusted(detector, &self.gaps));
         Ok(Some(Found {
             replay_of_file: replay_of_file(session),
             run: Kept { verdict, folder, is_simulated, may_be_misread, request: None },
@@ -182,10 +184,9 @@ impl Summary {
     }
 }
 
-/// Whether one of the `gaps` casts doubt on the detector that has found the failure of `verdict`.
-fn is_distrusted(verdict: &Verdict, gaps: &Account) -> bool {
-    let (name, _) = verdict.finding();
-    let Some(detector) = name.and_then(registry::find) else { return false };
+/// Whether one of the `gaps` casts doubt on the detector with this `name`.
+fn is_distrusted(name: &str, gaps: &Account) -> bool {
+    let Some(detector) = registry::find(name) else { return false };
     gaps.texts().any(|gap| distrusts(gap, detector))
 }
 

@@ -2,7 +2,11 @@
 
 use std::fs;
 
+use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::detect::registry;
 use peerscope_explore::scenario::kinds;
+use peerscope_report::report::FindingNote;
+use peerscope_run::supervisor::End;
 use peerscope_run::target::TestId;
 
 use super::{Searched, beside, shown_in};
@@ -55,9 +59,40 @@ fn add_to_history(test: &mut Searched, kind: RunKind, done: &Done) {
     let is_group_in_real_time = kind == RunKind::Together && test.real_time.is_some();
     let purpose = if is_group_in_real_time { Purpose::RealTime } else { kind.purpose() };
     test.history.add(purpose, shown_in(done));
+    if let Some(detector) = sole_objector(done) {
+        test.history.note_sole_objection(detector, purpose);
+    }
     // To find the choice that decides a failure, an experiment has run the test without that choice, and it has passed.
     if done.verdict.has_failed() && done.verdict.deciding.is_some() {
         test.history.add(Purpose::Experiment, Shown::Pass);
+    }
+}
+
+/// Returns the detector that has failed a run whose assertions have passed, unless another one has an error of its own there.
+fn sole_objector(done: &Done) -> Option<&'static str> {
+    let detector = registry::find(done.verdict.finding().0?)?;
+    let mut findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+    let has_other_error =
+        findings.any(|it| it.severity == Severity::Error && it.caused_by.is_empty() && it.detector != detector.name);
+    let has_passed = done.outcome.end == End::Status(0) && shown_in(done) == Shown::Proof;
+    (has_passed && !has_other_error).then_some(detector.name)
+}
+
+impl Searched {
+    /// Turns the failures into warnings that rest only on a detector which `is_distrusted`.
+    pub(crate) fn withdraw_proofs(&mut self, is_distrusted: impl Fn(&str) -> bool) {
+        self.history.withdraw_proofs(&is_distrusted);
+        let is_withdrawn = |done: &Done| sole_objector(done).is_some_and(&is_distrusted);
+        // The ledger has one run for each bug. It stands for those that have failed an assertion too.
+        if self.result().is_failure() && self.ledger.failures.iter().all(is_withdrawn) {
+            return;
+        }
+        for done in self.ledger.failures.extract_if(.., |done| is_withdrawn(done)) {
+            let mut findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+            let error = findings.find(|finding| finding.severity == Severity::Error).cloned();
+            self.warnings.extend(error.map(|error| FindingNote { severity: Severity::Warning, ..error }));
+            let _ = fs::remove_dir_all(done.folder);
+        }
     }
 }
 
