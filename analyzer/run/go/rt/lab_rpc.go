@@ -113,7 +113,7 @@ func (call *RPC) content(fields []interface{}, message reflect.Value) []interfac
 			field.number = int(v.Uint())
 		case v.Kind() == reflect.Bool:
 			value = v.Bool()
-		case v.Kind() == reflect.String && v.Len() <= 64:
+		case v.Kind() == reflect.String && v.Len() <= 64 && !isRedacted(v):
 			value = v.String()
 		case field.name == "count":
 			field.number = v.Len()

@@ -66,6 +66,9 @@ func TestWhatATypePrintsIsStillRecorded(t *testing.T) {
 		User     string
 		Password byString
 	}
+	if got := fmt.Sprint((&RPC{}).content(nil, reflect.ValueOf(request{"alice", "x"}))); got != "[User alice]" {
+		t.Errorf("a lab's request is %s", got)
+	}
 	if got := fmt.Sprint(messageValue(reflect.ValueOf(&request{"alice", "x"}))); got != "[User alice]" {
 		t.Errorf("got %s", got)
 	}
