@@ -24,7 +24,7 @@ use peerscope_trace::parallel;
 
 use self::detector::{Detector, Need, Thresholds};
 use self::finding::Gap;
-use self::gaps::{ambiguous, filtered, inferred, unpaired, unscoped};
+use self::gaps::{ambiguous, damaged, filtered, guessed, inferred, unpaired, unscoped};
 use self::linker::{Linked, Raised};
 use self::registry::DETECTORS;
 use self::suppress::Allowed;
@@ -73,6 +73,7 @@ pub fn run_unless(
     let built_in = detectors.into_iter().zip(outcomes).map(|(detector, mut outcome)| {
         outcome.gaps.extend(filtered::gaps(facts, detector.judges_by));
         ambiguous::apply(facts, detector, &mut outcome);
+        damaged::apply(facts, detector, &mut outcome);
         unpaired::apply(facts, detector, &mut outcome);
         unscoped::apply(facts, detector, &mut outcome);
         inferred::apply(facts.trace(), detector.name, &mut outcome);
@@ -83,6 +84,7 @@ pub fn run_unless(
     let mut raised = Vec::new();
     let allowed = Allowed::of(facts.trace());
     for (name, mut outcome) in custom.into_iter().chain(built_in) {
+        guessed::apply(facts, name, &mut outcome);
         if outcome.findings.is_empty() && outcome.gaps.is_empty() {
             match registry::find(name).and_then(|detector| (detector.idle)(facts)) {
                 _ if outcome.told_elsewhere => verdict.told_elsewhere.push(name),

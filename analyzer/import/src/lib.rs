@@ -52,6 +52,7 @@ pub use origin::Origin;
 pub use output::Summary;
 #[doc(hidden, alias = "internal")]
 pub use output::TIME_OF_DAY;
+pub use print::doubts::Guess;
 #[doc(hidden)]
 pub use print::rust_tests::parse_panic;
 #[doc(hidden, alias = "internal")]

@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 
 use self::merge::Merge;
 use crate::origin::Origin;
+use crate::print::doubts::Guess;
 use crate::rules::Rule;
 use crate::time::{self, Clock, DAY, Stamp};
 
@@ -59,6 +60,8 @@ pub(crate) struct Output {
     pub(crate) exit: Option<u8>,
     /// How the run was stopped from outside. Its exit status then does not show that it was complete.
     pub(crate) interruption: Option<String>,
+    /// Whether `go test` has run tests without announcing them, as it does without `-v`.
+    pub(crate) has_unnamed_tests: bool,
     /// Where in `bytes` the events begin that wait for the name of their test.
     held: Option<usize>,
     /// Serialized events that the reader has not taken yet.
@@ -92,6 +95,7 @@ impl Output {
             preview: String::new(),
             exit: None,
             interruption: None,
+            has_unnamed_tests: false,
             held: None,
             bytes: Vec::new(),
             header: Some(json!({"peerscope": 1, "unit": "ns", "meta": {"imported": format}})),
@@ -299,7 +303,11 @@ impl Output {
             self.write_merged();
         }
         if let Some(status) = self.exit.take_if(|_| at_end && self.interruption.is_none()) {
-            self.event(json!({"kind": "process.end", "how": format!("exit {status}")}));
+            let mut end = json!({"kind": "process.end", "how": format!("exit {status}")});
+            if self.has_unnamed_tests {
+                end[Guess::FIELD] = Guess::Test.name().into();
+            }
+            self.event(end);
         }
         let ready = at_end || self.zero.is_some() || self.bytes.len() > MAX_UNTIMED;
         if let Some(mut header) = self.header.take_if(|_| ready) {

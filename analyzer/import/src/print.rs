@@ -7,6 +7,7 @@
 pub(crate) mod authors;
 pub(crate) mod console;
 pub(crate) mod continued;
+pub(crate) mod doubts;
 pub(crate) mod dslogs;
 pub(crate) mod env_logger;
 pub(crate) mod fields;
@@ -33,6 +34,7 @@ use serde_json::{Map, Value};
 
 use self::authors::{Authors, Basis};
 use self::continued::Records;
+use self::doubts::Guess;
 use self::harness::Harness;
 use self::matches::Matches;
 use self::memory::Memory;
@@ -156,6 +158,8 @@ fn interruption(line: &str) -> Option<String> {
 pub(crate) struct PrintLog {
     /// The test that the following lines belong to.
     pub(crate) test: Option<String>,
+    /// Whether the format around this one knows that several tests are running.
+    pub(crate) has_parallel_tests: bool,
     embedded: bool,
     harness: Harness,
     rust_tests: RustTests,
@@ -224,6 +228,9 @@ impl PrintLog {
             if !record.fields.contains_key("kind") {
                 events.retain(|event| self.memory.is_change(event));
             }
+            if !events.is_empty() && fields::kind(record).is_none() && !doubts::has_own_term(record) {
+                events.iter_mut().for_each(|event| Guess::Term.mark(event));
+            }
             self.structured_lines += u64::from(!events.is_empty());
         }
         for (index, event) in events.iter_mut().enumerate() {
@@ -232,6 +239,11 @@ impl PrintLog {
                 continue;
             }
             (self.has_events, out.exit) = (true, None);
+            let names_its_scope = event.contains_key("test") || event.contains_key("cluster");
+            let is_among_tests = self.has_parallel_tests || self.harness.parallel.overlap();
+            if is_among_tests && !names_its_scope && !doubts::is_from_test_log(record) {
+                Guess::Test.mark(event);
+            }
             // A line with a role and a vote is shown, and counted by rules, only once.
             let is_shown = is_structured && index > 0;
             if !is_shown {

@@ -105,7 +105,7 @@ fn lost_events_are_reported_with_their_reason() {
         let problem = &report["traces"][0]["problems"][0];
         assert_eq!(problem["what"], "lost");
         let detail = problem["detail"].as_str().expect("a text");
-        assert!(detail.contains("before conversion, corrupt") && detail.contains("line 3 is not JSON"), "{detail}");
+        assert!(detail.contains("corrupt: line 3 is not JSON"), "{detail}");
         assert_eq!(report["clean"], Value::Array(Vec::new()), "{name}: {report}");
     }
 }
@@ -130,7 +130,7 @@ fn a_file_is_not_converted_onto_itself() {
 }
 
 #[test]
-fn losses_reported_by_a_conversion_appear_at_the_end() {
+fn a_conversion_keeps_a_loss_at_its_place() {
     let folder = Folder::new();
     let mut lines: Vec<&str> = CLEAN.lines().collect();
     // The release is damaged, so it is unknown whether the lock is still held.
@@ -140,8 +140,8 @@ fn losses_reported_by_a_conversion_appear_at_the_end() {
     assert_eq!(peerscope(&["convert", &broken, &native]).status, 0);
     assert_eq!(peerscope(&["convert", &native, &back]).status, 0);
     let text = fs::read_to_string(&back).expect("a file");
-    let last = json(text.lines().last().expect("a line"));
-    assert_eq!((&last["kind"], &last["ts"]), (&"lost".into(), &40.into()), "{text}");
+    let lost = json(text.lines().nth(3).expect("a line"));
+    assert_eq!((&lost["kind"], &lost["ts"]), (&"lost".into(), &20.into()), "{text}");
     let findings = |path: &str| json(&peerscope(&["check", "--format", "json", path]).out)["findings"].clone();
     assert_eq!(findings(&broken), findings(&native));
     assert_eq!(findings(&broken), findings(&back));

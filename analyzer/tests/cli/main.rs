@@ -4,6 +4,7 @@ mod arguments;
 mod check;
 mod common;
 mod convert;
+mod damage;
 mod diff;
 mod docs;
 mod downtime;

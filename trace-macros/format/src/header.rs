@@ -37,9 +37,23 @@ pub const BUILT_MS: &str = "built_ms";
 /// The `meta` key for an id that all traces of one run share.
 pub const RUN: &str = "run";
 
-/// The `meta` key under which the JSON reader lists ambiguous input, as a map from kinds to messages. It is derived
-/// from the events, so JSON output omits it.
+/// The `meta` key under which the JSON reader lists ambiguous input, as a map from `KIND FIELD` to messages. It is
+/// derived from the events, so JSON output omits it.
 pub const AMBIGUOUS: &str = "peerscope.ambiguous";
+
+/// The `meta` key of a JSON Lines trace for the number of events that its recorder dropped at unknown places.
+pub const LOST_EVENTS: &str = "lost_events";
+
+/// A field that could not be understood in some events of one kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ambiguity<'h> {
+    /// The name of the kind. If `field` is `kind`, it is the one that was probably meant.
+    pub kind: &'h str,
+    /// The name of the field. Older files do not have it.
+    pub field: Option<&'h str>,
+    /// A message for the user.
+    pub why: &'h str,
+}
 
 /// The `meta` key that a test program sets if peers started outside any test's scope. Unless its last value is
 /// [`UNSCOPED_ONE_TEST`], they may belong to different tests.
@@ -105,12 +119,14 @@ impl Stopped {
 }
 
 impl TraceHeader {
-    /// The names of the kinds whose events could not all be understood, each with a message for the user.
-    pub fn ambiguities(&self) -> impl Iterator<Item = (&str, &str)> {
+    /// The fields that could not be understood.
+    pub fn ambiguities(&self) -> impl Iterator<Item = Ambiguity<'_>> {
         let entries = if let Some(Value::Map(entries)) = self.meta(AMBIGUOUS) { &entries[..] } else { &[] };
-        entries
-            .iter()
-            .filter_map(|(kind, why)| if let Value::Text(why) = why { Some((&kind[..], &why[..])) } else { None })
+        entries.iter().filter_map(|(key, why)| {
+            let Value::Text(why) = why else { return None };
+            let mut words = key.split(' ');
+            Some(Ambiguity { kind: words.next()?, field: words.next(), why })
+        })
     }
 
     /// When and why a supervisor ended the process. A missing or unknown reason reads as [`StopReason::Observed`].

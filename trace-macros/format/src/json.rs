@@ -11,7 +11,8 @@
 //! - Unknown kinds and fields are kept, nested up to [`crate::value::MAX_DEPTH`] deep. The last of duplicate keys wins.
 //! - Ids, counts, terms and indexes may be strings or numbers: `4` equals `"4"`. Integers from `i64::MIN` to `u64::MAX`
 //!   are exact; other numbers are 64-bit floats.
-//! - An invalid line is reported and skipped. A missing `ts` is replaced by that of the previous event.
+//! - An invalid line is reported, and a `lost` event takes its place. A missing `ts` is replaced by that of the previous
+//!   event.
 //!
 //! # Canonical output
 //! [`LineWriter`] writes ids as strings and keys in this order: `ts sim test cluster peer inc term task kind`, the

@@ -187,6 +187,17 @@ impl<'a> Record<'a> {
         self.nth(self.shape.shape.fields.iter().position(|field| *field.name == *name)?)
     }
 
+    /// Whether the field `name` is missing or invalid, and the record means something else without it. The fields of
+    /// the envelope, such as `peer`, are not part of a record, and always count as missing.
+    pub fn lacks_essential(&self, name: &str) -> bool {
+        use crate::vocabulary::rules;
+        let Some(kind) = self.kind().filter(|kind| rules::is_essential(*kind, name)) else { return false };
+        let Some(value) = self.field(name) else { return true };
+        let has_type = rules::declared(Some(kind)).any(|field| field.name == name && fits(value, field.ty));
+        let is_variant = |names: &[&str]| <&str>::from_value(value).is_some_and(|text| names.contains(&text));
+        !has_type || rules::variants(Some(kind), name).is_some_and(|variants| !is_variant(variants.names))
+    }
+
     fn nth(&self, place: usize) -> Option<ValueRef<'a>> {
         let mut cursor = Cursor::new(self.payload);
         // The source line, level and topic are usually constants, which need no pass over the record.

@@ -252,8 +252,9 @@ vocabulary! {
 
     /// The process exits; `how` is `exit N` or `panic`. A trace without this event is treated as truncated.
     "process.end" ProcessEnd { how: Text }
-    /// The emitter dropped `events` events, `bytes` bytes in all, for the reason `why`.
-    "lost" Lost { events: Count, bytes: Count, why: Text }
+    /// The emitter dropped `events` events, `bytes` bytes in all, for the reason `why`. With `unread`, they were in a
+    /// damaged part of the file. With `ongoing` too, events may be missing anywhere from here on.
+    "lost" Lost { events: Count, bytes: Count, why: Text, unread: Flag, ongoing: Flag }
 }
 
 /// The effect of an event on its task's open wait.

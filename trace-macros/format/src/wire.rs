@@ -68,13 +68,14 @@
 //!
 //! # Corruption
 //!
-//! A sealed chunk with a wrong checksum is skipped. An unsealed chunk (in use when the process ended) has no checksum
-//! and is read up to the first invalid record. Each definition has its own checksum. [`Image::read`] reports what it
-//! skipped, with offsets.
+//! A sealed chunk with a wrong checksum is skipped. An unsealed chunk (in use when the process ended) has no checksum.
+//! It is read up to a run of zeros, and skipped if it has any other invalid record. Each definition has its own
+//! checksum. [`Image::read`] reports what it skipped, with offsets, and puts `lost` events in its place.
 
 mod builder;
 mod census;
 mod chunk;
+pub(crate) mod damage;
 mod definition;
 mod file;
 mod image;

@@ -11,6 +11,9 @@ use peerscope_format::wire::{Problem, ProblemKind};
 
 const HEADER: &str = "{\"peerscope\":1,\"unit\":\"ns\"}\n";
 
+/// Stands for the `lost` event in the place of skipped lines.
+const UNREAD: &str = "unread";
+
 /// Reads a header and `lines`, and checks their canonical form and the problems, without offsets. All tests call the
 /// reader through this, except those for input without a header.
 fn check(lines: &str, canonical: &[&str], problems: &[&str]) {
@@ -22,7 +25,8 @@ fn check_bytes(lines: &[u8], canonical: &[&str], problems: &[&str]) {
     let (image, found) = read(&mut &input[..]).expect("a header");
     let text = common::to_json(&image);
     let found: Vec<_> = found.iter().map(|problem| format!("{}: {}", problem.kind.name(), problem.detail)).collect();
-    assert_eq!(text.lines().skip(1).collect::<Vec<_>>(), canonical);
+    let events = text.lines().skip(1).map(|line| if line.contains(r#""unread":true"#) { UNREAD } else { line });
+    assert_eq!(events.collect::<Vec<_>>(), canonical);
     assert_eq!(found, problems);
 }
 
@@ -167,7 +171,7 @@ fn a_wrong_type_is_kept_and_counted_once_for_each_field() {
 fn a_bad_line_costs_that_line_alone() {
     check_bytes(
         b"hello\n[1]\n{\"ts\":1}\n{\"ts\":1,\"kind\":7}\n{\"ts\":1,\"kind\":\"\xff\"}\n{\"ts\":1,\"kind\":\"a\"}garbage\n{\"ts\":1,\"kind\":\"a\"}\n\0\0\0\0",
-        &[r#"{"ts":1,"kind":"a"}"#; 2],
+        &[UNREAD, r#"{"ts":1,"kind":"a"}"#, r#"{"ts":1,"kind":"a"}"#, UNREAD],
         &[
             "corrupt: line 4 has no `kind` of type string; skipped",
             "corrupt: line 5 has no `kind` of type string; skipped",
@@ -221,7 +225,7 @@ fn deep_nesting_skips_the_line_without_a_stack_overflow() {
 #[test]
 fn an_overlong_line_is_skipped() {
     let long = format!("{{\"ts\":1,\"kind\":\"a\",\"x\":\"{}\"}}\n{{\"ts\":2,\"kind\":\"b\"}}\n", "x".repeat(MAX_LINE));
-    check(&long, &[r#"{"ts":2,"kind":"b"}"#], &["corrupt: line 2 is longer than 8 MiB; skipped"]);
+    check(&long, &[UNREAD, r#"{"ts":2,"kind":"b"}"#], &["corrupt: line 2 is longer than 8 MiB; skipped"]);
     // These floats take more bytes in the native format, so a readable line can still be too large to store.
     let floats = format!("{{\"ts\":1,\"kind\":\"a\",\"x\":[0.5{}]}}", ",0.5".repeat(1_500_000));
     check(&floats, &[], &["corrupt: line 2 cannot be stored: an event is larger than 8 MiB; skipped"]);

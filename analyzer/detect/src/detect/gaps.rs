@@ -5,7 +5,9 @@
 //! detectors.
 
 pub(crate) mod ambiguous;
+pub(crate) mod damaged;
 pub mod filtered;
+pub(crate) mod guessed;
 pub mod inferred;
 pub(crate) mod unpaired;
 pub(crate) mod unscoped;
@@ -41,7 +43,7 @@ pub fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     };
     let mut gaps = Vec::new();
     if coverage.damaged {
-        gaps.push(Gap::everywhere("part of the trace could not be read"));
+        gaps.push(Gap::everywhere(damaged::UNREAD));
     }
     if coverage.lost_for_all {
         gaps.push(Gap::everywhere("events of unknown peers were lost while recording"));

@@ -14,6 +14,7 @@ use crate::format::{Format, Parser};
 use crate::output::Output;
 use crate::prefix;
 use crate::print::PrintLog;
+use crate::print::doubts::ParallelTests;
 use crate::reader::{MAX_LINE, strip_escapes};
 use crate::time::Stamp;
 
@@ -43,6 +44,7 @@ struct TestJson {
 #[derive(Default)]
 struct Package {
     running: BTreeMap<String, Test>,
+    parallel: ParallelTests,
     reports: Reports,
     assertions: Assertions,
     /// The test that printed the latest line.
@@ -88,6 +90,7 @@ impl Parser for TestJson {
                 out.event(json!({"kind": "test.begin", "test": id, "name": name}));
                 package.running.insert(name.into(), Test { id, ..Test::default() });
             }
+            "cont" => package.parallel.resume(name),
             "output" | "build-output" => {
                 package.is_error = text("OutputType") == "error";
                 for part in text("Output").split_inclusive('\n') {
@@ -149,6 +152,7 @@ impl Package {
     fn line(&mut self, line: &str, log: &mut PrintLog, out: &mut Output) {
         let test = self.running.get_mut(&self.printing);
         log.test = test.as_ref().map(|test| test.id.clone());
+        log.has_parallel_tests = self.parallel.overlap();
         self.reports.test.clone_from(&log.test);
         if line.is_empty() || self.reports.line(line, out) {
             return;
@@ -169,6 +173,7 @@ impl Package {
     fn end_test(&mut self, name: &str, action: &str, out: &mut Output) {
         let failed = action == "fail";
         let test = self.running.remove(name).unwrap_or_else(|| Test { id: name.into(), ..Test::default() });
+        self.parallel.end(name);
         self.has_failed_test |= failed;
         if let Some(parent) = name.rsplit_once('/').and_then(|(parent, _)| self.running.get_mut(parent)) {
             parent.has_failed_subtest |= failed;

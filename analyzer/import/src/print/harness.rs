@@ -7,6 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use serde_json::{Value, json};
 
+use super::doubts::ParallelTests;
 use super::{location, word};
 use crate::go::assertions;
 use crate::output::Output;
@@ -21,6 +22,8 @@ enum Marker<'a> {
     Run(&'a str),
     /// The following output belongs to this test.
     Resume(&'a str),
+    /// The same, for a parallel test that has waited for its turn.
+    Continue(&'a str),
     /// The lab tester's `Test (2A): initial election ...`, the only boundary without `-v`.
     Banner(&'a str),
     BannerPassed,
@@ -38,7 +41,8 @@ fn marker(line: &str) -> Option<Marker<'_>> {
     Some(match (first, second, third) {
         _ if second.len().max(third.len()) > MAX_NAME => return None,
         ("===", "RUN", name) => Marker::Run(name),
-        ("===", "CONT" | "NAME", name) => Marker::Resume(name),
+        ("===", "NAME", name) => Marker::Resume(name),
+        ("===", "CONT", name) => Marker::Continue(name),
         ("===", "FAIL:", package) => match word(rest).0 {
             name if name.len() > MAX_NAME => return None,
             name if name.is_empty() || name.starts_with('(') => Marker::Summary(package),
@@ -118,6 +122,7 @@ struct Reason {
 pub(super) struct Harness {
     state: State,
     runs: Runs,
+    pub(super) parallel: ParallelTests,
     /// By test: the first message that is known to be a failure, or else the latest that could explain one.
     reasons: HashMap<Option<String>, Reason>,
     /// A failure whose message may be on the next lines.
@@ -149,6 +154,7 @@ impl Harness {
             Some(Marker::Run(_)) => self.is_in_summary = false,
             Some(Marker::Summary(_)) => self.is_in_summary = true,
             Some(Marker::Banner(_)) => self.is_lab = true,
+            Some(Marker::Continue(name)) => self.parallel.resume(name),
             Some(Marker::End(name, "fail")) if self.is_in_summary && self.failed_names.contains(name) => return true,
             _ => {}
         }
@@ -181,12 +187,18 @@ impl Harness {
             Some(_) => out.exit = None,
             None => {}
         }
+        let is_result = matches!(marker, Some(Marker::SuiteEnd(_))) || line == "PASS" || line == "FAIL";
+        if is_result {
+            out.has_unnamed_tests = self.runs.0.is_empty();
+        }
         if !matches!(marker, None | Some(Marker::Banner(_) | Marker::SuiteEnd(true))) {
             out.release(None);
         }
         match marker {
             Some(Marker::Run(name)) => self.begin(name, State::Running, test, out),
-            Some(Marker::Resume(name)) => (*test, self.state) = (Some(self.runs.scope(name)), State::Running),
+            Some(Marker::Resume(name) | Marker::Continue(name)) => {
+                (*test, self.state) = (Some(self.runs.scope(name)), State::Running)
+            }
             Some(Marker::Banner(name)) if self.state != State::Running => {
                 // A lab test starts its peers before it prints its banner.
                 out.release(Some(&self.runs.next_scope(name)));
@@ -197,6 +209,7 @@ impl Harness {
                 self.state = State::BetweenTests;
             }
             Some(Marker::End(name, verdict)) => {
+                self.parallel.end(name);
                 let scope = if self.runs.0.contains_key(name) { Some(self.runs.scope(name)) } else { test.clone() };
                 let next = if self.state == State::Idle { State::Idle } else { State::BetweenTests };
                 self.end(scope, Some(name), verdict, duration_ms(line), out);

@@ -29,6 +29,8 @@ pub struct Info {
     locks: Vec<LockInfo>,
     kinds: Vec<(String, usize)>,
     lost_events: u64,
+    /// Whether a part of a file could not be read, so that more events may be lost.
+    is_damaged: bool,
     /// The number of RPC ids that more than one request used. Their requests and replies cannot be matched reliably.
     rpcs_sent_twice: usize,
     panics: Vec<PanicNote>,
@@ -91,6 +93,7 @@ impl Info {
             locks: locks(trace, &facts),
             kinds,
             lost_events: facts.coverage().lost_events,
+            is_damaged: facts.coverage().damaged,
             rpcs_sent_twice: rpcs_sent_twice(trace),
             panics: trace.events().next_back().map_or_else(Vec::new, |last| panics::panics(&facts, last.id())),
             open_without_wait: open_without_wait(trace, &facts),
@@ -121,7 +124,8 @@ impl Info {
         }
         pen.end()?;
         let (events, peers) = (count(self.events, "event"), count(self.peers.len(), "peer"));
-        pen.line(Ink::Plain, format_args!("{events} in {}, {peers}, {} lost", ms(self.ns), self.lost_events))?;
+        let lost = if self.is_damaged { "an unknown number".to_owned() } else { self.lost_events.to_string() };
+        pen.line(Ink::Plain, format_args!("{events} in {}, {peers}, {lost} lost", ms(self.ns)))?;
         if self.rpcs_sent_twice > 0 {
             let text = "sent more than once: ids must be unique across the run, so these RPCs are not checked";
             pen.line(Ink::Plain, format_args!("{} {text}", count(self.rpcs_sent_twice, "RPC id")))?;

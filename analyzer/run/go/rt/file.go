@@ -213,12 +213,17 @@ func (f *traceFile) countLost() {
 
 // renew seals c and replaces it with an empty chunk.
 func (f *traceFile) renew(c *chunk, role uint32, ts uint64) (ok bool) {
+	c.seal()
+	*c, ok = f.grow(role, ts)
+	return ok
+}
+
+// seal writes the checksum of c, by which a reader finds damage. Nothing may be added to c afterward.
+func (c *chunk) seal() {
 	if c.bytes != nil {
 		littleEndian.PutUint32(c.bytes[payloadCRCOffset:], checksum(c.bytes[chunkHead:c.used], nil))
 		publish(c.bytes[sealedOffset:], 1)
 	}
-	*c, ok = f.grow(role, ts)
-	return ok
 }
 
 func (c *chunk) free() []byte { return c.bytes[c.used:] }

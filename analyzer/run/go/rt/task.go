@@ -437,6 +437,7 @@ func endProcess(how string) {
 		recordChoices() // TestMain may have continued after the tests.
 	}
 	mainTask.emitUrgent(exitEvent, nil, "process.end", "how", how)
+	rec.events.seal()
 	rec.open = false
 }
 

@@ -6,7 +6,7 @@ use std::sync::mpsc;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use peerscope_format::wire::{Clock, Corrupt, EventChunk, Problem, ProblemKind, RawRecord, Records, Tables};
+use peerscope_format::wire::{Clock, EventChunk, Problem, ProblemKind, RawRecord, Records, Tables};
 
 use crate::model::Part;
 
@@ -27,8 +27,6 @@ pub(super) struct Decoder<'i> {
     pub(super) splits: bool,
     /// How many more events fit in the trace.
     pub(super) remaining_capacity: usize,
-    /// The offsets at which the file is known to be truncated.
-    pub(super) cuts: Vec<u64>,
 }
 
 /// A batch: a chunk or a part of one.
@@ -96,9 +94,6 @@ impl Decoder<'_> {
             }
             let record = match records.next() {
                 None => break None,
-                Some(Err(Corrupt::PAST_END)) if self.cuts.contains(&(chunk.offset + chunk.payload.len() as u64)) => {
-                    break None;
-                }
                 Some(Err(error)) => break Some(corrupt(chunk, at, &error.to_string())),
                 Some(Ok(record)) => record,
             };
@@ -143,14 +138,7 @@ mod tests {
     fn decode(image: &Image, splits: bool, remaining_capacity: usize, wanted: usize) -> Vec<(usize, Decoded)> {
         let shapes = (0..image.tables.shapes.len() as u32).map(Some).collect();
         let mut batches = Vec::new();
-        let decoder = Decoder {
-            clock: image.clock(),
-            tables: &image.tables,
-            shapes,
-            splits,
-            remaining_capacity,
-            cuts: Vec::new(),
-        };
+        let decoder = Decoder { clock: image.clock(), tables: &image.tables, shapes, splits, remaining_capacity };
         decoder.each(image.chunks.clone(), |index, batch| {
             batches.push((index, batch));
             batches.len() < wanted

@@ -3,7 +3,7 @@
 //!
 //! A recorder marks a loss with a `lost` event, which becomes a problem here. An unknown kind only becomes a note.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_format::vocabulary::{Body, Kind};
 
@@ -14,12 +14,18 @@ use crate::model::{SourceId, Trace};
 const MAX_SHOWN: usize = 20;
 
 /// Summarizes the `lost` events by file and reason. A `lost` event with a count of 0 marks data that was kept but is
-/// unreliable.
-pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
+/// unreliable. `known` are the problems so far.
+pub(super) fn lost(trace: &Trace, known: &[Problem]) -> Vec<Problem> {
+    let is_damage = |problem: &&Problem| matches!(problem.kind, ProblemKind::Corrupt | ProblemKind::Truncated);
+    let damaged: BTreeSet<SourceId> = known.iter().filter(is_damage).filter_map(|problem| problem.source).collect();
     let mut reasons: Vec<(Reason<'_>, Loss)> = Vec::new();
     let mut more = 0_u64;
     for event in trace.events_of(&[Kind::Lost]) {
         let Body::Lost(body) = event.body() else { continue };
+        // The reader has made this event of a problem. After a conversion, only the event is left.
+        if body.unread == Some(true) && damaged.contains(&event.source()) {
+            continue;
+        }
         let reason = (event.source(), body.why.unwrap_or("no reason recorded"), body.events == Some(0));
         let known = reasons.iter().position(|(other, _)| *other == reason);
         let place = match known {

@@ -89,14 +89,12 @@ impl Scan {
             strings: tables.strings.clone(),
             was_running: file.is_running,
         });
-        let cuts = problems.iter().filter(|problem| problem.kind == wire::ProblemKind::Truncated);
-        let cuts = cuts.map(|problem| problem.offset).collect();
         self.problems.extend(problems.into_iter().map(|problem| of_file(source, problem)));
         let is_rare = |kind: Option<Kind>| matches!(kind, None | Some(Kind::Lost));
         self.has_rare |= tables.shapes.iter().any(|(_, shape)| is_rare(shape.kind));
         let mut rows = Rows { source, tables, bases: vec![None; tables.contexts.len() + 1], empty: Context::default() };
         let (shapes, remaining_capacity) = (self.shapes(source, tables), self.draft.remaining_capacity());
-        let decoder = Decoder { clock, tables, shapes, splits: one_writer, remaining_capacity, cuts };
+        let decoder = Decoder { clock, tables, shapes, splits: one_writer, remaining_capacity };
         let (first, mut ended, mut broken) = (self.draft.len() as u32, false, Vec::new());
         // The chunks of a single writer are consecutive. Those of several writers overlap, and are opened in order of
         // start time.
@@ -185,7 +183,7 @@ impl Scan {
             problems.extend(lives::number(&mut trace, &together));
         }
         if self.has_rare {
-            problems.extend(gaps::lost(&trace));
+            problems.extend(gaps::lost(&trace, &problems));
             notes.extend(gaps::unknown_kinds(&trace));
         }
         progress.reach(len).then_some(Reading { trace, problems, notes })

@@ -13,7 +13,7 @@ use super::trouble::Troubles;
 use crate::shape::{Record, Slot};
 use crate::value::{FromValue, Id, Term, Value};
 use crate::vocabulary::{Kind, rules};
-use crate::wire::{Context, Corrupt, EventHead, Image, ImageBuilder};
+use crate::wire::{Context, Corrupt, EventHead, Image, ImageBuilder, damage};
 
 /// Signs of implicit structure. Events are identified by their position in the file.
 #[derive(Default)]
@@ -27,6 +27,7 @@ pub(super) struct Layout {
     /// The first event of the file, without its time.
     first: Fields,
     has_restart: bool,
+    has_skipped_lines: bool,
     unscoped_tests: usize,
     /// The kind and time of the previous event.
     pub(super) previous: (Option<Kind>, u64),
@@ -35,10 +36,24 @@ pub(super) struct Layout {
 impl Layout {
     /// Notes that the next event is the first of a process.
     pub(super) fn begin_process(&mut self) {
-        if self.boundaries.last().copied().unwrap_or(0) < self.events {
+        if !self.is_at_start() {
             self.boundaries.push(self.events);
         }
         self.started.clear();
+    }
+
+    /// Whether the next event is the first of a process.
+    pub(super) fn is_at_start(&self) -> bool {
+        self.boundaries.last().copied().unwrap_or(0) == self.events
+    }
+
+    /// Counts the `lost` event for skipped lines, which is no sign of anything.
+    pub(super) fn lost(&mut self, ts: u64, is_late: bool, place: Place) {
+        if is_late {
+            self.late.push((self.events, ts, place));
+        }
+        self.has_skipped_lines = true;
+        self.events += 1;
     }
 
     #[inline]
@@ -46,7 +61,7 @@ impl Layout {
         let starts_again = kind == Some(Kind::PeerStart) && self.started.contains(&line.incarnation());
         let (has_ended, goes_back) = (self.previous.0 == Some(Kind::ProcessEnd), ts < self.previous.1);
         let content = || line.to_fields().into_iter().filter(|(name, _)| name != "ts").collect::<Fields>();
-        if self.events == 0 {
+        if self.first.is_empty() {
             self.first = content();
         }
         // Each sign alone also occurs within one process.
@@ -80,11 +95,12 @@ impl Layout {
         number_runs(&mut events, &self.boundaries);
         let has_end = |run: &[Event<'_>]| run.iter().any(|event| event.is(Kind::ProcessEnd));
         let any_end = has_end(&events);
+        let mut is_reordered = false;
         for run in events.chunk_by_mut(|one, other| one.run == other.run) {
             if any_end && !has_end(run) {
                 troubles.truncated_run(run[0].run + 1);
             }
-            sort(run);
+            is_reordered |= sort(run);
             number_tests(run);
             number_incarnations(run);
         }
@@ -92,6 +108,11 @@ impl Layout {
         // Without the string table, each event would repeat its source location.
         for id in 0..image.tables.strings.len() {
             builder.text(image.tables.strings.get(id as u64)?);
+        }
+        if is_reordered && self.has_skipped_lines {
+            let ts = events.first().map_or(0, |event| event.ts);
+            let fields = damage::unread_fields("corrupt: the times of the skipped lines are unknown", true);
+            builder.unchecked_event(&EventHead { ts, ..EventHead::default() }, "lost", &fields)?;
         }
         encode(&events, builder, troubles)
     }
@@ -208,10 +229,10 @@ fn number_runs(events: &mut [Event<'_>], ends: &[usize]) {
     }
 }
 
-/// Sorts a run by time, unless its clock is less credible than its line order.
-fn sort(run: &mut [Event<'_>]) {
+/// Sorts a run by time, unless its clock is less credible than its line order. Returns whether the order changed.
+fn sort(run: &mut [Event<'_>]) -> bool {
     if run.is_sorted_by_key(|event| event.ts) {
-        return;
+        return false;
     }
     let latest = run.iter().map(|event| event.ts).max().unwrap_or(0);
     let (mut tasks, mut clients) = (HashMap::new(), HashMap::new());
@@ -225,17 +246,21 @@ fn sort(run: &mut [Event<'_>]) {
             let tied = clients.get(&client).filter(|(ts, _)| *ts == event.ts);
             rank = tied.map_or(u32::from(event.is(Kind::OpReturn)), |(_, rank)| rank + 1);
             clients.insert(client, (event.ts, rank));
+        } else if event.is(Kind::Lost) {
+            // It has the time of another task's line.
         } else if tasks.insert((event.process, event.peer(), event.task()), event.ts) > Some(event.ts) {
-            return;
+            return false;
         }
         keys.push((event.ts, rank));
     }
     let mut order: Vec<usize> = (0..run.len()).collect();
     order.sort_by_key(|at| keys[*at]);
-    if effects_without_cause(order.iter().map(|at| &run[*at])) <= effects_without_cause(run.iter()) {
+    let is_credible = effects_without_cause(order.iter().map(|at| &run[*at])) <= effects_without_cause(run.iter());
+    if is_credible {
         let sorted: Vec<_> = order.into_iter().map(|at| run[at]).collect();
         run.copy_from_slice(&sorted);
     }
+    is_credible
 }
 
 /// Counts the receives that precede their send, and the returns that precede their call.

@@ -15,10 +15,10 @@ use super::scan::Line;
 use super::time::Clock;
 use super::trouble::Troubles;
 use super::{extract, header};
-use crate::header::{AMBIGUOUS, TraceHeader};
+use crate::header::{AMBIGUOUS, LOST_EVENTS, TraceHeader};
 use crate::value::{FieldType, FromValue, Id, Term, Value, ValueRef, put_text};
 use crate::varint::{Cursor, put_u64, zigzag};
-use crate::wire::{Context, Corrupt, Image, ImageBuilder, ProblemKind, Strings};
+use crate::wire::{Context, Corrupt, EventHead, Image, ImageBuilder, ProblemKind, Strings, damage};
 
 /// The maximum number of interned strings. An emitter that formats its own messages would otherwise fill the table with
 /// strings that never repeat.
@@ -33,6 +33,8 @@ pub(super) struct Assembler {
     header: Option<Result<TraceHeader, Corrupt>>,
     clock: Clock,
     layout: Layout,
+    /// The first line that was skipped since the last event, and why.
+    skipped: Option<(Place, String)>,
     normalized: Line,
     /// The checks and the plan for each signature. The plan is created when the first such event is stored.
     plans: Vec<(Option<Checks>, Option<Plan>)>,
@@ -52,6 +54,7 @@ impl Assembler {
             header: None,
             clock: Clock::default(),
             layout: Layout::default(),
+            skipped: None,
             normalized: Line::default(),
             plans: Vec::new(),
             plan_of: HashMap::with_hasher(folding),
@@ -75,10 +78,38 @@ impl Assembler {
         self.irregular(line, place, troubles);
     }
 
+    /// Reports a line that cannot be read. Consecutive ones become one `lost` event.
+    #[cold]
+    pub(super) fn skip(&mut self, kind: ProblemKind, place: Place, why: String, troubles: &mut Troubles) {
+        if kind == ProblemKind::Corrupt && self.skipped.is_none() {
+            self.skipped = Some((place, format!("corrupt: line {} {why}", place.number)));
+        }
+        troubles.line(kind, place, why);
+    }
+
+    /// Writes the `lost` event for the skipped lines, if there are any.
+    #[cold]
+    fn mark_skipped(&mut self, ts: u64) {
+        let Some((place, why)) = self.skipped.take() else { return };
+        // The header says how to read all events.
+        let may_be_header = self.header.is_none() && self.layout.events == 0;
+        let fields = damage::unread_fields(&why, may_be_header);
+        let pushed = self.builder.unchecked_event(&EventHead { ts, ..EventHead::default() }, "lost", &fields);
+        self.layout.lost(ts, pushed.expect("a reason is short"), place);
+    }
+
+    /// Like [`Self::mark_skipped`], at the end of a process.
+    fn mark_skipped_end(&mut self) {
+        if self.layout.events > 0 {
+            self.mark_skipped(self.layout.previous.1);
+        }
+    }
+
     #[inline(never)]
     fn irregular(&mut self, line: &Line, place: Place, troubles: &mut Troubles) {
         let mut fields = line.to_fields();
         if header::is_header(&fields) {
+            self.mark_skipped_end();
             self.layout.begin_process();
             match header::read(fields, place, troubles) {
                 Ok((header, unit)) => {
@@ -86,7 +117,9 @@ impl Assembler {
                     self.clock = Clock::new(unit);
                 }
                 Err(error) if self.header.is_none() => self.header = Some(Err(error)),
-                Err(error) => troubles.line(ProblemKind::Corrupt, place, format!("is an invalid header: {error}")),
+                Err(error) => {
+                    self.skip(ProblemKind::Corrupt, place, format!("is an invalid header: {error}"), troubles)
+                }
             }
         } else if let Some(kind) = normalize::kind_name(&mut fields) {
             normalize::event(&kind, &mut fields, &mut self.clock, place, troubles);
@@ -99,11 +132,15 @@ impl Assembler {
             self.event(&line, plan, line.ts, place, troubles);
             self.normalized = line;
         } else if !extract::is_output(&fields) {
-            troubles.line(ProblemKind::Corrupt, place, "has no `kind` of type string".to_owned());
+            self.skip(ProblemKind::Corrupt, place, "has no `kind` of type string".to_owned(), troubles);
         }
     }
 
     fn event(&mut self, line: &Line, plan: usize, ts: Option<u64>, place: Place, troubles: &mut Troubles) {
+        if self.skipped.is_some() {
+            // Each process has its own clock.
+            self.mark_skipped(ts.filter(|_| self.layout.is_at_start()).unwrap_or(self.layout.previous.1));
+        }
         let plan = self.plans[plan].1.get_or_insert_with(|| Plan::new(line, &mut self.builder, troubles));
         plan.unexpected.iter().for_each(|number| troubles.met_unexpected(*number, place));
         let (shape, values) = match &plan.steps {
@@ -136,17 +173,23 @@ impl Assembler {
         });
         match self.builder.push_as(ts, self.context.1, line.term.map(Term), shape, values) {
             Ok(is_late) => self.layout.event(line, plan.kind, ts, is_late, place),
-            Err(error) => troubles.line(ProblemKind::Corrupt, place, format!("cannot be stored: {error}")),
+            Err(error) => self.skip(ProblemKind::Corrupt, place, format!("cannot be stored: {error}"), troubles),
         }
     }
 
     /// The trace, or `None` if the input had neither a header nor an event.
-    pub(super) fn finish(self, troubles: &mut Troubles) -> Result<Option<Image>, Corrupt> {
+    pub(super) fn finish(mut self, troubles: &mut Troubles) -> Result<Option<Image>, Corrupt> {
         if self.header.is_none() && self.layout.events == 0 {
             return Ok(None);
         }
-        let header = self.header.transpose()?.unwrap_or_default();
+        self.mark_skipped_end();
+        let mut header = self.header.transpose()?.unwrap_or_default();
         let mut image = self.layout.apply(self.builder.finish(), troubles)?;
+        if let Some(&Value::U64(events @ 1..)) = header.meta(LOST_EVENTS) {
+            header.meta.retain(|(key, _)| key != LOST_EVENTS);
+            image.lost_events = events;
+            troubles.dropped(events);
+        }
         // The lines are in the order in which their writer saw the events.
         image.header = TraceHeader { one_writer: true, ..header };
         image.header.meta.extend(troubles.ambiguities().map(|list| (AMBIGUOUS.to_owned(), list)));

@@ -38,14 +38,17 @@ pub(super) fn find(text: &str, line: &mut Line) -> Found {
             continue;
         }
         if line.kind().is_some() && line.ts.is_some() || is_ours(&mut line.to_fields()) {
-            return if has_event_key(rest) { Found::Damage } else { Found::Event };
+            let prefix = &text[skip..start];
+            let follows_torn_event = prefix == "{" || prefix.starts_with("{\"") || prefix.contains('\0');
+            let has_other_event = follows_torn_event || has_event_key(rest) || is_tail(rest) || rest.contains('\0');
+            return if has_other_event { Found::Damage } else { Found::Event };
         }
         if translated.is_none() && line.ts.is_none() {
             skip = start + object.len();
         }
     }
     let rest = text[skip..].trim_start();
-    let is_fragment = skip == 0 && rest.starts_with("{\"");
+    let is_fragment = skip == 0 && (rest.starts_with("{\"") || is_tail(rest));
     if is_fragment || rest.contains('\0') || has_event_key(rest) { Found::Damage } else { Found::Output }
 }
 
@@ -62,6 +65,12 @@ pub(super) fn is_output(fields: &Fields) -> bool {
 
 fn has_event_key(text: &str) -> bool {
     ["\"kind\":", "\"Kind\":", "'kind':", "\\\"kind\\\":", " kind: '", "\"ts\":"].iter().any(|key| text.contains(key))
+}
+
+/// Whether `text` is the end of an object whose beginning is missing, such as `dex":2}`.
+fn is_tail(text: &str) -> bool {
+    let closes_more_than_it_opens = text.matches('}').count() > text.matches('{').count();
+    text.ends_with('}') && text.contains('"') && closes_more_than_it_opens
 }
 
 /// The JSON value at the start of `text`, and the rest.

@@ -33,7 +33,7 @@ pub fn read(input: &mut impl BufRead) -> Result<(Image, Vec<Problem>), ReadError
     // The assembler assigns ids, so it needs the lines in order.
     blocks::each(&mut Lines::new(&mut begin.chain(input), &begin), |place, scanned| match scanned {
         Ok(line) => assembler.line(line, place, &mut troubles),
-        Err((kind, why)) => troubles.line(kind, place, why),
+        Err((kind, why)) => assembler.skip(kind, place, why, &mut troubles),
     })?;
     let image = assembler.finish(&mut troubles).map_err(ReadError::Corrupt)?;
     let problems = troubles.into_problems();
@@ -93,7 +93,9 @@ pub(super) fn scan(raw: &RawLine<'_>, line: &mut Line) -> Result<(), Refusal> {
             }
         }
         Err(error) => {
-            if !matches!(extract::find(&String::from_utf8_lossy(raw.bytes), line), Found::Output) {
+            // Other output may be in another encoding, but is still text.
+            let is_binary = raw.bytes.iter().any(|byte| byte.is_ascii_control() && !b"\t\n\r\x08\x1b".contains(byte));
+            if is_binary || !matches!(extract::find(&String::from_utf8_lossy(raw.bytes), line), Found::Output) {
                 let why = format!("is not UTF-8 at byte {}", error.valid_up_to() + 1);
                 return Err(refuse(torn(error.error_len().is_none()), why));
             }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::lines::Place;
 use crate::value::Value;
 use crate::vocabulary::Kind;
-use crate::wire::{Problem, ProblemKind};
+use crate::wire::{Problem, ProblemKind, damage};
 
 /// The number of skipped lines that are reported individually. Further ones are only counted.
 const DETAILED_LINES: usize = 20;
@@ -67,9 +67,10 @@ impl Troubles {
 
     /// The value of [`crate::header::AMBIGUOUS`], if anything was ambiguous.
     pub(super) fn ambiguities(&self) -> Option<Value> {
-        let entries = self.ambiguous.iter().map(|((kind, _), (Tally { first, count }, (what, remedy)))| {
+        let entries = self.ambiguous.iter().map(|((kind, field), (Tally { first, count }, (what, remedy)))| {
             let more = if *count > 1 { format!(" and {} more", count - 1) } else { String::new() };
-            (kind.name().to_owned(), Value::Text(format!("line {}{more}: {what}; {remedy}", first.number)))
+            let why = format!("line {}{more}: {what}; {remedy}", first.number);
+            (format!("{} {field}", kind.name()), Value::Text(why))
         });
         (!self.ambiguous.is_empty()).then(|| Value::Map(entries.collect()))
     }
@@ -85,6 +86,11 @@ impl Troubles {
             let detail = format!("run {run} of the file has no `process.end`");
             self.lines.push(Problem { kind: ProblemKind::CutOff, offset: 0, detail });
         }
+    }
+
+    /// Reports that the recorder has dropped this many events.
+    pub(super) fn dropped(&mut self, events: u64) {
+        self.lines.push(Problem { kind: ProblemKind::Lost, offset: 0, detail: damage::dropped(events) });
     }
 
     /// Reports that the event at `place` has no time.

@@ -38,6 +38,14 @@ pub(crate) fn required(kind: Kind) -> &'static [FieldInfo] {
     }
 }
 
+/// Whether an event of `kind` changes its meaning without the field `name`. The others are merely unknown then, but a
+/// flag or an enumeration has a default.
+pub(crate) fn is_essential(kind: Kind, name: &str) -> bool {
+    let is_flag = declared(Some(kind)).any(|field| field.name == name && field.ty == FieldType::Flag);
+    let is_enumeration = variants(Some(kind), name).is_some_and(|variants| !variants.is_open);
+    is_flag || is_enumeration || required(kind).iter().chain(ENVELOPE).any(|field| field.name == name)
+}
+
 /// Whether an event of `kind` describes the state of a peer, and so requires `peer`.
 pub(crate) fn requires_peer(kind: Kind) -> bool {
     (Kind::PeerStart..=Kind::Config).contains(&kind)

@@ -5,6 +5,7 @@
 
 use std::io::{self, Read, Seek, SeekFrom};
 
+use super::damage;
 use super::definition::Kept;
 use super::file::{CHUNKS_OFFSET, NEWEST_OFFSET};
 use super::put_back::{cut, put_back};
@@ -12,7 +13,7 @@ use super::restate::restate_peers;
 use super::slot::{Found, checked};
 use super::{
     CHUNK_HEAD, ChunkHead, ChunkRole, Definition, EventChunk, FILE_HEAD, FileHead, Image, Problem, ProblemKind,
-    ReadError, Tables,
+    ReadError, Tables, chunk_offset,
 };
 use crate::header::TraceHeader;
 use crate::varint::Cursor;
@@ -43,6 +44,8 @@ impl Image {
         let mut pins = reader.pins(found);
         events.sort_by_key(|(generation, chunk)| (*generation, chunk.offset));
         let mut chunks: Vec<_> = events.into_iter().map(|(_, chunk)| chunk).collect();
+        reader.unsealed.sort_unstable();
+        damage::cut_invalid(&mut chunks, &reader.unsealed, &reader.tables, &mut reader.problems);
         if is_ring {
             let lost = cut(&mut chunks, overwritten, &reader.tables, &mut reader.problems);
             restate_peers(&mut pins, &mut reader.tables, overwritten.until);
@@ -53,7 +56,15 @@ impl Image {
         } else {
             chunks.splice(0..0, put_back(&mut reader.tables, kept, pins, None));
         }
-        Ok(reader.finish(chunks))
+        let chunk_size = u64::from(reader.head.chunk_size);
+        let (mut image, problems) = reader.finish(chunks);
+        // A ring reuses its chunks, and definitions apply to the whole run.
+        let has_place = |offset: u64| {
+            let number = offset.checked_sub(FILE_HEAD as u64).map(|after_head| (after_head / chunk_size) as u32);
+            !is_ring && number.is_some_and(|number| !others.definitions.contains(&number))
+        };
+        damage::mark(&mut image, &problems, has_place);
+        Ok((image, problems))
     }
 
     /// Reads only what the program's tasks hold and wait for, and the definitions needed for that. It skips all event
@@ -105,6 +116,12 @@ struct Reader<'f, F> {
     tables: Tables,
     /// The offset of each event chunk, and its generation when it was read.
     met: Vec<(u64, u64)>,
+    /// The offsets of the payloads of event chunks that have no checksum.
+    unsealed: Vec<u64>,
+    /// The number of the last chunk that has a header, once all have been scanned.
+    last_used: Option<u32>,
+    /// The number of the last chunk of events that has been read.
+    last_of_events: Option<u32>,
     /// An upper bound on the number of definitions in the file.
     definition_limit: usize,
 }
@@ -114,7 +131,17 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         let head = read_head(file)?;
         let definition_limit =
             usize::try_from(file.seek(SeekFrom::End(0))?).unwrap_or(usize::MAX) / Definition::MIN_LEN;
-        Ok(Reader { file, head, problems: Vec::new(), tables: Tables::default(), met: Vec::new(), definition_limit })
+        Ok(Reader {
+            file,
+            head,
+            problems: Vec::new(),
+            tables: Tables::default(),
+            met: Vec::new(),
+            unsealed: Vec::new(),
+            last_used: None,
+            last_of_events: None,
+            definition_limit,
+        })
     }
 
     /// The chunks of events and their generations, and the numbers of all others.
@@ -127,6 +154,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         let newest_before = self.generations()?.into_iter().map(|(generation, _)| generation).max().flatten();
         let mut numbers = self.generations()?;
         let found = numbers.len() as u32;
+        self.last_used = numbers.iter().rfind(|(generation, _)| generation.is_some()).map(|(_, number)| *number);
         numbers.sort_unstable_by(|one, other| other.cmp(one));
         let (mut events, mut others) = (Vec::new(), Others::default());
         for (generation, number) in numbers {
@@ -147,7 +175,9 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         self.problems.sort_by_key(|problem| problem.offset);
         self.check_length(found)?;
         let newest = others.definitions.last().max(others.tasks.last()).copied();
-        if self.head.chunks.is_some() && self.head.is_chained && self.head.newest != newest {
+        // Other damage explains a mismatch, and has a place.
+        let is_comparable = self.head.chunks.is_some() && self.head.is_chained && self.problems.is_empty();
+        if is_comparable && self.head.newest != newest {
             let detail = "the header's newest chunk does not match the file's contents".into();
             self.problem(ProblemKind::Corrupt, NEWEST_OFFSET as u64, detail);
         }
@@ -323,9 +353,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         let head = match ChunkHead::decode(&bytes, self.head.chunk_size) {
             Ok(Some(head)) => head,
             Ok(None) => {
-                // In an open file, a thread may not have written the header of its new chunk yet. In a closed file,
-                // every chunk has one.
-                if self.head.chunks.is_some_and(|chunks| number < chunks) {
+                if self.has_lost_its_head(number)? {
                     let size = self.head.chunk_size;
                     let detail = format!("a chunk has no header; skipped {size} bytes");
                     self.problem(ProblemKind::Corrupt, offset, detail);
@@ -356,6 +384,42 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
         Ok(Ok(Some((head, payload))))
     }
 
+    /// Whether the chunk `number`, which has no header, once had one. In an open file, a thread may not have written
+    /// the header of its new chunk yet.
+    fn has_lost_its_head(&mut self, number: u32) -> io::Result<bool> {
+        if let Some(chunks) = self.head.chunks {
+            return Ok(number < chunks);
+        }
+        let Some(last_used) = self.last_used else { return Ok(false) };
+        let is_passed_by_its_writer = self.head.header.one_writer && number < last_used;
+        // The rest is space that the writer has reserved, which is slow to search.
+        let may_be_used = number <= last_used + 1;
+        Ok(is_passed_by_its_writer || may_be_used && self.hides_records(number)?)
+    }
+
+    /// Whether the chunk `number` has records, although its header shows none.
+    fn hides_records(&mut self, number: u32) -> io::Result<bool> {
+        const PAGE: usize = 4096;
+        let mut bytes = Vec::new();
+        self.file.seek(SeekFrom::Start(self.offset(number)))?;
+        self.file.by_ref().take(self.head.chunk_size.into()).read_to_end(&mut bytes)?;
+        // A writer that is killed can leave a part of its first record.
+        let data = if self.head.chunks.is_some() { CHUNK_HEAD } else { PAGE };
+        let parts = [chunk_offset::COMMITTED..chunk_offset::SEALED, data..bytes.len()];
+        if parts.into_iter().filter_map(|part| bytes.get(part)).flatten().all(|byte| *byte == 0) {
+            return Ok(false);
+        }
+        // A running writer may have begun the chunk meanwhile, and a ring leaves the old records in one that it reuses.
+        let mut head = [0; CHUNK_HEAD];
+        self.file.seek(SeekFrom::Start(self.offset(number)))?;
+        self.file.read_exact(&mut head)?;
+        let has_begun =
+            ChunkHead::decode(&head, self.head.chunk_size).is_ok_and(|it| it.is_some_and(|it| it.committed > 0));
+        let is_ring = read_head(self.file).is_ok_and(|head| head.overwritten.events > 0);
+        Ok(!has_begun && !is_ring)
+    }
+
+    /// Reads a chunk. Call it for the newest chunks first.
     fn chunk(&mut self, number: u32) -> io::Result<Next> {
         let (head, payload) = match self.committed(number)? {
             Ok(Some(chunk)) => chunk,
@@ -372,8 +436,19 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
             ChunkRole::Definitions => Ok(Next::Definitions),
             ChunkRole::Tasks => Ok(Next::Tasks),
             ChunkRole::Events => {
-                self.tables.clock.push((head.base_ticks, head.base_ns));
                 let offset = self.offset(number) + CHUNK_HEAD as u64;
+                // One writer seals a chunk before it takes the next.
+                let must_be_sealed = self.head.header.one_writer && self.last_of_events > Some(number);
+                self.last_of_events = self.last_of_events.max(Some(number));
+                if head.sealed.is_none() {
+                    if must_be_sealed || head.committed == 0 && self.hides_records(number)? {
+                        let detail = "a chunk has lost its length or its checksum; skipped".into();
+                        self.problem(ProblemKind::Corrupt, offset, detail);
+                        return Ok(Next::Unused);
+                    }
+                    self.unsealed.push(offset);
+                }
+                self.tables.clock.push((head.base_ticks, head.base_ns));
                 let chunk = EventChunk { offset, base_ticks: head.base_ticks, payload: payload.into() };
                 Ok(Next::Events(head.generation, chunk))
             }
@@ -413,8 +488,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
     fn finish(self, chunks: Vec<EventChunk>) -> (Image, Vec<Problem>) {
         let Reader { mut problems, mut tables, head, .. } = self;
         if head.lost_events > 0 {
-            let events = if head.lost_events == 1 { "event" } else { "events" };
-            let detail = format!("the recorder dropped {} {events} ({} bytes)", head.lost_events, head.lost_bytes);
+            let detail = format!("{} ({} bytes)", damage::dropped(head.lost_events), head.lost_bytes);
             problems.push(Problem { kind: ProblemKind::Lost, offset: super::LOST_EVENTS_OFFSET as u64, detail });
         }
         tables.clock.sort_unstable();

@@ -12,7 +12,7 @@ fn normalized(input: &str) -> (Vec<Value>, Vec<String>) {
     let (image, problems) = read(&mut input.as_bytes()).expect("a trace");
     let events =
         common::to_json(&image).lines().skip(1).map(|line| serde_json::from_str(line).expect("JSON")).collect();
-    let ambiguities = image.header.ambiguities().map(|(_, why)| why.to_owned());
+    let ambiguities = image.header.ambiguities().map(|ambiguity| ambiguity.why.to_owned());
     (events, ambiguities.chain(problems.into_iter().map(|problem| problem.detail)).collect())
 }
 
@@ -191,6 +191,7 @@ fn the_line_limit_applies_to_each_element_of_an_array() {
     let input =
         format!(r#"[{{"ts":1,"kind":"log","msg":"{}"}},{{"ts":2,"kind":"log"}},{{"ts":3,"#, "x".repeat(MAX_LINE));
     let (events, messages) = normalized(&input);
-    assert_eq!(events, [json!({"ts":2,"kind":"log"})]);
+    assert_eq!(events[0]["kind"], "lost");
+    assert_eq!(events[1..], [json!({"ts":2,"kind":"log"})]);
     assert_eq!(messages, ["line 1 is longer than 8 MiB; skipped", "line 1 is truncated; skipped"]);
 }

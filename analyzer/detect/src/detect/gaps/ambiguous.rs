@@ -1,26 +1,17 @@
 //! Adds coverage gaps for trace events that the reader could not understand, such as a misspelled event kind.
 //!
-//! A detector that depends on such events must not report a clean result. Findings that a misspelled kind may have
-//! caused are withheld.
+//! A detector that depends on such events must not report a clean result. Findings that they may have caused are
+//! withheld.
 
+use peerscope_format::header::Ambiguity;
+use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Trace};
-use rustc_hash::FxHashSet;
+use rustc_hash::FxHashMap;
 
+use super::damaged::SELF_EVIDENT;
 use crate::detect::detector::Detector;
 use crate::detect::finding::{Gap, Outcome};
 use crate::facts::Facts;
-
-/// Detectors whose witnesses prove a finding whatever other events of their kinds are missing.
-const SELF_EVIDENT: &[&str] = &[
-    "apply-divergence",
-    "commit-regression",
-    "double-vote",
-    "invariant-violated",
-    "task-panicked",
-    "term-regression",
-    "test-failed",
-    "two-leaders-in-term",
-];
 
 /// Phrases of a reader's message, and of the detector's gap that it replaces. Native traces have only the latter.
 const REPLACES: &[(&str, &str)] = &[
@@ -32,17 +23,17 @@ const REPLACES: &[(&str, &str)] = &[
     ("invalid `op`", "invalid operation"),
 ];
 
-/// Adds the gaps for the kinds that `detector` depends on, and removes the findings that a misspelled kind may have
-/// caused.
+/// Adds the gaps for the kinds that `detector` depends on, and removes the findings that a faulty event may have caused.
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
-    let sources = facts.trace().sources();
-    let (mut gaps, mut misspelled) = (Vec::new(), Vec::new());
-    for source in sources {
-        let file = if sources.len() > 1 { format!("{}, ", source.name) } else { String::new() };
-        for (name, why) in source.header.ambiguities() {
-            let Some(kind) = detector.judges_by.iter().find(|kind| kind.name() == name) else { continue };
-            if why.contains("unknown `kind`") {
-                misspelled.push(kind);
+    let trace = facts.trace();
+    let (mut gaps, mut faults) = (Vec::new(), Vec::new());
+    for source in trace.sources() {
+        let file = if trace.sources().len() > 1 { format!("{}, ", source.name) } else { String::new() };
+        for Ambiguity { kind, field, why } in source.header.ambiguities() {
+            let Some(kind) = Kind::from_name(kind) else { continue };
+            faults.push((kind, field));
+            if !detector.judges_by.contains(&kind) {
+                continue;
             }
             for (_, replaced) in REPLACES.iter().filter(|(phrase, _)| why.contains(phrase)) {
                 outcome.gaps.retain(|gap| !gap.why.contains(replaced));
@@ -51,23 +42,61 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
         }
     }
     outcome.gaps.append(&mut gaps);
-    if !misspelled.is_empty() && !outcome.findings.is_empty() && !SELF_EVIDENT.contains(&detector.name) {
-        withhold(facts.trace(), misspelled.iter().all(|kind| kind.name().starts_with("lock.")), outcome);
+    if faults.is_empty() || outcome.findings.is_empty() || SELF_EVIDENT.contains(&detector.name) {
+        return;
+    }
+    faults.retain(|(kind, _)| detector.judges_by.contains(kind));
+    for (kind, field) in faults {
+        match field {
+            None | Some("kind") => {
+                let unknown = trace.events().filter(|event| event.kind().is_none());
+                let gap = Gap::everywhere("a possible finding depends on events of unknown kind");
+                withhold(trace, kind, unknown, gap.advise("correct or rename the kind, and check again"), outcome);
+            }
+            Some(field) => {
+                let kinds = [kind];
+                let faulty = trace.events_of(&kinds).filter(|event| lacks(*event, field));
+                let gap = Gap::everywhere("a possible finding depends on a field that could not be read");
+                withhold(trace, kind, faulty, gap, outcome);
+            }
+        }
     }
 }
 
-/// Removes the findings with a witness in the same test as an event of unknown kind; if `per_task`, also in the same
-/// task.
-fn withhold(trace: &Trace, per_task: bool, outcome: &mut Outcome) {
-    let scope = |event: Event<'_>| (event.test(), event.task().filter(|_| per_task));
-    let affected: FxHashSet<_> = trace.events().filter(|event| event.kind().is_none()).map(scope).collect();
+/// Whether `event` is as good as lost, because its `field` is missing or invalid.
+fn lacks(event: Event<'_>, field: &str) -> bool {
+    match field {
+        "peer" => event.peer().is_none(),
+        "task" => event.task().is_none(),
+        "term" => event.term().is_none(),
+        _ => event.record().lacks_essential(field),
+    }
+}
+
+/// Replaces a finding with `gap` if one of the `faulty` events of `kind` is in its test, unless that comes later and
+/// belongs to another peer. A lock event matters only to its own task.
+fn withhold<'t>(
+    trace: &'t Trace,
+    kind: Kind,
+    faulty: impl Iterator<Item = Event<'t>>,
+    gap: Gap,
+    outcome: &mut Outcome,
+) {
+    let is_per_task = kind.name().starts_with("lock.");
+    let mut firsts = FxHashMap::default();
+    for event in faulty {
+        firsts.entry((event.test(), event.peer(), event.task().filter(|_| is_per_task))).or_insert(event.id());
+    }
+    let may_explain = |witness: Event<'_>| {
+        firsts.iter().any(|(&(test, peer, task), first)| {
+            let is_near = *first <= witness.id() || peer.is_none() || peer == witness.peer();
+            test == witness.test() && is_near && (task.is_none() || task == witness.task())
+        })
+    };
     let found = outcome.findings.len();
-    outcome
-        .findings
-        .retain(|it| !it.witnesses.iter().any(|witness| affected.contains(&scope(trace.event(witness.event)))));
-    if outcome.findings.len() < found {
-        let gap = Gap::everywhere("a possible finding depends on events of unknown kind");
-        outcome.gaps.push(gap.advise("correct or rename the kind, and check again"));
+    outcome.findings.retain(|it| !it.witnesses.iter().any(|witness| may_explain(trace.event(witness.event))));
+    if outcome.findings.len() < found && !outcome.gaps.contains(&gap) {
+        outcome.gaps.push(gap);
     }
 }
 

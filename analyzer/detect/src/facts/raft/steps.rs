@@ -90,7 +90,11 @@ pub(crate) fn last_of_section(facts: &Facts<'_>, event: EventId, kinds: &[Kind])
             _ => reply_content(next).is_some(),
         };
         if closes {
-            let is_complete = facts.losses().between(begin, Some(next.id())).is_none();
+            // An async task can move from a thread whose part of a full trace is used up to one that still has space.
+            let is_complete = match begin.task().is_some_and(|task| facts.coverage().is_polled(task)) {
+                true => !facts.losses().may_hide_own(begin, next.id()),
+                false => facts.losses().between(begin, Some(next.id())).is_none(),
+            };
             return if is_complete { Section::Closed(last) } else { Section::Unmarked };
         }
     }
@@ -115,7 +119,9 @@ pub(crate) fn last_of_step(facts: &Facts<'_>, event: EventId, kinds: &[Kind], be
         match next.kind() {
             Some(kind) if kinds.contains(&kind) && next.peer() == begin.peer() => last = next.id(),
             Some(kind) if UNSEEN.contains(&kind) || beside.contains(&kind) && next.peer() == begin.peer() => {}
-            _ => return (last, facts.losses().between(begin, Some(next.id())).is_none()),
+            Some(Kind::Lost) => return (last, false),
+            // A full trace still takes some events, such as a new role, after it has dropped the rest of the step.
+            _ => return (last, !facts.losses().may_hide_own(begin, next.id())),
         }
     }
     let is_too_long = begin.line().is_some_and(|line| trace.line_events(line).after(event).len() >= LONGEST);

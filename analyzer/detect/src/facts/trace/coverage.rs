@@ -8,7 +8,7 @@ use peerscope_trace::model::{Dense, Event, PeerId, Scope, Seen, SourceId, TaskId
 use peerscope_trace::read::{Problem, ProblemKind};
 use rustc_hash::FxHashSet;
 
-use super::losses::{leaves_holes, lost_count};
+use super::losses::{is_unread, leaves_holes, lost_count};
 
 /// What the trace shows of one peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub struct Coverage {
     pub(crate) killed: FxHashSet<SourceId>,
     /// Whether any events were reported as lost, with or without a count.
     pub lost: bool,
-    /// Whether a loss names no peer, and so may affect all of them. The recorder's own count of lost events is such a
+    /// Whether a loss while recording names no peer, and so may affect all of them. The recorder's own count of lost events is such a
     /// loss.
     pub lost_for_all: bool,
     /// The total of the counts of lost events, from recorders and from `lost` events.
@@ -142,6 +142,10 @@ impl Coverage {
     fn lose(&mut self, event: Event<'_>) {
         let Some(events) = lost_count(event) else { return };
         self.lost = true;
+        if is_unread(event) {
+            (self.damaged, self.has_holes) = (true, true);
+            return;
+        }
         self.lost_for_all |= event.peer().is_none();
         self.lost_events = self.lost_events.saturating_add(events);
         let Some(peer) = event.peer().map(|peer| &mut self.peers[peer.index()]) else { return };

@@ -3,12 +3,12 @@
 //!
 //! A `lost` event applies to its peer, or else to its task, or else to its whole file. One with `events: 0` is ignored.
 //!
-//! Some losses have no known position: those that the recorder only counted, and those in a damaged file. Any hold or
-//! wait that is open at the end of such a file may really have ended.
+//! Some losses have no known position: those that the recorder only counted, and those after an `ongoing` one. Any hold
+//! or wait that is open at the end of such a file may really have ended.
 
 use std::collections::BTreeSet;
 
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::{Body, Kind, Lost};
 use peerscope_trace::model::{Dense, Event, EventId, PeerId, SourceId, TaskId, Trace};
 use peerscope_trace::read::{Problem, ProblemKind};
 use rustc_hash::FxHashMap;
@@ -23,10 +23,33 @@ pub(crate) struct Losses {
     by_task: FxHashMap<TaskId, Vec<EventId>>,
     /// The peers of each file that has such a loss.
     writers: FxHashMap<SourceId, BTreeSet<PeerId>>,
-    /// The files that are missing events at an unknown position.
-    unplaced: Vec<SourceId>,
+    /// The files that are missing events at unknown positions, each with the event from which on they are.
+    unplaced: FxHashMap<SourceId, EventId>,
+    /// By file: the parts that could not be read.
+    damage: FxHashMap<SourceId, Damage>,
     /// Files that lack only their end.
     torn: Vec<SourceId>,
+}
+
+/// The parts of one file that could not be read.
+#[derive(Debug, Default)]
+pub(crate) struct Damage {
+    /// Their `lost` events, in trace order.
+    places: Vec<EventId>,
+    /// The event from which on any part may be missing.
+    ongoing: Option<EventId>,
+}
+
+impl Damage {
+    /// Whether events may be missing at unknown places up to `event`.
+    pub(crate) fn is_ongoing_at(&self, event: EventId) -> bool {
+        self.ongoing.is_some_and(|since| since <= event)
+    }
+
+    /// Whether events are missing between `first` and `last`.
+    pub(crate) fn has_place_in(&self, first: EventId, last: EventId) -> bool {
+        self.places.get(self.places.partition_point(|place| *place < first)).is_some_and(|place| *place <= last)
+    }
 }
 
 impl Losses {
@@ -40,22 +63,31 @@ impl Losses {
                 (None, None) => losses.by_file.entry(event.source()).or_default(),
             };
             list.push(event.id());
+            if is_unread(event) {
+                let damage = losses.damage.entry(event.source()).or_default();
+                damage.places.push(event.id());
+                if event.typed::<Lost<'_>>().is_some_and(|lost| lost.ongoing == Some(true)) {
+                    damage.ongoing.get_or_insert(event.id());
+                }
+            }
         }
-        for scope in trace.base_scopes().iter().filter(|scope| losses.all.contains_key(&scope.source)) {
+        // Damage for which the reader has found no place can be anywhere.
+        for file in problems.iter().filter(|problem| leaves_holes(trace, problem)).filter_map(|problem| problem.source)
+        {
+            losses.damage.entry(file).or_insert(Damage { places: Vec::new(), ongoing: Some(EventId(0)) });
+        }
+        let has_loss = |file: &SourceId| losses.all.contains_key(file) || losses.damage.contains_key(file);
+        for scope in trace.base_scopes().iter().filter(|scope| has_loss(&scope.source)) {
             losses.writers.entry(scope.source).or_default().extend(scope.peer);
         }
         let sources = trace.sources().iter().enumerate().filter(|(_, source)| source.lost_events > 0);
-        losses.unplaced = sources.map(|(index, _)| SourceId::from_index(index)).collect();
-        losses.unplaced.extend(
-            problems.iter().filter(|problem| leaves_holes(trace, problem)).filter_map(|problem| problem.source),
-        );
+        losses.unplaced = losses.damage.iter().filter_map(|(file, damage)| Some((*file, damage.ongoing?))).collect();
+        losses.unplaced.extend(sources.map(|(index, _)| (SourceId::from_index(index), EventId(0))));
         losses.torn = problems
             .iter()
             .filter(|problem| problem.kind == ProblemKind::Truncated)
             .filter_map(|problem| problem.source)
             .collect();
-        losses.unplaced.sort();
-        losses.unplaced.dedup();
         losses
     }
 
@@ -72,7 +104,7 @@ impl Losses {
 
     /// Whether anything of this file is missing.
     pub(crate) fn are_in(&self, file: SourceId) -> bool {
-        self.all.contains_key(&file) || self.unplaced.contains(&file) || self.torn.contains(&file)
+        self.all.contains_key(&file) || self.unplaced.contains_key(&file) || self.torn.contains(&file)
     }
 
     /// Whether any task of `from`'s file may be missing events between `from` and `to`. If so, it is unknown whether
@@ -80,12 +112,27 @@ impl Losses {
     pub(crate) fn may_hide(&self, from: Event<'_>, to: EventId) -> bool {
         let placed = self.all.get(&from.source());
         let first = placed.and_then(|placed| placed.get(placed.partition_point(|lost| *lost <= from.id())));
-        first.is_some_and(|lost| *lost < to) || self.unplaced.contains(&from.source())
+        first.is_some_and(|lost| *lost < to) || self.is_unplaced_before(from.source(), to)
+    }
+
+    fn is_unplaced_before(&self, file: SourceId, event: EventId) -> bool {
+        self.unplaced.get(&file).is_some_and(|since| *since <= event)
+    }
+
+    /// The damage in the files of `events`, and in other files of their clusters.
+    pub(crate) fn damage_near(&self, trace: &Trace, events: &[EventId]) -> impl Iterator<Item = &Damage> {
+        let concerns = move |file: &SourceId, event: Event<'_>| {
+            let cluster = event.peer().map(|peer| trace.peers().scope(peer));
+            let mut peers = self.writers.get(file).into_iter().flatten();
+            event.source() == *file || peers.any(|peer| Some(trace.peers().scope(*peer)) == cluster)
+        };
+        let is_near = move |file| events.iter().any(|event| concerns(file, trace.event(*event)));
+        self.damage.iter().filter(move |(file, _)| is_near(*file)).map(|(_, damage)| damage)
     }
 
     /// Like [`Losses::may_hide`], but only for events of the peer or task of `from`.
     pub(crate) fn may_hide_own(&self, from: Event<'_>, to: EventId) -> bool {
-        self.between(from, Some(to)).is_some() || self.unplaced.contains(&from.source())
+        self.between(from, Some(to)).is_some() || self.is_unplaced_before(from.source(), to)
     }
 
     /// The first loss during a hold or wait that lasts from `begin` to `end`. From there on, it is not known to
@@ -105,7 +152,8 @@ impl Losses {
             begin.task().and_then(|task| first(self.by_task.get(&task))),
         ];
         let last = || EventId(begin.trace().len().saturating_sub(1) as u32);
-        let unplaced = (end.is_none() && (self.unplaced.contains(&source) || self.torn.contains(&source))).then(last);
+        let unplaced =
+            (end.is_none() && (self.unplaced.contains_key(&source) || self.torn.contains(&source))).then(last);
         let lost = placed.into_iter().flatten().chain(unplaced).min()?;
         end.is_none_or(|end| lost < end).then_some(lost)
     }
@@ -118,6 +166,11 @@ pub(crate) fn leaves_holes(trace: &Trace, problem: &Problem) -> bool {
         ProblemKind::Truncated => !problem.source.is_some_and(|source| trace.source(source).header.one_writer),
         kind => kind == ProblemKind::Corrupt,
     }
+}
+
+/// Whether `event` stands for a part of its file that could not be read.
+pub(crate) fn is_unread(event: Event<'_>) -> bool {
+    event.typed::<Lost<'_>>().is_some_and(|lost| lost.unread == Some(true))
 }
 
 /// The number of missing events, if `event` reports a loss; 0 if it gives no count.

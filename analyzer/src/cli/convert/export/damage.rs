@@ -1,16 +1,17 @@
 //! Records the problems of the input as `lost` events in the output, so that a converted trace does not look more
 //! complete than its source.
 //!
-//! The events go at the end and belong to no task. The exact position of a gap is rarely known, and any hold or wait
-//! that is still open may have ended inside it. Data that was kept but is suspect, such as a timestamp that went
-//! backwards, is recorded as a loss of 0 events.
+//! The readers put such events in the place of damage, and those are copied like any other. This module adds the rest
+//! at the end, such as a truncation. Data that was kept but is suspect, such as a timestamp that went backwards, is
+//! recorded as a loss of 0 events.
 
 use std::collections::BTreeSet;
 
 use peerscope_format::shape::{Encoding, Field, Record, ResolvedShape, Shape};
 use peerscope_format::value::Value;
-use peerscope_format::vocabulary::{Body, Kind};
+use peerscope_format::vocabulary::{Kind, Lost};
 use peerscope_format::wire::{self, Corrupt, Definition, EventChunk, FIRST_SHAPE, Image, put_head};
+use peerscope_trace::model::Trace;
 use peerscope_trace::read::{Problem, ProblemKind};
 
 /// A part of the input that is missing or suspect.
@@ -20,16 +21,12 @@ pub(super) struct Damage {
 }
 
 impl Damage {
-    /// Returns the damage for events that the recorder dropped, if there are any.
-    pub(super) fn of_recorder(events: u64) -> Option<Damage> {
-        (events > 0).then(|| Damage { events: Some(events), why: "dropped by the recorder".into() })
-    }
-
     /// Converts a read problem. Returns `None` for a missing end marker or a `lost` event, which the output shows
-    /// anyway.
-    fn new(kind: ProblemKind, offset: Option<u64>, detail: &str) -> Option<Damage> {
+    /// anyway, and for damage if the reader `has_marked` it.
+    fn new(kind: ProblemKind, offset: Option<u64>, detail: &str, has_marked: bool) -> Option<Damage> {
         let events = match kind {
             ProblemKind::CutOff | ProblemKind::Lost => return None,
+            ProblemKind::Truncated | ProblemKind::Corrupt if has_marked => return None,
             ProblemKind::Unexpected | ProblemKind::Contradictory | ProblemKind::Unrelated => Some(0),
             ProblemKind::Truncated | ProblemKind::Corrupt | ProblemKind::Unreadable => None,
         };
@@ -46,18 +43,24 @@ impl Damage {
 const BEFORE: &str = "before conversion, ";
 
 /// Converts the problems found while reading a trace.
-pub(super) fn of_trace(problems: &[Problem]) -> Vec<Damage> {
+pub(super) fn of_trace(trace: &Trace, problems: &[Problem]) -> Vec<Damage> {
+    let has_marked = trace.events_of(&[Kind::Lost]).any(|event| event.field("unread") == Some(true));
     let known: Vec<String> = problems.iter().map(|problem| problem.detail.clone()).collect();
     // Suspect data that an earlier conversion noted already has its `lost` event.
     let is_old = |problem: &Problem| problem.kind == ProblemKind::Unexpected && problem.detail.starts_with(BEFORE);
     let new = problems.iter().filter(|problem| !is_old(problem));
-    not_yet_recorded(new.filter_map(|problem| Damage::new(problem.kind, problem.offset, &problem.detail)), &known)
+    let damage = |problem: &Problem| Damage::new(problem.kind, problem.offset, &problem.detail, has_marked);
+    not_yet_recorded(new.filter_map(damage), &known)
 }
 
 /// Converts the problems found while reading an image, except those that its `lost` events already record.
 pub(super) fn of_image(image: &Image, problems: &[wire::Problem]) -> Vec<Damage> {
-    let damage = |problem: &wire::Problem| Damage::new(problem.kind.into(), Some(problem.offset), &problem.detail);
-    not_yet_recorded(problems.iter().filter_map(damage), &reasons(image))
+    let losses = losses(image);
+    let has_marked = losses.iter().any(|lost| lost.unread == Some(true));
+    let damage =
+        |problem: &wire::Problem| Damage::new(problem.kind.into(), Some(problem.offset), &problem.detail, has_marked);
+    let reasons: Vec<String> = losses.iter().filter_map(|lost| lost.why).map(str::to_owned).collect();
+    not_yet_recorded(problems.iter().filter_map(damage), &reasons)
 }
 
 /// Drops the damage that an earlier conversion recorded. Only suspect data (0 events lost) can be found a second time,
@@ -73,23 +76,21 @@ fn without_offsets(why: &str) -> String {
     why.chars().filter(|character| !character.is_ascii_digit()).collect()
 }
 
-/// The reasons that the `lost` events of `image` give.
-fn reasons(image: &Image) -> Vec<String> {
+/// The `lost` events of `image`.
+fn losses(image: &Image) -> Vec<Lost<'_>> {
     if image.tables.shapes.iter().all(|(_, shape)| shape.kind != Some(Kind::Lost)) {
         return Vec::new();
     }
-    let mut reasons = Vec::new();
+    let mut losses = Vec::new();
     for chunk in &image.chunks {
         for raw in image.records(chunk).flatten() {
             let shape = image.tables.shapes.get(u64::from(raw.shape));
             let Some(shape) = shape.filter(|shape| shape.kind == Some(Kind::Lost)) else { continue };
             let record = Record::new(shape, &chunk.payload[raw.values], &image.tables.strings);
-            if let Body::Lost(body) = record.body() {
-                reasons.extend(body.why.map(str::to_owned));
-            }
+            losses.extend(record.typed::<Lost<'_>>());
         }
     }
-    reasons
+    losses
 }
 
 /// The shape of the `lost` events that this module writes.

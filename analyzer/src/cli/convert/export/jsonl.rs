@@ -1,12 +1,13 @@
 //! Writes a trace as JSON Lines, in the order of the merged trace. Readers take the line order as the event order, so
 //! the per-thread chunks of a native file cannot be copied one after another.
 //!
-//! Events that the recorder dropped and input that could not be read become `lost` events at the end. Incarnation 0 is
-//! omitted, because a missing incarnation means the first.
+//! The header counts the events that the recorder dropped, because their places are unknown. Incarnation 0 is omitted,
+//! because a missing incarnation means the first.
 
 use std::io::Write;
 use std::path::PathBuf;
 
+use peerscope_format::header::LOST_EVENTS;
 use peerscope_format::json::LineWriter;
 use peerscope_format::value::Value;
 use peerscope_format::wire::Context;
@@ -14,8 +15,7 @@ use peerscope_trace::model::{Scope, Trace};
 use peerscope_trace::read;
 use rustc_hash::FxHashMap;
 
-use super::damage::{self, Damage};
-use super::{Exporter, Failure};
+use super::{Exporter, Failure, damage};
 use crate::cli::input;
 
 pub(super) const EXPORTER: Exporter = Exporter { extension: "jsonl", write };
@@ -25,7 +25,11 @@ fn write(from: &[PathBuf], out: &mut dyn Write) -> Result<(), Failure> {
     let read::Reading { trace, problems, .. } = input::open_even_if_empty(from, &input::project_settings())?;
     let mut lines = LineWriter::new(out);
     for source in trace.sources() {
-        lines.header(&source.header)?;
+        let mut header = source.header.clone();
+        if source.lost_events > 0 {
+            header.meta.push((LOST_EVENTS.to_owned(), Value::U64(source.lost_events)));
+        }
+        lines.header(&header)?;
     }
     let mut contexts: FxHashMap<Scope, Context> = FxHashMap::default();
     let mut last = 0;
@@ -34,8 +38,7 @@ fn write(from: &[PathBuf], out: &mut dyn Write) -> Result<(), Failure> {
         last = event.ts().max(last);
         lines.event(event.ts(), event.sim(), context, event.term(), &event.record())?;
     }
-    let by_recorder = trace.sources().iter().filter_map(|source| Damage::of_recorder(source.lost_events));
-    let damage: Vec<_> = by_recorder.chain(damage::of_trace(&problems)).collect();
+    let damage = damage::of_trace(&trace, &problems);
     damage::records(&damage, |record| lines.event(last, None, &Context::default(), None, record))?;
     input::mention(&trace, &problems);
     Ok(())

@@ -1,4 +1,4 @@
-//! Writes the native format. Readable data keeps its encoding, and unreadable data becomes `lost` events at the end.
+//! Writes the native format. Readable data keeps its encoding, and unreadable data becomes `lost` events.
 
 use std::io::Write;
 use std::path::PathBuf;
