@@ -68,6 +68,7 @@ func TestSlogLinesShowNoMoreThanTheProgramPrints(t *testing.T) {
 		`"disabled replace"`: {"args": "token:" + notPrinted + ",n:3"},
 		`"wrapped"`:          {"args": "token:" + hidden + ",user:alice"},
 		`"own handler"`:      {"args": "token:" + notPrinted + ",n:3"},
+		`"exits"`:            {"args": "token:" + notPrinted},
 		`"message "`:         {"msg": "message [redacted]"},
 		`"disabled "`:        {"msg": notPrinted},
 		`"bridged "`:         {"msg": "bridged [redacted]"},

@@ -446,6 +446,10 @@ func recordExit(site *Site, code int, why string) {
 	if isSettling {
 		runtime.Goexit() // An untraced process would have exited by now.
 	}
+	// A handler of log/slog may exit before its line is printed.
+	for line := g.line; line != nil; line = line.outer {
+		line.record()
+	}
 	stopAfterDiskError(site, why)
 	if code > 0 && g.Scope.Peer != nil {
 		g.recordCrash(site, why, code)

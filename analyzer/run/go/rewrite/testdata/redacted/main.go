@@ -73,6 +73,13 @@ func (terse) Handle(_ context.Context, r slog.Record) error {
 	return err
 }
 
+type fatal struct{ slog.Handler }
+
+func (fatal) Handle(context.Context, slog.Record) error {
+	os.Exit(0)
+	return nil
+}
+
 const Debug = false
 
 func DPrintf(format string, args ...any) {
@@ -99,4 +106,5 @@ func main() {
 	slog.New(redacting{plain.Handler()}).Info("wrapped", "token", hunter, "user", "alice")
 	slog.New(terse{plain.Handler()}).Info("own handler", "token", hunter, "n", 3)
 	DPrintf("silent %s %v %v", "alice", secret(hunter), formatted{hunter})
+	slog.New(fatal{plain.Handler()}).Error("exits", "token", hunter)
 }
