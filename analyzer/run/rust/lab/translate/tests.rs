@@ -205,6 +205,26 @@ fn a_vote_left_from_an_earlier_term_is_cast_when_it_is_granted() {
 }
 
 #[test]
+fn an_old_vote_that_is_written_again_with_a_new_term_is_marked() {
+    let mut run = Run::new(false, 0);
+    for term in [1, 2] {
+        run.set(Key::Term, term, "term");
+        run.set(Key::Vote, 1, "write");
+        run.next_step();
+    }
+    assert_eq!(run.events(&["vote"]), ["1 vote for=1 src=write", "1 vote for=1 unchanged=true src=write"]);
+}
+
+#[test]
+fn a_peer_that_wins_in_one_step_votes_before_it_leads() {
+    let mut run = Run::new(false, 0);
+    run.set(Key::Term, 1, "term");
+    run.set(Key::Vote, 0, "vote");
+    run.set(Key::Role, protocol::role::LEADER, "win");
+    assert_eq!(run.events(&["vote", "role"])[1..], ["1 vote for=0 src=vote", "1 role role=leader src=win"]);
+}
+
+#[test]
 fn an_event_loop_works_for_the_only_waiting_handler() {
     for (waiting, task) in [(1, 11), (2, 1)] {
         let mut run = Run::new(false, 0);
