@@ -50,6 +50,14 @@ fn serve(program: &str) -> ! {
             dprintf!(log, "gives up");
             abort();
         }
+        "exits in a panic hook" => {
+            let before = std::panic::take_hook();
+            std::panic::set_hook(Box::new(move |panic| {
+                before(panic);
+                exit(1);
+            }));
+            panic!("boom");
+        }
         "is killed while a thread unwinds" => {
             let (unwinds, has_unwound) = channel();
             thread::spawn(move || {
@@ -126,9 +134,7 @@ fn a_recorded_failure_never_exits_with_0() {
         ("violates an invariant", "`balanced` does not hold"),
         ("violates an unlocked invariant", "`sorted` does not hold"),
         ("aborts at a violation", "`balanced` does not hold"),
-        ("catches a panic and aborts", "panicked: boom"),
-        ("is killed while a thread unwinds", "panicked: boom"),
-        ("loses an untracked thread", "panicked: boom"),
+        ("exits in a panic hook", "panicked: boom"),
         ("fails a test", "test `sums` failed: boom"),
         ("exits like a failed test", "exited with status 101"),
     ] {
@@ -141,9 +147,20 @@ fn a_recorded_failure_never_exits_with_0() {
 }
 
 #[test]
+fn a_thread_that_may_have_died_is_a_warning() {
+    let dead = [WHOLE, FULL, RING].map(|size| ("loses an untracked thread", size));
+    for (program, size) in dead.into_iter().chain([("is killed while a thread unwinds", WHOLE)]) {
+        let (status, report) = check(&[program], size);
+        let is_warning = report.contains("warning [task-panicked/1]") && report.contains("panicked: boom");
+        assert!(status == 0 && is_warning, "{program}, {size:?}: {report}");
+    }
+}
+
+#[test]
 fn other_endings_are_no_failures() {
     for size in [WHOLE, FULL, RING] {
-        let (status, report) = check(&["is killed", "catches a panic", "exits with its own status"], size);
+        let programs = ["is killed", "catches a panic", "catches a panic and aborts", "exits with its own status"];
+        let (status, report) = check(&programs, size);
         assert_eq!(status, 0, "{size:?}: {report}");
     }
 }

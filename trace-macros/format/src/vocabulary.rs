@@ -124,6 +124,7 @@ vocabulary! {
     /// thread of an async runtime.
     "task.begin" TaskBegin { name: Text, daemon: Flag }
     /// The last event of a task. `how` is `ok`, `panic: MESSAGE`, `cancelled` or `killed`; `cpu` is its CPU time in ns.
+    /// The extra field `panicked` is true if an untracked thread ends after a panic, with no sign of having caught it.
     "task.end" TaskEnd { how: Text, cpu: Nanos }
     /// The task starts to wait for the task `child` to end. `thread` is as in `lock.wait`.
     "task.join" TaskJoin { child: Id, thread: Id }
@@ -251,6 +252,7 @@ vocabulary! {
     "span.exit" SpanExit { span: Id, name: Text, fields: Map }
 
     /// The process exits; `how` is `exit N` or `panic`. A trace without this event is treated as truncated.
+    /// The extra field `panicked` is true if a thread has called `exit` during a panic.
     "process.end" ProcessEnd { how: Text }
     /// The emitter dropped `events` events, `bytes` bytes in all, for the reason `why`. With `unread`, they were in a
     /// damaged part of the file. With `ongoing` too, events may be missing anywhere from here on.

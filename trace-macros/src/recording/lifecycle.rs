@@ -17,12 +17,18 @@ pub(crate) fn begin_untracked(name: Option<&str>, is_worker: bool) {
     });
 }
 
-/// Records the end of such a thread. The event has no outcome, because that is unknown here.
+/// Records the end of such a thread. Its outcome is unknown here, because `std` has already caught any panic.
+/// `has_open_panic` is whether the thread has panicked, and was not seen to continue.
 #[cfg(feature = "record")]
-pub(crate) fn end_untracked() {
+pub(crate) fn end_untracked(has_open_panic: bool) {
     static END: Site = Site::primitive(Kind::TaskEnd, &[]);
+    static AFTER_PANIC: Site = Site::extended(Kind::TaskEnd, &["panicked"]);
     let Some(recorder) = recorder() else { return };
-    scope::with_current(|scope| END.record(recorder, scope, &()));
+    let _urgent = has_open_panic.then(|| crate::recording::urgency::Urgency::Failure.raise());
+    scope::with_current(|scope| match has_open_panic {
+        true => AFTER_PANIC.record(recorder, scope, &(true,)),
+        false => END.record(recorder, scope, &()),
+    });
 }
 
 /// The last event of a process that ends by itself. `how` is `exit`, `exit N` or `panic`.
@@ -31,11 +37,17 @@ pub(crate) fn process_end(how: String) {
     use crate::recording::context::{peer, task};
     use crate::recording::emit;
     static SITE: Site = Site::primitive(Kind::ProcessEnd, &["how"]);
+    static DURING_PANIC: Site = Site::extended(Kind::ProcessEnd, &["how", "panicked"]);
     // The layer may not have got a single event.
     #[cfg(feature = "tracing")]
     if let Some(note_unseen_levels) = crate::recording::globals::LAYER_AT_END.get() {
         note_unseen_levels();
     }
     task::become_task(task::NO_TASK);
-    emit::emit(&SITE, &peer::Current, (how,));
+    // A panic hook or a destructor has called `exit`, with any status.
+    if std::thread::panicking() && how != "panic" {
+        emit::emit(&DURING_PANIC, &peer::Current, (how, true));
+    } else {
+        emit::emit(&SITE, &peer::Current, (how,));
+    }
 }

@@ -132,7 +132,8 @@ func (g *G) isTooLateToCrash() bool {
 }
 
 func (g *G) noteLatePanic(site *Site, value interface{}) {
-	g.Emit(site, "log", "msg", "panicked after the tests had ended: "+fmt.Sprint(value), "level", "warn")
+	g.Emit(site, "log", "msg", "panicked after the tests had ended: {message}", "args", Fields{"message", fmt.Sprint(value)},
+		"level", "warn", "topic", "thread", "ends_task", true)
 }
 
 func mayRunBefore(deadline uint64) bool {

@@ -42,7 +42,7 @@ enum Wait {
 /// Which panics of a test's threads are errors.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Blame {
-    /// The test has passed, so they are not even events.
+    /// The test has passed. A panic of its own thread was expected, and is not even an event.
     None,
     /// Those of its own thread.
     Leader,
@@ -72,6 +72,8 @@ struct Thread {
     preemption: usize,
     /// The message of a panic after which it has not waited again.
     panic: Option<String>,
+    /// The position of the event of such a panic, if that is no error.
+    lesser_panic: Option<usize>,
     has_panicked: bool,
     polls: tasks::Polls,
 }
@@ -324,6 +326,7 @@ impl<'a> Translator<'a> {
                 self.emit("task.begin", [("name", name.map(Value::from)), ("daemon", is_idle.then(|| true.into()))]);
             }
             Kind::End => {
+                self.end_by_lesser_panic();
                 let how = self.me().panic.take().map_or("ok".into(), |message| format!("panic: {message}"));
                 self.record.origin = Origin::default();
                 self.emit("task.end", [("how", some(how))]);
@@ -427,7 +430,7 @@ impl<'a> Translator<'a> {
         let blocked = (own != current).then_some(own.into()).or(self.id(thread).filter(|_| is_polling));
         self.note_wait(on);
         let (limit, blocked) = (limit.map(Value::from), blocked.map(Value::from));
-        self.me().panic = None;
+        self.survive_panic();
         let wait = match on {
             Awaited::Lock | Awaited::SharedLock => {
                 let lock = self.object(Object::Lock(object));
@@ -550,8 +553,10 @@ impl<'a> Translator<'a> {
         let Some((panic, rest)) = self.panics.split_first() else { return };
         self.panics = rest;
         let blame = self.blames.get(usize::from(self.record.test)).copied().unwrap_or(Blame::None);
+        // The peers of a lab or of nodes panic as a matter of course when they are killed.
+        let is_expected = blame == Blame::None && (self.me().is_leader || self.lab.has_peers() || self.nodes.exist);
         // The recorder has its own event, unless it starts later.
-        if blame == Blame::None || self.record.tasks != [0; 2] || self.aborts_test(panic) {
+        if is_expected || self.record.tasks != [0; 2] || self.aborts_test(panic) {
             return;
         }
         // A test can make other threads panic on purpose, and then fail for another reason.
@@ -572,6 +577,21 @@ impl<'a> Translator<'a> {
             "log",
             [("msg", text), ("args", Some(message)), ("level", some(level)), ("topic", some(topic)), ("src", own)],
         );
+        let position = self.events.len() - 1;
+        self.me().lesser_panic = (topic == "thread" && !self.lab.has_peers()).then_some(position);
+    }
+
+    /// A thread or task that waits again has caught its panic.
+    fn survive_panic(&mut self) {
+        let me = self.me();
+        (me.panic, me.lesser_panic) = (None, None);
+    }
+
+    /// Marks the panic that ends the thread or task, if it is no error.
+    fn end_by_lesser_panic(&mut self) {
+        if let Some(position) = self.me().lesser_panic.take() {
+            self.events[position].fields.push(("ends_task", true.into()));
+        }
     }
 }
 

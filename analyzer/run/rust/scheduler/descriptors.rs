@@ -226,6 +226,8 @@ impl Baton {
         if text.windows(WORDS.len()).any(|part| part == WORDS) {
             let (origin, running) = (self.locate(None).origin, self.running);
             self.record_for(running, origin, Kind::Panic, [0; 3]);
+            let handle = self.threads[&running].handle;
+            self.panicked.insert(handle, running);
         }
     }
 

@@ -4,6 +4,7 @@
 
 mod threads;
 
+use alloc::collections::BTreeMap;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -124,6 +125,8 @@ pub(crate) struct Simulation {
     pub(crate) running: ThreadId,
     pub(crate) created: ThreadId,
     pub(crate) owners: Owners,
+    /// The threads that have panicked and are not joined yet, by their `pthread_t`.
+    pub(crate) panicked: BTreeMap<usize, ThreadId>,
     pub(crate) queue: Queue,
     /// The threads that wait, by address and then in the order of their arrival, as Linux wakes them.
     pub(crate) futexes: BTreeSet<(usize, u64, ThreadId)>,
@@ -170,6 +173,7 @@ impl Simulation {
             running: 0,
             is_calm: log.get(Header::Seed) >> 32 == CALM_SEEDS,
             created: 1,
+            panicked: BTreeMap::new(),
             owners: Owners::new(tests, log.get(Header::HasHarness) == 1),
             queue: Queue::new(seed),
             futexes: BTreeSet::new(),

@@ -302,6 +302,13 @@ impl Baton {
         let other = self.threads.iter().find(|(id, thread)| thread.handle == handle && **id != self.running);
         if let Some(id) = other.map(|(id, _)| *id) {
             self.block(Awaited::Thread, id as usize, NEVER);
+            self.panicked.remove(&handle);
+        } else if let Some(id) = self.panicked.remove(&handle) {
+            // A join that need not wait is no event, unless it receives a panic. The recorder has its own for its threads.
+            let (origin, running) = (self.locate(None).origin, self.running);
+            if !origin.is_tracked {
+                self.record_for(running, origin, Kind::TaskJoin, [id.into(), 0, 0]);
+            }
         }
     }
 
@@ -316,6 +323,11 @@ impl Baton {
         let joining = self.threads.iter().filter(|(_, thread)| thread.wait.as_ref().is_some_and(is_joining));
         Vec::from_iter(joining.map(|(id, _)| *id)).into_iter().for_each(|id| self.unblock(id, false));
         self.record(Kind::End, [0; 3]);
+        // This thread may have got the handle of a detached one that had panicked.
+        let handle = self.threads[&running].handle;
+        if self.panicked.get(&handle) != Some(&running) {
+            self.panicked.remove(&handle);
+        }
         self.threads.remove(&running);
         self.owners.end(running);
         let next = self.choose();

@@ -4,8 +4,8 @@
 //! program built with `panic = "abort"` is terminated.
 //!
 //! At that moment it is unknown whether the panic will be caught. It is therefore recorded as a log line (level
-//! `error`, topic `panic`), not as the end of a task. If it does end a tracked thread or task, the later `task.end`
-//! event shows that.
+//! `error`, topic `panic`), not as the end of a task. If it does end a thread, a task or the process, the later
+//! `task.end` or `process.end` event shows that.
 
 use std::panic::PanicHookInfo;
 
@@ -13,6 +13,7 @@ use peerscope_format::filter::PANIC_TOPIC;
 
 use super::recorder;
 use crate::recording::context::scope::with_current;
+use crate::recording::context::task;
 use crate::recording::context::test_scope::LAST_PANIC;
 use crate::recording::site::Site;
 use crate::recording::urgency::Urgency;
@@ -39,4 +40,8 @@ fn record(panic: &PanicHookInfo<'_>) {
     let _ = LAST_PANIC.try_with(|last| last.set(panic.payload_as_str().map(str::to_owned)));
     let line = panic.location().map_or_else(String::new, |place| format!("{}:{}", place.file(), place.line()));
     with_current(|scope| PANIC.record_in(recorder, scope, &(message,), &line));
+    // A tracked task records its own outcome, and its executor catches the panic.
+    if task::is_thread() {
+        super::writer::thread_panics();
+    }
 }

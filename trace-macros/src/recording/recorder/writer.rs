@@ -66,6 +66,8 @@ struct Writer {
     /// Whether the chunk must be returned after each record: the thread is being torn down, so that no destructor will
     /// return it later, or the chunk is only for urgent events.
     orphan: bool,
+    /// Whether the thread has panicked, and has since recorded events only while it was unwinding.
+    has_open_panic: bool,
     /// The next byte and the number of bytes left in the chunk.
     next: *mut u8,
     left: usize,
@@ -104,6 +106,7 @@ thread_local! {
             chunk: None,
             has_begun: false,
             orphan: false,
+            has_open_panic: false,
             next: std::ptr::null_mut(),
             left: 0,
             last_ticks: 0,
@@ -126,7 +129,7 @@ thread_local! {
 pub(crate) fn thread_ends() {
     let Some(recorder) = started().filter(|_| with_writer(|writer| writer.has_begun).unwrap_or(false)) else { return };
     if task::ends_unseen() {
-        crate::recording::lifecycle::end_untracked();
+        crate::recording::lifecycle::end_untracked(with_writer(|writer| writer.has_open_panic).unwrap_or(false));
     }
     recorder.slots.take_back();
     let slot = task::leave();
@@ -135,6 +138,11 @@ pub(crate) fn thread_ends() {
         Some(continued) => _ = busy(|| recorder.give_back(Continued { slot, ..continued })),
         None => recorder.slots.free(slot),
     }
+}
+
+/// Notes that the thread begins to panic. Its records take the slow path until one shows that the panic was caught.
+pub(super) fn thread_panics() {
+    with_writer(|writer| (writer.has_open_panic, writer.is_owner_written) = (true, false));
 }
 
 /// Runs `run` with the thread's writer. Returns `None` if the writer is already in use.

@@ -1,7 +1,6 @@
-//! Decides from what followed a panic whether the program got over it.
+//! Decides from what followed a failed check of an invariant whether the program got over it.
 //!
-//! A panic is recorded before anything can catch it. It is harmless if its process then exits with status 0, if a test
-//! ends after it, or if its task returns to work.
+//! It has if its process then exits with status 0, if a test ends after it, or if its task returns to work.
 
 use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::Kind;
@@ -12,7 +11,7 @@ use crate::facts::Facts;
 
 /// How a process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ending {
+enum Ending {
     /// It exited with status 0.
     Success,
     /// It is still running, or its platform does not give the exit status.
@@ -72,31 +71,20 @@ impl<'t> Aftermath<'t> {
         Aftermath { trace, processes }
     }
 
-    pub(super) fn ending(&self, source: SourceId) -> Ending {
-        self.processes[source.index()].ending
-    }
-
-    pub(super) fn has_abnormal_ending(&self) -> bool {
-        self.processes.iter().any(|process| process.ending == Ending::Abnormal)
-    }
-
-    /// Whether the process ended abnormally after `event`, with no sign of having got over it. The event is a panic,
-    /// the join of a task that panicked, or a failed check of an invariant.
+    /// Whether the process ended abnormally after `event`, with no sign of having got over it.
     pub(crate) fn is_unresolved(&self, event: Event<'_>) -> bool {
         let process = self.processes[event.source().index()];
         let Some(task) = event.task() else { return false };
         if process.ending != Ending::Abnormal {
             return false;
         }
-        // A test may cause a panic on purpose, so its verdict decides. A plain `#[should_panic]` test records none.
+        // A test may cause it on purpose, so its verdict decides. A plain `#[should_panic]` test records none.
         let has_test_ended = process.last_test_end > Some(event.id());
         let may_have_test_ended = process.has_tests && self.trace.source(event.source()).lost_events > 0;
         if has_test_ended || may_have_test_ended || test_of_thread(self.trace, task).is_some() {
             return false;
         }
-        // Tokio catches the panic of an untracked task. The thread continues, but that task is gone.
-        let is_tokio_thread = self.trace.tasks().name(task).starts_with("tokio-");
-        is_tokio_thread || !returns_to_work(self.trace, task, event.id())
+        !returns_to_work(self.trace, task, event.id())
     }
 }
 

@@ -1,8 +1,8 @@
 //! Finds the panics that ended a task or the whole program, each with its message and the event that recorded it.
 //!
-//! It also finds tasks that joined a panicked task and then continued, which may have hidden the failure.
-
-use std::cell::LazyCell;
+//! A panic is recorded before anything can catch it, so it counts only if a later event shows what it has ended. If
+//! nothing shows that or its opposite, it is [`unconfirmed`]. The module also finds the tasks that joined a panicked
+//! task and then continued.
 
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::FromValue;
@@ -10,10 +10,11 @@ use peerscope_format::vocabulary::{Body, Kind, TaskJoined};
 use peerscope_trace::model::{Event, EventId, TaskId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::aftermath::{Aftermath, Ending};
+use super::aftermath::test_of_thread;
 use crate::facts::Facts;
 
 /// A panic that ended a task.
+#[derive(Clone)]
 pub struct Panic<'t> {
     pub(crate) task: TaskId,
     /// The log event that recorded the panic, before any unwinding.
@@ -21,11 +22,18 @@ pub struct Panic<'t> {
     /// The event that ended the task or the program, or else the task's last event.
     pub end: EventId,
     pub(crate) message: &'t str,
-    /// Whether the panic is the task's last event, but may have been caught or expected.
-    pub(crate) is_last_word: bool,
+    /// If false, the program may have caught or received it in a way that is not recorded.
+    pub(crate) is_confirmed: bool,
 }
 
-impl Panic<'_> {
+impl<'t> Panic<'t> {
+    /// The unconfirmed panic that the event `log` has recorded.
+    fn of(log: Event<'t>) -> Option<Panic<'t>> {
+        let task = log.task()?;
+        let end = log.trace().lifetime(task).last.unwrap_or(log.id());
+        Some(Panic { task, said: Some(log.id()), end, message: message(log), is_confirmed: false })
+    }
+
     /// The event at which the panic occurred, or the end of the task if that was not recorded.
     pub(crate) fn key_event(&self) -> EventId {
         self.said.unwrap_or(self.end)
@@ -43,30 +51,42 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
                 let Some(task) = event.task() else { continue };
                 let Some(message) = body.how.and_then(|how| how.strip_prefix("panic")) else { continue };
                 let message = message.trim_start_matches([':', ' ']);
-                panics.push(Panic { task, said: said(trace, event), end, message, is_last_word: false });
+                panics.push(Panic { task, said: said(trace, event), end, message, is_confirmed: true });
             }
-            Body::ProcessEnd(body) if body.how.is_some_and(is_exit_by_panic) => {
+            Body::ProcessEnd(body) if body.how.is_some_and(is_exit_by_panic) || has_panicked(event) => {
                 let Some(said) = panic_at_exit(trace, event) else { continue };
                 let Some(task) = trace.event(said).task() else { continue };
                 let message = message(trace.event(said));
-                panics.push(Panic { task, said: Some(said), end, message, is_last_word: false });
+                panics.push(Panic { task, said: Some(said), end, message, is_confirmed: true });
             }
             _ => {}
         }
     }
-    let aftermath = Aftermath::new(facts);
-    add_unresolved(trace, &aftermath, &mut panics);
+    add_aborts(trace, &mut panics);
     add_passed_on(facts, &mut panics);
-    add_last_words(trace, &aftermath, &mut panics);
-    let stops = facts.stops();
-    panics.retain(|panic| {
-        let event = trace.event(panic.key_event());
-        let is_of_killed_peer = stops.before(event).is_some_and(|stop| stop.by_force);
-        // In Go, even that ends the process, with the test and all other peers.
-        !is_of_killed_peer || trace.source(event.source()).is_go()
-    });
+    panics.retain(|panic| !is_of_killed_peer(facts, panic));
     panics.sort_by_key(Panic::key_event);
     panics
+}
+
+/// The panics that are not known to have been caught, besides those of [`panics`].
+///
+/// The recorder cannot see a join of an untracked thread, or a `catch_unwind` after which a thread records nothing.
+pub(crate) fn unconfirmed<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
+    let mut open = open_panics(facts.trace(), facts.panics());
+    open.retain(|panic| !is_of_killed_peer(facts, panic));
+    open
+}
+
+fn is_of_killed_peer(facts: &Facts<'_>, panic: &Panic<'_>) -> bool {
+    let event = facts.trace().event(panic.key_event());
+    // In Go, even that ends the process, with the test and all other peers.
+    facts.stops().before(event).is_some_and(|stop| stop.by_force) && !facts.trace().source(event.source()).is_go()
+}
+
+/// Whether the end of an untracked thread or of the process has followed a panic, with no sign of a catch in between.
+fn has_panicked(end: Event<'_>) -> bool {
+    end.field("panicked") == Some(true)
 }
 
 /// Whether the event of a panic is that of `log.Fatal` or `os.Exit`, which Go records as a panic with an exit status.
@@ -85,84 +105,107 @@ pub(super) fn panic_at_exit(trace: &Trace, end: Event<'_>) -> Option<EventId> {
     said(trace, end).or_else(|| last_logged(trace, end))
 }
 
-/// Adds the panics of processes that then were killed, aborted or failed, unless the program got over them.
-///
-/// No event shows how these ended: the thread is untracked, or was still unwinding, or the trace was full.
-fn add_unresolved<'t>(trace: &'t Trace, aftermath: &Aftermath<'_>, panics: &mut Vec<Panic<'t>>) {
-    if !aftermath.has_abnormal_ending() {
-        return;
-    }
-    let mut known = FxHashSet::from_iter(panics.iter().map(|panic| panic.task));
-    let logged = Vec::from_iter(trace.events_of(&[Kind::Log]).filter(|log| is_panic(*log)));
-    // Only a task's last panic can have ended it.
-    for panic in logged.into_iter().rev() {
-        let Some(task) = panic.task() else { continue };
-        let source = trace.source(panic.source());
-        // The Go runtime and the importers record the end of a task with its panic.
-        if source.is_go() || source.is_imported() || !known.insert(task) {
-            continue;
-        }
-        if aftermath.is_unresolved(panic) {
-            let said = unwinding_at_abort(trace, panic.id()).unwrap_or(panic.id());
-            let end = trace.lifetime(task).last.unwrap_or(said);
-            panics.push(Panic {
-                task,
-                said: Some(said),
-                end,
-                message: message(trace.event(said)),
-                is_last_word: false,
-            });
+/// Adds the panics after which Rust has aborted the process, because they could not unwind.
+fn add_aborts<'t>(trace: &'t Trace, panics: &mut Vec<Panic<'t>>) {
+    for abort in trace.events_of(&[Kind::Log]).filter(|log| is_panic(*log)) {
+        let first = match abort.task() {
+            Some(task) if is_abort_at_boundary(message(abort)) => recent_panics(trace, task, abort.id()).next(),
+            _ if is_abort_in_drop(message(abort)) => unwinding_at_abort(trace, abort.id()),
+            _ => continue,
+        };
+        let Some(panic) = Panic::of(first.map_or(abort, |first| trace.event(first))) else { continue };
+        if panics.iter().all(|known| known.task != panic.task) {
+            panics.push(Panic { is_confirmed: true, ..panic });
         }
     }
 }
 
-/// Adds the remaining panics after which a task recorded nothing, in processes that are not known to have ended well.
-fn add_last_words<'t>(trace: &'t Trace, aftermath: &Aftermath<'_>, panics: &mut Vec<Panic<'t>>) {
-    let known = FxHashSet::from_iter(panics.iter().map(|panic| panic.task));
-    for task in trace.tasks().ids() {
-        if aftermath.ending(trace.tasks().scope(task)) == Ending::Success || known.contains(&task) {
-            continue;
-        }
-        let Some(end) = trace.lifetime(task).last else { continue };
-        if is_panic(trace.event(end)) {
-            let said = unwinding_at_abort(trace, end).unwrap_or(end);
-            let message = message(trace.event(said));
-            panics.push(Panic { task, said: Some(said), end, message, is_last_word: said == end });
-        }
-    }
+/// The last panic of each task that has none among the `known` ones, unless the trace shows that it was caught.
+fn open_panics<'t>(trace: &'t Trace, known: &[Panic<'_>]) -> Vec<Panic<'t>> {
+    let logs = Vec::from_iter(trace.events_of(&[Kind::Log]).filter(|log| is_panic(*log) || ends_task(*log)));
+    let mut seen = FxHashSet::from_iter(known.iter().map(|panic| panic.task));
+    let last_of_task = logs.into_iter().rev().filter(|log| log.task().is_some_and(|task| seen.insert(task)));
+    let mut open = Vec::from_iter(last_of_task.filter(|log| ends_task(*log) || !was_caught(*log)).flat_map(Panic::of));
+    open.reverse();
+    open
 }
 
-/// Adds the panics of untracked Rust threads that a failed test has passed on.
-///
-/// The recorder logs such a panic, but cannot see whether it ends the thread.
+/// Whether `log` is a panic that has ended its task, but is not why a test failed. The Rust simulator records those of
+/// threads and tasks in this way, and the Go runtime those that come after the last test.
+fn ends_task(log: Event<'_>) -> bool {
+    log.topic() == Some("thread") && log.field("ends_task") == Some(true)
+}
+
+/// Whether the trace shows that the task of `panic` has survived it, or that the test harness has received it.
+fn was_caught(panic: Event<'_>) -> bool {
+    let trace = panic.trace();
+    let Some(task) = panic.task() else { return true };
+    let source = trace.source(panic.source());
+    // The Go runtime and the importers record the end of a task with its panic.
+    if source.is_go() || source.is_imported() {
+        return true;
+    }
+    if let Some(end) = trace.lifetime(task).end.map(|end| trace.event(end)) {
+        let has_outcome = end.field::<&str>("how").is_some();
+        if has_outcome || test_of_thread(trace, task).is_some() {
+            return true;
+        }
+        if has_panicked(end) {
+            return false;
+        }
+    }
+    // A runtime catches the panic of an untracked task. Its thread continues, but that task is gone.
+    if is_worker(trace, task) {
+        return false;
+    }
+    let is_success = |end: Event<'_>| end.source() == panic.source() && end.field("how") == Some("exit 0");
+    let has_main_returned = is_main(trace, task) && trace.events_of(&[Kind::ProcessEnd]).any(is_success);
+    let mut later = trace.task_events(task).after(panic.id()).iter().map(|later| trace.event(later));
+    // What the task did next may be among the lost events. An end by the panic would have been kept.
+    has_main_returned || source.lost_events > 0 || later.any(|event| !is_unwinding(event))
+}
+
+/// Whether a task records `event` just by dropping what it owns.
+fn is_unwinding(event: Event<'_>) -> bool {
+    const KINDS: [Kind; 6] =
+        [Kind::LockRelease, Kind::SemRelease, Kind::ChanClose, Kind::SpanExit, Kind::TestEnd, Kind::TaskEnd];
+    event.is_of_search() || event.kind().is_some_and(|kind| KINDS.contains(&kind))
+}
+
+/// Whether `task` is a thread of an async runtime.
+fn is_worker(trace: &Trace, task: TaskId) -> bool {
+    let is_marked = trace.lifetime(task).begin.is_some_and(|begin| trace.event(begin).field("worker") == Some(true));
+    is_marked || trace.tasks().name(task).starts_with("tokio-")
+}
+
+/// Whether `task` can be the main thread. A ring may have overwritten its name.
+fn is_main(trace: &Trace, task: TaskId) -> bool {
+    trace.lifetime(task).begin.is_none() || trace.tasks().name(task) == "main"
+}
+
+/// Adds the panics of untracked Rust threads that a failed test or another panic has passed on.
 fn add_passed_on<'t>(facts: &Facts<'t>, panics: &mut Vec<Panic<'t>>) {
     const MAX_ORIGINS: usize = 100;
     let trace = facts.trace();
-    let origins = LazyCell::new(|| {
-        let logged = trace.events_of(&[Kind::Log]).filter(|log| is_panic(*log) && !trace.source(log.source()).is_go());
-        Vec::from_iter(logged.filter(|log| !passes_on_another(message(*log))).take(MAX_ORIGINS))
-    });
-    let mut known = FxHashSet::from_iter(panics.iter().map(|panic| panic.task));
-    for failure in facts.failures().iter().filter(|failure| passes_on_another(failure.message)) {
-        let failure = trace.event(failure.event);
+    let of_tests = facts.failures().iter().map(|failure| (failure.event, failure.message));
+    let of_tasks = panics.iter().map(|panic| (panic.key_event(), panic.message));
+    let receivers = Vec::from_iter(of_tests.chain(of_tasks).filter(|(_, message)| passes_on_another(message)));
+    if receivers.is_empty() {
+        return;
+    }
+    let origins = open_panics(trace, panics).into_iter().filter(|panic| !passes_on_another(panic.message));
+    let origins = origins.map(|panic| trace.event(panic.key_event())).filter(|log| is_panic(*log));
+    let origins = Vec::from_iter(origins.take(MAX_ORIGINS));
+    let mut known = FxHashSet::default();
+    for (receiver, _) in receivers {
+        let receiver = trace.event(receiver);
         let earlier =
-            Vec::from_iter(origins.iter().filter(|it| it.source() == failure.source() && it.id() < failure.id()));
+            Vec::from_iter(origins.iter().filter(|it| it.source() == receiver.source() && it.id() < receiver.id()));
         // An untracked thread does not know its test, and another test may panic on purpose.
         let is_clear = trace.tests().ids().nth(1).is_none() || earlier.iter().all(|it| it.src() == earlier[0].src());
-        for origin in earlier.iter().rev().filter(|it| it.test().map_or(is_clear, |own| Some(own) == failure.test())) {
-            let Some(task) = origin.task() else { continue };
-            let lifetime = trace.lifetime(task);
-            let is_tracked = lifetime.end.is_some_and(|end| trace.event(end).field::<&str>("how").is_some());
-            if !is_tracked && known.insert(task) {
-                let end = lifetime.last.unwrap_or(origin.id());
-                panics.push(Panic {
-                    task,
-                    said: Some(origin.id()),
-                    end,
-                    message: message(**origin),
-                    is_last_word: false,
-                });
-            }
+        let is_passed_on = |origin: &Event<'_>| origin.test().map_or(is_clear, |own| Some(own) == receiver.test());
+        for origin in earlier.iter().filter(|origin| is_passed_on(origin) && known.insert(origin.id())) {
+            panics.extend(Panic::of(**origin).map(|panic| Panic { is_confirmed: true, ..panic }));
         }
     }
 }
@@ -188,6 +231,11 @@ fn unwinding_at_abort(trace: &Trace, panic: EventId) -> Option<EventId> {
     recent_panics(trace, abort.task()?, panic).nth(1)
 }
 
+/// Whether this is the second panic of a Rust thread, with which it aborts: the first has reached an `extern "C"` function.
+fn is_abort_at_boundary(message: &str) -> bool {
+    message.starts_with("panic in a function that cannot unwind")
+}
+
 fn is_panic(event: Event<'_>) -> bool {
     event.kind() == Some(Kind::Log) && event.topic() == Some(PANIC_TOPIC)
 }
@@ -211,12 +259,16 @@ fn said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
     before.iter().rev().take(LONGEST_UNWINDING).find(|event| is_panic(trace.event(*event)))
 }
 
-/// Finds the panic for a `process.end` that has no task. It is the last panic of any task of that process which never
-/// recorded its end, and only the main thread can be such a task.
+/// Finds the panic for a `process.end` that has no task. It is the last panic of a thread that was still running.
 fn last_logged(trace: &Trace, end: Event<'_>) -> Option<EventId> {
-    let unended = trace.tasks().ids().filter(|task| trace.lifetime(*task).end.is_none());
+    // Only the panic of the main thread gives status 101. Any thread can abort, or call `exit` while it panics.
+    let is_of_any_thread = end.field("how") == Some("panic") || has_panicked(end);
+    // A thread that calls `exit` first runs its thread-local destructors, which record its end.
+    let may_be_exiting = |own_end: EventId| has_panicked(end) && has_panicked(trace.event(own_end));
+    let unended = trace.tasks().ids().filter(|task| trace.lifetime(*task).end.is_none_or(may_be_exiting));
     let of_program = unended.filter(|task| trace.tasks().scope(*task) == end.source());
-    of_program.filter_map(|task| last_panic(trace, task, end.id())).max()
+    let suspects = of_program.filter(|task| is_of_any_thread || is_main(trace, *task));
+    suspects.filter_map(|task| last_panic(trace, task, end.id())).max()
 }
 
 /// The last panic of `task` that may still have been unwinding at `before`.
@@ -244,23 +296,23 @@ pub(crate) fn survivors(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Option<E
     let trace = facts.trace();
     let mut survivors = vec![None; panics.len()];
     let place_of: FxHashMap<TaskId, usize> = panics.iter().enumerate().map(|(at, panic)| (panic.task, at)).collect();
-    let aftermath = LazyCell::new(|| Aftermath::new(facts));
+    let failed = FxHashSet::from_iter(facts.failures().iter().filter_map(|failure| {
+        let event = trace.event(failure.event);
+        event.task().filter(|_| is_panic(event))
+    }));
+    let has_ended_by_panic = |task: TaskId| place_of.contains_key(&task) || failed.contains(&task);
     for event in trace.events_of(&[Kind::TaskJoined]) {
         let child = event.typed::<TaskJoined<'_>>().and_then(|body| trace.task_of(event, body.child?));
         let Some(place) = child.and_then(|child| place_of.get(&child)) else { continue };
         let next = trace.next_step(event.id()).map(|next| trace.event(next));
         // A task did not continue if the panic ended it too, or ended the program.
-        let went_on = next.is_some_and(|next| match next.body() {
-            _ if is_panic(next) => {
-                let ended = next.task().is_none_or(|task| place_of.contains_key(&task));
-                !ended && !facts.coverage().cut_off
-            }
-            Body::TaskEnd(body) => body.how.is_none_or(|how| how == "ok"),
-            Body::ProcessEnd(body) => body.how.is_none_or(|how| how == "exit 0"),
+        let went_on = next.is_none_or(|next| match next.body() {
+            _ if is_panic(next) => next.task().is_some_and(|task| !has_ended_by_panic(task)),
+            Body::TaskEnd(body) => body.how.is_none_or(|how| !how.starts_with("panic")),
+            Body::ProcessEnd(body) => !body.how.is_some_and(is_exit_by_panic),
             _ => true,
         });
-        // A task that only reports the panic and then aborts has not continued either.
-        if went_on && !aftermath.is_unresolved(event) {
+        if went_on {
             survivors[*place] = Some(event.id());
         }
     }

@@ -98,7 +98,7 @@ impl Translator<'_> {
             let me = self.me();
             (me.wait, me.wait_event, me.polls.origin) = (Some(wait), position, origin);
         }
-        self.me().panic = None;
+        self.survive_panic();
         self.emit_poll("task.pend");
         self.set_current(None);
     }
@@ -116,10 +116,13 @@ impl Translator<'_> {
         if self.record.task == 0 {
             return;
         }
+        if Polled::from_number(outcome) == Some(Polled::Panicked) {
+            self.end_by_lesser_panic();
+        }
         let how = match (self.me().panic.take(), Polled::from_number(outcome)) {
             (_, Some(Polled::Cancelled)) => "cancelled".into(),
             (Some(message), Some(Polled::Panicked)) => format!("panic: {message}"),
-            // A panic that is no error is not in the trace.
+            // A panic that is no error has only its own event.
             _ => "ok".into(),
         };
         self.emit("task.end", [("how", some(how))]);

@@ -237,6 +237,9 @@ fn begin_slow(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, li
         // SAFETY: the busy flag gives exclusive access until it is cleared.
         let writer = unsafe { &mut *writer };
         let begun = writer.begin(recorder, (scope, task), shape, max_len, line, simulated);
+        writer.has_open_panic = writer.has_open_panic && std::thread::panicking();
+        // The fast path does not check whether the panic is over.
+        writer.is_owner_written &= !writer.has_open_panic;
         if begun.is_none() {
             mark_idle();
         }

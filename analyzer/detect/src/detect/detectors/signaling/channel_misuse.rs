@@ -188,7 +188,7 @@ fn refused(
         format!("{who} panicked after it waited for a value on channel `{name}`, which {by}")
     };
     // As in `task-panicked`, a panic that another task survived may be intended.
-    let class = if survived || panic.is_last_word { Class::Suspected } else { Class::Happened };
+    let class = if survived { Class::Suspected } else { Class::Happened };
     let mut finding = Finding::new(class, Nature::Violation, refusal.event, title, "");
     if let Some(close) = refusal.close {
         finding.witness(close, format!("{} closes channel `{name}`", words.author(close)));

@@ -2,8 +2,8 @@
 //! that it left without a reply.
 //!
 //! A panic may be intended if another task joined the task and continued, and nothing else was harmed. It is then only
-//! `info`. Except in Go, a panic in a peer that had already been killed is not counted as the program's bug. One that may
-//! have been caught counts if its process then ended abnormally, without having got over it.
+//! `info`. Except in Go, a panic in a peer that had already been killed is not counted as the program's bug. One that the
+//! program may have caught or received without a record of that is a warning.
 
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 use peerscope_trace::model::{Event, EventId, LockId, TaskId};
@@ -15,7 +15,7 @@ use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::trace::panics::{Panic, is_exit, is_poison_error, survivors};
+use crate::facts::trace::panics::{Panic, is_exit, is_poison_error, survivors, unconfirmed};
 use crate::facts::{Facts, Hold, Root};
 
 /// The declaration.
@@ -59,8 +59,9 @@ struct Left {
 }
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
-    let panics = facts.panics();
-    let mut findings = if panics.is_empty() { Vec::new() } else { report_all(facts, panics) };
+    let mut panics = [facts.panics(), &unconfirmed(facts)].concat();
+    panics.sort_by_key(Panic::key_event);
+    let mut findings = if panics.is_empty() { Vec::new() } else { report_all(facts, &panics) };
     // A panic of the test's own task is reported as the test's failure.
     let failed: FxHashSet<EventId> = facts.failures().iter().map(|failure| failure.event).collect();
     let trace = facts.trace();
@@ -177,13 +178,15 @@ fn report(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Obje
     }
     parts.extend(left.unanswered.iter().filter(|_| !is_go).map(|(_, request)| format!("never replies to {request}")));
     let survivor = left.survivor.filter(|_| !left.harms);
-    let class = if survivor.is_some() || panic.is_last_word { Class::Suspected } else { Class::Happened };
+    let class = if survivor.is_some() { Class::Suspected } else { Class::Happened };
     let it = if parts.is_empty() { String::new() } else { format!("; it {}", enumerate(&parts)) };
     let seen =
         survivor.map_or_else(String::new, |joined| format!("; {} joined it and continued", words.author(joined)));
-    let last = if panic.is_last_word { " at the end of the trace" } else { "" };
-    let title = format!("{who} {panicked}{last}{message}{it}{seen}");
-    let mut finding = Finding::new(class, Nature::Violation, key_event, title, "");
+    let is_in_doubt = !panic.is_confirmed && survivor.is_none();
+    let doubt = if is_in_doubt { "; no catch or join is recorded" } else { "" };
+    let title = format!("{who} {panicked}{message}{it}{seen}{doubt}");
+    let nature = if panic.is_confirmed { Nature::Violation } else { Nature::Habit };
+    let mut finding = Finding::new(class, nature, key_event, title, "");
     for (hold, found) in &left.poisoned {
         finding.witness(hold.acquire, words.taking(facts, hold.acquire));
         let lock = words.lock(facts, hold.lock, trace.event(*found).peer());
@@ -301,7 +304,7 @@ mod tests {
                main.rs:9 task 1 joins it and continues",
         );
         joined(
-            r#"{"ts":3,"task":1,"kind":"process.end","how":"exit 1"}"#,
+            r#"{"ts":3,"task":1,"kind":"process.end","how":"exit 101"}"#,
             "error task-panicked: task 2 panicked: boom
                main.rs:5 task 2 panics: boom",
         );
@@ -382,26 +385,50 @@ mod tests {
     const LOG: &str = r#""log","msg":"a line""#;
     const TRUNCATED: &str = "gap task-panicked: the trace is truncated; later events are unknown";
     const BOOM: &str = "error task-panicked: task 1 panicked: boom\nmain.rs:5 task 1 panics: boom";
+    const MAYBE: &str = "warning task-panicked: task 1 panicked: boom; no catch or join is recorded
+        main.rs:5 task 1 panics: boom";
+    /// The start of a thread that is not the main one.
+    const THREAD: &str = r#"{"ts":1,"task":1,"kind":"task.begin"}"#;
+
+    fn exits(fields: &str) -> String {
+        format!(r#"{{"ts":99,"kind":"process.end",{fields}}}"#)
+    }
 
     #[test]
-    fn a_panic_counts_if_its_process_then_ends_abnormally() {
+    fn a_panic_that_ends_the_process_is_an_error() {
+        let (boom, cleans_up) = (panics(2, 1, "boom", "main.rs:5"), steps(1, &[LOG]));
+        check(&format!("{boom}\n{cleans_up}{}\n{BOOM}", exits(r#""how":"exit 101""#)));
+        for end in [r#""how":"panic""#, r#""how":"exit 1","panicked":true"#] {
+            check(&format!("{THREAD}\n{boom}\n{cleans_up}{}\n{BOOM}", exits(end)));
+        }
+        let abort = panics(3, 1, "panic in a function that cannot unwind", "panicking.rs:1");
+        check(&format!("{THREAD}\n{boom}\n{abort}\n{BOOM}\n{TRUNCATED}"));
+    }
+
+    #[test]
+    fn a_panic_that_ends_an_untracked_thread_is_a_warning() {
         let boom = panics(2, 1, "boom", "main.rs:5");
-        let releases = [r#""lock.release","lock":"state""#; 30];
-        for then in [&[][..], &[LOG], &releases, &[r#""task.end""#]] {
+        let release = r#""lock.release","lock":"state""#;
+        // A trace without the field `panicked` shows the same by what is between the panic and the end.
+        for then in [&[LOG, r#""task.end","panicked":true"#][..], &[release, r#""task.end""#], &[]] {
             let then = steps(1, then);
-            check(&format!("{boom}\n{then}\n{BOOM}\n{TRUNCATED}"));
-            check(&format!("{boom}\n{then}{{\"ts\":99,\"kind\":\"process.end\",\"how\":\"exit 1\"}}\n{BOOM}"));
-            let other = r#"{"ts":98,"task":2,"kind":"task.end","how":"ok"}"#;
-            check_ended(&format!("{boom}\n{then}{other}\nclean task-panicked"));
+            check(&format!("{THREAD}\n{boom}\n{then}{}\n{MAYBE}", exits(r#""how":"exit 0""#)));
+            check(&format!("{THREAD}\n{boom}\n{then}\n{MAYBE}\n{TRUNCATED}"));
         }
     }
 
     #[test]
-    fn a_task_that_returns_to_work_has_got_over_its_panic() {
-        let boom = panics(2, 1, "boom", "main.rs:5");
-        for then in [&[LOG; 21][..], &[r#""sleep","for":5"#], &[r#""task.end","how":"ok""#]] {
-            check(&format!("{boom}\n{}\n{TRUNCATED}", steps(1, then)));
+    fn a_panic_that_is_caught_is_no_finding_however_the_process_ends() {
+        let other = r#"{"ts":3,"task":2,"kind":"task.end","how":"ok"}"#;
+        let boom = format!("{}\n{other}", panics(2, 1, "boom", "main.rs:5"));
+        for then in [&[LOG][..], &[LOG, r#""task.end""#], &[r#""task.end","how":"ok""#]] {
+            let then = steps(1, then);
+            check(&format!("{THREAD}\n{boom}\n{then}\n{TRUNCATED}"));
+            for end in [r#""how":"exit 1""#, r#""how":"exit 101""#] {
+                check(&format!("{THREAD}\n{boom}\n{then}{}\nclean task-panicked", exits(end)));
+            }
         }
+        check(&format!("{boom}\n{}\nclean task-panicked", exits(r#""how":"exit 0""#)));
     }
 
     #[test]
@@ -411,7 +438,7 @@ mod tests {
             {{"ts":1,"task":1,"kind":"task.begin","name":"tokio-runtime-worker"}}
             {}
             {}
-            error task-panicked: task `tokio-runtime-worker` (1) panicked: boom
+            warning task-panicked: task `tokio-runtime-worker` (1) panicked: boom; no catch or join is recorded
               main.rs:5 task `tokio-runtime-worker` (1) panics: boom
             {TRUNCATED}
             "#,
@@ -421,51 +448,29 @@ mod tests {
     }
 
     #[test]
-    fn a_joiner_that_only_reports_the_panic_has_not_got_over_it() {
+    fn a_join_receives_the_panic_even_if_the_process_is_then_killed() {
         check(&format!(
             r#"
             {{"ts":1,"task":1,"kind":"task.end","how":"panic: boom","src":"main.rs:5"}}
             {}
-            {BOOM}
+            info task-panicked: task 1 panicked: boom; task 2 joined it and continued
+              main.rs:5 task 1 panics: boom
+              main.rs:9 task 2 joins it and continues
             {TRUNCATED}
             "#,
-            steps(2, &[r#""task.joined","child":1"#, LOG]),
+            steps(2, &[r#""task.joined","child":1,"src":"main.rs:9""#]),
         ));
     }
 
     #[test]
-    fn a_test_may_expect_a_panic() {
-        let begin = r#"{"ts":1,"task":1,"test":"t","kind":"task.begin","name":"t"}"#;
+    fn the_harness_receives_the_panic_of_a_test() {
         let own = panics(2, 1, "expected", "lib.rs:5");
-        let helper = format!("{}\n{}", panics(2, 2, "expected", "lib.rs:5"), steps(2, &[r#""task.end""#]));
-        // The process is killed during a later test.
-        check(&format!("{begin}\n{own}\n{}\n{TRUNCATED}", steps(1, &[r#""task.end""#])));
+        let end = steps(1, &[r#""task.end","panicked":true"#]);
+        let named = r#"{"ts":1,"task":1,"test":"t","kind":"task.begin","name":"t"}"#;
         let unnamed = r#"{"ts":1,"task":1,"test":"t","kind":"log","msg":"after a ring has lost its beginning"}"#;
-        check(&format!("{unnamed}\n{own}\n{}\n{TRUNCATED}", steps(1, &[r#""task.end""#])));
-        for end in [r#""task.end""#, r#""test.end","verdict":"pass""#] {
-            check(&format!("{begin}\n{helper}\n{}\n{TRUNCATED}", steps(1, &[LOG, end])));
+        for begin in [named, unnamed] {
+            // The process is killed during a later test.
+            check(&format!("{begin}\n{own}\n{end}\n{TRUNCATED}"));
         }
-        check(&format!(
-            "{begin}
-            {own}
-
-            info task-panicked: task `t` (1) panicked at the end of the trace: expected
-              lib.rs:5 task `t` (1) panics: expected
-            {TRUNCATED}"
-        ));
-    }
-
-    #[test]
-    fn without_an_exit_status_the_last_panic_may_have_ended_the_program() {
-        let last = panics(2, 1, "no way out", "main.rs:5");
-        check(&format!(
-            r#"
-            {last}
-            {{"ts":3,"kind":"process.end","how":"exit"}}
-
-            info task-panicked: task 1 panicked at the end of the trace: no way out
-              main.rs:5 task 1 panics: no way out
-            "#
-        ));
     }
 }
