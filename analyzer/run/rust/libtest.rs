@@ -65,6 +65,16 @@ impl<'a> Totals<'a> {
     }
 }
 
+/// Whether `line` is the first of a test binary.
+pub(crate) fn is_start(line: &str) -> bool {
+    line.starts_with("running ") && (line.ends_with(" test") || line.ends_with(" tests"))
+}
+
+/// Whether this rest of a [`TestLine`] says that the test is ignored.
+pub(crate) fn is_ignored(rest: &str) -> bool {
+    rest == "ignored" || rest.starts_with("ignored, ")
+}
+
 /// Whether `line` reports a test that is expected to panic.
 pub(crate) fn should_panic(line: &str) -> bool {
     line.contains(" - should panic ... ")

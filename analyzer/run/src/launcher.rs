@@ -13,6 +13,7 @@ mod refused;
 mod rust;
 mod stall;
 mod variants;
+mod vet;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -90,7 +91,11 @@ impl Launcher {
         session.built = kept::inputs_of(&program);
         Ok(match program {
             Program::Go(project, overlay) => {
-                Launcher::Command(CommandTarget::new(session, Some((project, overlay))).into())
+                let lacks_vet = go::unchecked::of(&session.command, &overlay).vet;
+                let rejection = if lacks_vet { vet::failure(&session)? } else { None };
+                let mut target = CommandTarget::new(session, Some((project, overlay)));
+                target.rejection = rejection;
+                Launcher::Command(target.into())
             }
             Program::Plain => Launcher::Command(CommandTarget::new(session, None).into()),
             Program::Simulated(suite) => Launcher::Rust(RustTarget::new(session, suite).into()),
@@ -159,6 +164,14 @@ impl Launcher {
         match self {
             Launcher::Command(target) => target.unsearched(),
             Launcher::Rust(_) => Vec::new(),
+        }
+    }
+
+    /// Says why `go vet` stops the user's command, if a search runs the tests in spite of that.
+    pub fn vet_failure(&self) -> Option<String> {
+        match self {
+            Launcher::Command(target) => target.describe_vet_failure(),
+            Launcher::Rust(_) => None,
         }
     }
 

@@ -1,6 +1,6 @@
 //! Checks a finished run: its findings, the result of each test, and the tests that were not recorded.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -25,6 +25,7 @@ use super::private;
 use super::processes::{self, Group, Process, Role};
 use super::recording::{self, Missing, Recorded, Unrecorded};
 use super::run::Run;
+use super::runner::Runner;
 use super::simulation::refusal;
 use super::supervisor::End;
 use super::transcript::Transcript;
@@ -103,7 +104,9 @@ pub struct Outcome {
     pub real_time: Vec<Unrecorded>,
     /// What the run itself says that it could not check at all.
     pub unchecked: Vec<Unchecked>,
-    /// The Rust tests without events, in a run where others have some.
+    /// The tests that only their runner has reported, with their results.
+    pub without_events: Vec<(String, Verdict)>,
+    /// Describes those that have run, if others have events.
     pub silent: Option<String>,
     /// Errors in the child processes of tests that passed.
     pub notes: Vec<String>,
@@ -164,6 +167,7 @@ impl Outcome {
             left_out: Vec::new(),
             real_time: Vec::new(),
             unchecked: Vec::new(),
+            without_events: Vec::new(),
             silent: None,
             notes: Vec::new(),
             build_failure: None,
@@ -235,6 +239,7 @@ impl Outcome {
         self.races.extend(other.races);
         self.unrecorded.extend(other.unrecorded);
         self.unchecked.extend(other.unchecked);
+        self.without_events.extend(other.without_events);
         self.notes.extend(other.notes);
         self.build_failure = self.build_failure.take().or(other.build_failure);
         self.simulated_ns = self.simulated_ns.saturating_add(other.simulated_ns);
@@ -309,7 +314,8 @@ impl Checker {
         let has_written = recorded.processes.iter().any(Process::has_written);
         let is_lab = recorded.processes.iter().any(Process::is_lab);
         let mut outcome = Outcome { files, races, build_failure, has_written, is_lab, ..Outcome::new(end) };
-        let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
+        let runner = Runner::new(&transcript.results, end);
+        let add = |group| self.add(group, place, &runner, &mut recorded, &mut outcome);
         outcome.unreadable = parallel::sequential_if(is_small, || groups.into_iter().try_for_each(add).err());
         if let Some(error) = self.settings.options.custom_error() {
             return Err(Error::Other(error));
@@ -319,7 +325,7 @@ impl Checker {
                 .map_err(|it| Error::Other(it.to_string()))?;
         }
         if outcome.unreadable.is_none() {
-            self.compare(&transcript, &recorded, &mut outcome);
+            self.compare(&transcript, &runner, &recorded, &mut outcome);
         }
         Ok(outcome)
     }
@@ -328,7 +334,7 @@ impl Checker {
         &self,
         group: Group,
         place: &Place,
-        transcript: &Transcript,
+        runner: &Runner<'_>,
         recorded: &mut Recorded,
         outcome: &mut Outcome,
     ) -> Result<(), read::Error> {
@@ -338,6 +344,7 @@ impl Checker {
         if !matches!(outcome.end, End::Status(_)) {
             doubt_invariants(&mut report, &self.settings.options);
         }
+        let excused = runner.excuse_panics(&trace, &mut report);
         let partial = partly_recorded(&trace);
         let results = verdicts::of_tests(&trace, &report);
         for file in &group.files {
@@ -354,11 +361,8 @@ impl Checker {
         let binary = RecordedBinary::of(&trace);
         for test in results.into_iter().filter(|test| group.role == Role::Main && !partial.contains(&test.id)) {
             let name = trace.tests().name(test.id).into_owned();
-            let verdict = match test.recorded {
-                Some((verdict, _)) => verdict,
-                None if outcome.end == End::Status(0) => Verdict::Passed,
-                None => transcript.rust_tests.get(&name).copied().unwrap_or(Verdict::Unknown),
-            };
+            let own_verdict = test.recorded.map(|(verdict, _)| verdict).filter(|_| !excused.contains(&name));
+            let verdict = runner.verdict(&name, own_verdict);
             let (duration_ns, findings) = (test.recorded.map(|(_, ns)| ns), (outcome.reports.len(), test.findings));
             outcome.tests.push(Test {
                 name,
@@ -386,7 +390,7 @@ impl Checker {
         Ok(())
     }
 
-    fn compare(&self, transcript: &Transcript, recorded: &Recorded, outcome: &mut Outcome) {
+    fn compare(&self, transcript: &Transcript, runner: &Runner<'_>, recorded: &Recorded, outcome: &mut Outcome) {
         outcome.unrecorded = recorded.missing(transcript, self.packages.as_ref(), self.is_test);
         if outcome.end == End::Status(0) && outcome.unrecorded.is_empty() && outcome.tests.is_empty() {
             if transcript.matches_nothing() {
@@ -395,11 +399,10 @@ impl Checker {
                 outcome.unrecorded.push(Recorded::nothing());
             }
         }
-        let names: BTreeSet<_> = recorded.tests.values().flat_map(BTreeMap::keys).collect();
-        let silent: Vec<_> = transcript.rust_tests.keys().filter(|name| !names.contains(name)).cloned().collect();
-        // Tests that are recorded under other names cannot be told from those without events.
-        let are_comparable = !names.is_empty() && names.iter().all(|name| transcript.rust_tests.contains_key(*name));
-        outcome.silent = (are_comparable && !silent.is_empty()).then(|| recording::listed(&silent, "test"));
+        runner.complete(outcome);
+        let ran = outcome.without_events.iter().filter(|(_, verdict)| *verdict != Verdict::Skipped);
+        let silent = Vec::from_iter(ran.map(|(name, _)| name.clone()));
+        outcome.silent = (!outcome.tests.is_empty() && !silent.is_empty()).then(|| recording::listed(&silent, "test"));
     }
 }
 

@@ -31,8 +31,6 @@ pub struct Run<'a> {
     pub test: Option<&'a str>,
     /// Further tests of the same binary, which share a process with [`Run::test`] as under the user's command.
     pub others: &'a [String],
-    /// Keeps all selected tests of a binary in one process.
-    pub is_together: bool,
     /// Waits until no other process of a Rust suite is running, and keeps others from starting.
     pub is_alone: bool,
     /// Runs those tests in the order that this number selects, instead of the usual one.
@@ -47,7 +45,7 @@ pub struct Run<'a> {
     pub follower: Option<&'a dyn Follower>,
     /// Is set when the build is over.
     pub has_started: Option<&'a AtomicBool>,
-    /// Run the tests of a simulated suite in processes of their own, this many at a time.
+    /// Run this many processes of a simulated suite at a time. Each test of a Go lab then has its own.
     pub jobs: Option<usize>,
     /// How much of the time limit other parts of the suite have used.
     pub spent: Duration,
@@ -87,11 +85,6 @@ pub fn followed<R>(follower: Option<&dyn Follower>, place: &Place, work: impl Fn
 }
 
 impl Run<'_> {
-    /// Whether the run asks for its tests to share a process.
-    pub(super) fn shares_process(&self) -> bool {
-        self.is_together || !self.others.is_empty()
-    }
-
     /// Whether the run follows a plan of injected preemptions or delays.
     pub(super) fn is_provoked(&self) -> bool {
         self.plan_file().is_some()

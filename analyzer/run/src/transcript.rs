@@ -1,6 +1,7 @@
 //! Reads from a command's output which tests it ran, in the formats of `go test` and of Rust's test harness.
 
 pub(super) mod compiler;
+pub(super) mod results;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -9,6 +10,7 @@ use std::path::Path;
 use peerscope_import::go::test_output::{self, Line as GoLine, Outcome as GoOutcome, PackageResult};
 use peerscope_report::report::verdicts::Verdict;
 
+use self::results::Results;
 use super::captured::{self, Line, MAX_LINES};
 use crate::rust::libtest::{self, TestLine, Totals};
 
@@ -32,7 +34,8 @@ pub(super) struct PackageRun {
 #[derive(Default)]
 pub(super) struct Transcript {
     pub(super) packages: Vec<PackageRun>,
-    /// Rust's test harness prints its results but does not record them.
+    pub(super) results: Results,
+    /// The tests that Rust's test harness has run and named.
     pub(super) rust_tests: BTreeMap<String, Verdict>,
     has_unmatched_filter: bool,
     has_run_rust_tests: bool,
@@ -82,6 +85,7 @@ impl Transcript {
             transcript.add_build_output(&text);
             transcript.add_go_output(package, &text);
             transcript.add_rust_output(&text);
+            transcript.results.add_line(&text);
         }
         let unfinished = mem::take(&mut transcript.open).into_iter().filter(|(_, run)| !run.tests.is_empty());
         transcript.packages.extend(unfinished.map(|(path, run)| PackageRun { path, is_aborted: true, ..run }));

@@ -240,12 +240,14 @@ impl Failure<'_> {
         // The run shows no output, and no other process of ours can disturb it.
         let quiet =
             Run { echo: false, jobs: None, has_started: None, is_alone: true, ..opinion.run(self.run, history) };
+        // A test that has shared its process must do so again, or it would also escape the state of the other tests.
+        let is_in_group = opinion == Opinion::InGroup || opinion == Opinion::Alone && !test.ran_alone;
         // One run of all tests together answers this for each failed test, so it is executed only once.
-        if opinion == Opinion::InGroup {
+        if is_in_group {
             if self.group.is_none() {
                 self.group = self.execute(&quiet)?;
             }
-            return Ok(self.group.as_ref().map(|group| opinion.shown(group, name, session.checks())));
+            return Ok(self.group.as_ref().map(|group| Opinion::InGroup.shown(group, name, session.checks())));
         }
 
         let mut limit = if opinion.is_in_real_time() { limit_in_real_time } else { tuning::LONGEST_RUN };
@@ -253,7 +255,7 @@ impl Failure<'_> {
             limit = limit.min(users_limit);
         }
         let allowance = Some(Allowance { each: limit, until: Duration::MAX });
-        let outcome = self.execute(&Run { test: name, allowance, is_together: false, ..quiet })?;
+        let outcome = self.execute(&Run { test: name, allowance, ..quiet })?;
         Ok(outcome.map(|outcome| opinion.shown(&outcome, name, session.checks())))
     }
 

@@ -152,6 +152,10 @@ fn search_command(request: &Request<'_>, give_up: Option<GiveUp<'_>>) -> Result<
     let summarize = || {
         suite.remember();
         let mut summary = Summary::new(&suite, launcher, request.seed)?;
+        // The tests were searched, but the user's command cannot pass.
+        if let Some(text) = launcher.vet_failure() {
+            summary.gaps.add(Weight::Unchecked("the command as it is".into()), text);
+        }
         summary.unconcerned = unconcerned.unwrap_or(0);
         summary.tried = open.iter().filter_map(|failure| failure.bug).collect();
         summary.gaps.add_lesser(launcher.gaps_from_edits());

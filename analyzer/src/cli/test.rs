@@ -24,7 +24,7 @@ use peerscope_run::session::Options;
 use peerscope_run::simulation::recipe::Arguments;
 use peerscope_run::simulation::replay::Replay;
 use peerscope_run::simulation::{digest, earlier};
-use peerscope_run::target::{Follower, Run, Sharing, Target};
+use peerscope_run::target::{Follower, Run, Target};
 use peerscope_run::wrapper::Wrapper;
 use peerscope_run::{Error, cache, go};
 use peerscope_search::causes::independent;
@@ -93,14 +93,11 @@ pub(super) struct Args {
     print_mapping: bool,
     #[command(flatten)]
     simulation: args::launch::Simulation,
-    /// Simulate N tests at a time, each in its own process; 1 keeps a package's tests in one process. With --provoke, execute
-    /// N runs at a time [default: the number of CPUs; with --provoke, one run]
+    /// Simulate N processes at a time; unless N is 1, each test of a Go lab has its own. With --provoke, execute N runs at
+    /// a time [default: the number of CPUs; with --provoke, one run]
     #[arg(short, value_name = "N", value_parser = args::count, requires = "simulate")]
     #[arg(conflicts_with = "schedule")]
     jobs: Option<usize>,
-    /// Keep the selected tests of each binary in one process, as the plain command does; for Go, the same as -j 1
-    #[arg(long, requires = "simulate", conflicts_with = "provoke")]
-    together: bool,
     /// Replay a simulated run even if it passes, and fail if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
@@ -151,7 +148,10 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 
 /// Prepares the run that these arguments describe, and leaves it to `action`.
 pub(super) fn with_run(arguments: &Arguments, action: Instead<'_>) -> Result<(), Failure> {
-    let words = [&arguments.options[..], &["--".into()], &arguments.command].concat();
+    // A stored run may have this option, whose effect is now the default.
+    let mut words = Vec::from_iter(arguments.options.iter().filter(|word| *word != "--together").cloned());
+    words.push("--".into());
+    words.extend_from_slice(&arguments.command);
     let definition = <Args as clap::Args>::augment_args(clap::Command::new("test").no_binary_name(true));
     let parsed = definition.args_override_self(true).try_get_matches_from(words);
     let args = parsed.and_then(|matches| <Args as clap::FromArgMatches>::from_arg_matches(&matches));
@@ -226,8 +226,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     }
     let seed = args.simulation.choose_seed();
     // The rules of a schedule were found in one process.
-    let is_one_process = args.jobs == Some(1) || args.together && launcher.target().sharing() != Sharing::Never;
-    let may_split = args.simulation.simulate && !is_one_process && !args.provoke && schedule.is_none();
+    let may_split = args.simulation.simulate && args.jobs != Some(1) && !args.provoke && schedule.is_none();
     let jobs = may_split.then(|| args.jobs.unwrap_or_else(args::cores));
     if may_split && instead.is_none() {
         launcher.prepare_parts();
@@ -268,8 +267,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     let wants_values = printer.as_ref().map(|_| (printer::VALUES_VARIABLE, "1".to_owned()));
     let variables = &Vec::from_iter(plan.into_iter().chain(wants_values));
     let has_started = Some(&has_started);
-    let mut run =
-        Run { seed, variables, echo: args.verbose, has_started, jobs, is_together: args.together, ..Run::default() };
+    let mut run = Run { seed, variables, echo: args.verbose, has_started, jobs, ..Run::default() };
     // A saved failure names its tests.
     if let Some(failure) = schedule.as_ref().and_then(|(_, it)| it.failure()) {
         (run.test, run.others, run.shuffle) = (failure.test.as_deref(), &failure.others, failure.shuffle);

@@ -1,4 +1,4 @@
-//! Tests how `peerscope` runs a simulated Go test suite with its tests in separate processes: the order of results,
+//! Tests how `peerscope` runs a simulated Go lab with its tests in separate processes: the order of results,
 //! crashes, timeouts and replay. Shell scripts stand in for Go and for the test binary.
 
 use std::fs;
@@ -39,7 +39,9 @@ fn with_suite(stage: &Stage, arguments: &str) -> Command {
     let mut command = with_go(stage, arguments, "./lab.test \"$@\"");
     let build = r#"eval "${2#-exec=} ./lab.test $FLAGS"; printf 'ok  \tlab\t0s\n'"#;
     let (dir, tests) = (stage.path("").canonicalize().unwrap(), ["TestA", "TestB", "TestC"]);
-    let manifest = json!({"packages": [{"path": "lab", "dir": dir, "tests": tests, "independent": true}]});
+    let imports = if stage.path("no-lab").exists() { vec![] } else { vec!["labrpc"] };
+    let package = json!({"path": "lab", "dir": dir, "tests": tests, "independent": true, "imports": imports});
+    let manifest = json!({"packages": [package]});
     command.env("BUILD", build).env("MANIFEST", manifest.to_string());
     command
 }
@@ -65,6 +67,13 @@ fn one_process_runs_all_tests_on_request() {
         expect(&mut run(&stage, arguments), 0, &["3 passed"]);
         assert_eq!(calls(&stage, "binary"), ["binary all"], "{arguments}");
     }
+}
+
+#[test]
+fn tests_outside_the_labs_share_a_process() {
+    let stage = suite("pass", "fail");
+    fs::write(stage.path("no-lab"), "").unwrap();
+    expect(&mut run(&stage, "-j 2 go test"), 1, &["FAIL  TestB", "--seed 1 -- go test\n"]);
 }
 
 #[test]

@@ -193,6 +193,30 @@ fn rust_tests_need_not_all_use_the_crate() {
 }
 
 #[test]
+fn the_runner_decides_each_verdict() {
+    let stage = Stage::new();
+    let panics = |ts, test| json!({"ts": ts, "test": test, "task": ts, "kind": "log", "topic": "panic", "msg": "boom"});
+    let ends = |ts, test, verdict| json!({"ts": ts, "test": test, "task": ts, "kind": "test.end", "verdict": verdict});
+    let events = [
+        json!({"peerscope": 1, "unit": "ns"}),
+        panics(1, "expects"),
+        ends(1, "expects", "fail"),
+        ends(2, "returns_error", "pass"),
+        json!({"ts": 3, "kind": "process.end", "how": "exit 101"}),
+    ];
+    fs::write(stage.path("a.jsonl"), events.map(|event| format!("{event}\n")).concat()).unwrap();
+    let harness = "test expects - should panic ... ok\ntest returns_error ... FAILED\ntest b ... FAILED\n\
+        test c ... ok\ntest d ... ignored";
+    let nextest = "  PASS [ 0.1s] m expects\n  FAIL [ 0.1s] m returns_error\n  FAIL [ 0.1s] m b\n  \
+        PASS [ 0.1s] m c\n  SKIP [     ] m d";
+    for output in [harness, nextest] {
+        let script = format!("record a.jsonl 1; echo '{output}'; exit 101");
+        let lines = ["ok    expects", "FAIL  returns_error", "FAIL  b (no events)", "2 passed, 1 skipped, 2 failed"];
+        expect(&mut with_go(&stage, "test --go never go test", &script), 1, &lines);
+    }
+}
+
+#[test]
 fn equal_results_of_a_repeated_test_take_one_line() {
     let stage = Stage::new();
     let mut lines = vec![json!({"peerscope": 1, "unit": "ns"}).to_string()];

@@ -104,7 +104,7 @@ fn the_system_behaves_as_the_kernel_does() {
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
 fn slow_tests_take_no_time() {
-    simulate("", "--test time --test own_harness")
+    simulate("", "--test time --test own_harness -- --test-threads=1")
         .expect(0, &["ok    a_day_passes (1 d", "ok    own_harness (1 h", "7 passed"]);
 }
 
@@ -112,7 +112,6 @@ fn slow_tests_take_no_time() {
 #[ignore = "heavy; .ci/run runs it"]
 fn the_seed_alone_decides_a_run() {
     let alone = choices("--test time choices", 1, &[]);
-    assert_eq!(alone, choices("--test time", 1, &[]), "the other tests changed it");
     assert_eq!(alone, choices("--test time choices", 1, &[("FLAKY_VERBOSE", "1")]), "printing changed it");
     assert_ne!(alone, choices("--test time choices", 2, &[]));
 }
@@ -120,8 +119,8 @@ fn the_seed_alone_decides_a_run() {
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
 fn a_fork_of_a_template_runs_as_a_new_process_does() {
-    // The binary has run before, so `choices` is forked, from a template that was started for another test.
-    let soak = "peerscope soak -o \"$OUT\" --simulate --seed 1 -n 3 -j 1 --keep -- cargo test --test time";
+    // The binary has run before, so it is forked, from a template that was started for another seed.
+    let soak = "peerscope soak -o \"$OUT\" --simulate --seed 1 -n 3 -j 1 --keep -- cargo test --test time choices";
     let done = shell(&format!("{soak} >/dev/null 2>&1 && cat \"$OUT\"/3/output.txt"), &[]).expect(0, &[]);
     assert_eq!(done.line("choices: "), choices("--test time choices", 3, &[]));
 }
@@ -252,13 +251,6 @@ fn a_test_that_fails_only_in_simulation_is_undecided() {
 
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
-fn tests_that_share_a_file_do_not_fail_each_other() {
-    let line = "FLAKY_DIRECTORY=$OUT-shared peerscope test -o \"$OUT\" --simulate -j 2 -- cargo test --test differences shared";
-    shell(line, &[("FLAKY_COLLIDE", "1")]).expect(0, &["2 passed", "failed beside other tests", "AlreadyExists"]);
-}
-
-#[test]
-#[ignore = "heavy; .ci/run runs it"]
 fn a_plan_does_not_apply_to_the_harness() {
     // The `main` that the compiler generates has the first line of the file.
     let plan = r"peerscope-plan 1 1\npoint=sync\tat=tests/time.rs:1\teffect=preempt\npoint=channel\tat=tests/time.rs:1\teffect=preempt\n";
@@ -310,12 +302,17 @@ fn a_preemption_names_the_lines_of_the_test_on_both_sides() {
 
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
-fn tests_meet_only_in_one_process() {
-    simulate("", "--test causes volume").expect(0, &["2 passed"]);
-    simulate("--together", "--test causes volume -- --test-threads=1").expect(0, &["2 passed"]);
+fn tests_share_a_process_as_under_cargo() {
+    simulate("", "--test causes volume -- --test-threads=1").expect(0, &["2 passed"]);
     let finding = format!("test-failed at {}", marked("tests/causes.rs", "the high volume"));
-    let parts = ["FAIL  volume_is_high", "ok    volume_is_reset", &finding, "--together -- cargo test", "verified"];
-    simulate("--together", "--test causes volume").expect(1, &parts);
+    let parts = [
+        "FAIL  volume_is_high",
+        "ok    volume_is_reset",
+        &finding,
+        "--seed 1 -- cargo test --test causes volume\n",
+        "verified",
+    ];
+    simulate("", "--test causes volume").expect(1, &parts);
 }
 
 #[test]

@@ -69,10 +69,11 @@ fn each_failure_of_a_node_has_its_message() {
 
 #[test]
 #[ignore = "builds tokio"]
-fn a_scenario_that_we_skip_is_no_pass() {
+fn a_scenario_gets_a_process_of_its_own() {
     let tests = "-- cargo test --features nodes --test nodes";
-    shell(&format!("peerscope test -o \"$OUT\" --simulate --together {tests} bad_"), &[])
-        .expect(2, &["scenarios with nodes, which need a process of their own"]);
+    let done =
+        shell(&format!("peerscope test -o \"$OUT\" --simulate --seed 1 {tests} bad_"), &[]).expect(1, &["FAIL  bad_"]);
+    assert!(!done.text.contains("a process of their own") && !done.text.contains("skipped"), "{}", done.text);
 }
 
 #[test]

@@ -25,6 +25,44 @@ fn a_test_finds_a_binary_with_a_hyphen() {
 
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
+fn binaries_that_share_a_file_do_not_fail_each_other() {
+    // The loop makes a collision of the two processes certain.
+    const TEST: &str = r#"use std::{fs, path::Path};
+        #[test] fn passes() {}
+        #[test] fn uses_the_directory() {
+            fs::create_dir("shared").inspect_err(|_| fs::write("collided", "").unwrap()).unwrap();
+            while !Path::new("collided").exists() {}
+            fs::remove_dir("shared").unwrap();
+        }"#;
+    let line = "peerscope test -o \"$OUT\" --simulate --seed 1 -j 2 -- cargo test";
+    in_package("sharing", &[("tests/first.rs", TEST), ("tests/second.rs", TEST)], line)
+        .expect(0, &["4 passed", "failed beside other tests", "AlreadyExists"]);
+}
+
+#[test]
+#[ignore = "heavy; .ci/run runs it"]
+fn tests_share_a_static_also_beside_one_that_cannot_be_simulated() {
+    const TESTS: &str = r#"use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+        static IS_TAKEN: AtomicBool = AtomicBool::new(false);
+        fn take() { assert!(!IS_TAKEN.swap(true, SeqCst), "taken twice") }
+        #[test] fn first() { take() }
+        #[test] fn second() { take() }
+        #[test] fn starts_a_process() { std::process::Command::new("true").status().unwrap(); }
+        #[test] #[should_panic] fn expects() { panic!() }
+        #[test] #[ignore] fn ignored() {}"#;
+    let run = |command: &str| {
+        let line = format!("peerscope {command} -o \"$OUT\" --seed 1 -- cargo test --lib -- --test-threads=1");
+        in_package("taking", &[("src/lib.rs", TESTS)], &line)
+    };
+    run("test --simulate")
+        .expect(1, &["FAIL  second", "3 passed, 1 skipped, 1 failed", "in real time: 1 test", "verified"]);
+    for command in ["soak --simulate -n 1", "soak --simulate --provoke -n 1", "search -j 1 -n 1 --for 60min"] {
+        run(command).expect(1, &["taken twice"]);
+    }
+}
+
+#[test]
+#[ignore = "heavy; .ci/run runs it"]
 fn a_race_of_fetch_min_is_found_through_a_symbolic_link() {
     const TEST: &str = "use std::sync::atomic::{AtomicI8, Ordering::SeqCst};
         static BOUNDS: [AtomicI8; 2] = [AtomicI8::new(9), AtomicI8::new(9)];

@@ -42,7 +42,7 @@ fn skip(why: &str) -> Checked {
 }
 
 static NEEDS_SIMULATOR: Site = gap("scenarios with nodes, which need the simulator");
-static NEEDS_OWN_PROCESS: Site = gap("scenarios with nodes, which need a process of their own; leave out --together");
+static NEEDS_OWN_PROCESS: Site = gap("scenarios with nodes, which need a process of their own; select one test");
 
 const fn gap(text: &'static str) -> Site {
     Site::gap(text, &[("asked", "scenarios with nodes")])

@@ -39,6 +39,12 @@ impl Package {
         self.tests.iter().flatten().any(|test| test == name)
     }
 
+    /// Whether it uses the network or the tester of the course's labs.
+    fn is_lab(&self) -> bool {
+        let mut imports = [&self.imports, &self.test_imports].into_iter().flatten().flatten();
+        imports.any(|directory| directory.ends_with("labrpc") || directory.ends_with("tester1"))
+    }
+
     /// Whether our scenarios run in its binary under this name.
     pub(crate) fn has_scenario(&self, name: &str) -> bool {
         self.scenarios && name == scenario::TEST || self.raft_scenarios && name == scenario::RAFT_TEST
@@ -141,7 +147,9 @@ impl Packages {
     }
 
     fn independent_of(&self, package: &Package) -> Option<Vec<String>> {
-        let is_allowed = package.independent && package.untraced.is_empty() && !self.filter.as_ref()?.sets_order;
+        // Source alone cannot show that tests share no state. Those of the course are slow, and each builds its own cluster.
+        let is_independent = package.is_lab() && package.independent;
+        let is_allowed = is_independent && package.untraced.is_empty() && !self.filter.as_ref()?.sets_order;
         self.selected(package).filter(|tests| is_allowed && tests.len() > 1)
     }
 

@@ -145,9 +145,8 @@ impl Output {
 
 /// Whether the test harness or Peerscope has printed `line`, which is without the name of a test at its start.
 fn is_of_harness(line: &str) -> bool {
-    let is_count = line.starts_with("running ") && (line.ends_with(" test") || line.ends_with(" tests"));
     let is_result = ["ok", "FAILED", "ignored"].contains(&line.trim());
-    is_count || is_result || line.starts_with("peerscope: ") || Totals::parse(line).is_some()
+    libtest::is_start(line) || is_result || line.starts_with("peerscope: ") || Totals::parse(line).is_some()
 }
 
 /// Whether `line` gives a reason for a failure that is not a panic.

@@ -335,6 +335,11 @@ impl Drop for Process<'_> {
     }
 }
 
+/// The tests that have skipped their scenario with nodes, by the output in `directory`.
+pub(crate) fn skipped_scenarios(directory: &Path) -> Vec<String> {
+    Output::read(directory, &[]).skipped
+}
+
 /// The CPU time of a process that has not been reaped yet.
 pub(crate) fn cpu_time(id: ProcessId) -> Option<Duration> {
     Some(status(format!("/proc/{id}").as_ref())?.1)

@@ -52,7 +52,7 @@ impl Binary {
     }
 }
 
-/// One process, unless a run asks for tests to share one.
+/// One test, or a program that has no list of tests.
 #[derive(Clone)]
 pub struct Unit {
     /// An index into [`Suite::binaries`].

@@ -88,6 +88,8 @@ pub struct CommandTarget {
     pub(super) has_tried_to_link: bool,
     /// The first message of `go vet`, if a search runs the tests in spite of it.
     pub(super) vet_failure: Option<String>,
+    /// The messages of `go vet`, if it had to run apart from the build, and has failed.
+    pub(super) rejection: Option<Tail>,
     /// Whether the builds are for a search, which goes on if a package fails `go vet` or does not compile.
     pub(super) is_search: bool,
     /// The tests that any run so far has found impossible to simulate.
@@ -259,6 +261,7 @@ impl CommandTarget {
             build,
             has_tried_to_link: false,
             vet_failure: None,
+            rejection: None,
             is_search: false,
             left_out,
             variants,
@@ -303,6 +306,10 @@ impl CommandTarget {
     }
 
     pub(super) fn run_any(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        if let Some(Tail(messages)) = self.rejection.as_ref().filter(|_| !self.is_search) {
+            fs::write(place.path().join(OUTPUT), messages).map_err(Error::at(place.path()))?;
+            return Ok(Outcome { build_failure: Some(Tail(messages.clone())), ..Outcome::new(End::Status(1)) });
+        }
         if let Some(parts) = run.jobs.filter(|_| run.test.is_none()).and_then(|_| self.parts()) {
             return self.run_parts(&parts, place, run);
         }

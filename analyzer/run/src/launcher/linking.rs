@@ -12,6 +12,7 @@ use crate::os::Job;
 use crate::scratch::Scratch;
 use crate::supervisor::wait;
 use crate::target::Run;
+use crate::transcript::compiler;
 
 impl CommandTarget {
     pub(super) fn build_binaries(&mut self) {
@@ -82,18 +83,19 @@ impl CommandTarget {
         self.lacked_checks().race_detector
     }
 
-    /// Returns what the overlay lacks, and the checks of Go that a search has overridden.
+    /// Returns what the overlay lacks.
     pub(super) fn unsearched(&self) -> Vec<String> {
-        let mut gaps = self.build.overlay.as_ref().map(go::unchecked::of_overlay).unwrap_or_default();
-        if self.lacked_checks().vet {
-            gaps.push("`go vet`, which needs Go 1.26 in a simulation".into());
-        }
-        if let Some(first) = &self.vet_failure {
-            // The column and the names in the message are those of the instrumented copy.
-            let line = Vec::from_iter(first.split(':').take(2)).join(":");
-            let place = if line.is_empty() { line } else { format!(" at {line}") };
-            gaps.push(format!("`go vet` fails{place}; until you fix that, `go test` and replays need -vet=off"));
-        }
-        gaps
+        self.build.overlay.as_ref().map(go::unchecked::of_overlay).unwrap_or_default()
+    }
+
+    pub(super) fn describe_vet_failure(&self) -> Option<String> {
+        let first = match &self.rejection {
+            Some(messages) => messages.0.lines().find(|line| compiler::is_go_error(line)).unwrap_or_default(),
+            None => self.vet_failure.as_deref()?,
+        };
+        // The column and the names in the message may be those of the instrumented copy.
+        let line = Vec::from_iter(first.split(':').take(2)).join(":");
+        let place = if line.is_empty() { line } else { format!(" at {line}") };
+        Some(format!("`go vet` fails{place}; until you fix that, `go test` and replays need -vet=off"))
     }
 }

@@ -1,4 +1,5 @@
-//! Runs a simulated Cargo command: each test in a process of its own, several at a time, with the results in order.
+//! Runs a simulated Cargo command: the processes that Cargo or nextest would start, several at a time, with the results
+//! in order.
 
 mod doc_tests;
 mod groups;
@@ -14,7 +15,9 @@ use std::sync::{Mutex, MutexGuard, RwLock};
 use std::time::{Duration, Instant};
 
 use peerscope_explore::schedule::Package;
+use peerscope_report::report::verdicts::Verdict;
 use peerscope_trace::parallel::lock;
+use peerscope_trace::read;
 
 use self::unit::Execution;
 use super::parts::files::Folders;
@@ -63,6 +66,8 @@ struct Known {
     /// The CPU time of its latest run.
     cpu_time: Duration,
     has_one_thread: bool,
+    /// Whether it runs a scenario with nodes, which takes over its process.
+    has_nodes: bool,
     has_failed: bool,
     /// Whether it has written outside its temporary directory.
     has_written: bool,
@@ -126,7 +131,9 @@ impl Target for RustTarget {
         }
         let selected = self.selected(run);
         let outcome = match &self.groups(&selected, run)[..] {
-            [group] if run.allowance.is_some() => self.run_single(group, place, run),
+            [group] if run.allowance.is_some() && (run.test.is_some() || group.len() == 1) => {
+                self.run_single(group, place, run)
+            }
             _ => self.run_any(place, run)?.unless_all_left_out(place),
         };
         self.check_binaries(&selected).and(outcome)
@@ -161,7 +168,7 @@ impl Target for RustTarget {
     }
 
     fn sharing(&self) -> Sharing {
-        Sharing::Never
+        if self.meeting() == Meeting::Never { Sharing::Never } else { Sharing::Always }
     }
 
     fn may_use(&self, binary: usize, files: &[PathBuf]) -> bool {
@@ -274,6 +281,13 @@ impl RustTarget {
         }
         let mut selected = self.selected(run);
         selected.retain(|index| !self.suite.units[*index].is_ignored);
+        // The original run may have left tests out of that process, which it has found to need another one.
+        let originals = (selected.len() > 1).then(|| read::read(traces).ok()).flatten().map(|(trace, _)| trace);
+        let ran = Vec::from_iter(originals.iter().flat_map(|it| it.tests().ids().map(|id| it.tests().name(id))));
+        if !ran.is_empty() && ran.iter().all(|name| self.has_test(name)) {
+            selected
+                .retain(|index| self.suite.units[*index].test.as_deref().is_some_and(|it| ran.contains(&it.into())));
+        }
         let mut groups = self.groups(&selected, run);
         // Two binaries can have tests with the same name. The name of a trace begins with that of its binary.
         let binaries = Vec::from_iter(traces.iter().filter_map(|trace| trace.file_name()?.to_str()?.split('.').next()));
@@ -306,12 +320,23 @@ impl RustTarget {
         }
         run.has_started.inspect(|flag| flag.store(true, Relaxed));
         let selected = self.selected(run);
-        let possible = Vec::from_iter(selected.iter().copied().filter(|index| self.known(*index).refusal.is_none()));
-        let possible = match run.seed.filter(|_| run.is_provoked() && !run.shares_process()) {
-            Some(seed) => self.in_turn(possible, seed),
-            None => possible,
+        let inputs = place.entries();
+        let mut outcome = loop {
+            let mut possible = selected.clone();
+            possible.retain(|index| self.known(*index).refusal.is_none());
+            if let Some(seed) = run.seed.filter(|_| run.is_provoked() && self.meeting() == Meeting::Never) {
+                possible = self.in_turn(possible, seed);
+            }
+            let (outcome, must_regroup) = self.run_groups(&self.groups(&possible, run), place, run)?;
+            if !must_regroup || self.session.is_interrupted() {
+                break outcome;
+            }
+            place.clear(&inputs);
+            private::create(&place.path().join(OUTPUT)).map_err(Error::at(place.path()))?;
+            if run.echo || run.follower.is_some() {
+                self.session.options.observer.note("starting again, because some tests need another process");
+            }
         };
-        let mut outcome = self.run_units(&possible, place, run)?;
         let advice = match self.session.checker.is_test {
             true => "; leave it out with `-- --skip NAME`",
             false => "; run it without --simulate",
@@ -329,7 +354,8 @@ impl RustTarget {
         if units.is_empty() || self.session.is_interrupted() {
             return Ok(());
         }
-        let real = self.run_units(&units, place, &Run { seed: None, variables: &[], ..*run })?;
+        let run = Run { seed: None, variables: &[], ..*run };
+        let (real, _) = self.run_groups(&self.groups(&units, &run), place, &run)?;
         if real.has_run_all {
             outcome.left_out.clear();
             outcome.real_time = self.by_cause(&units, |cause| format!("{}{cause}", refusal::PREFIX));
@@ -347,6 +373,7 @@ impl RustTarget {
             return;
         }
         if !doc_tests.failed.is_empty() {
+            outcome.without_events.extend(doc_tests.failed.iter().map(|name| (name.clone(), Verdict::Failed)));
             outcome.notes.push(format!("{} failed in real time", listed(&doc_tests.failed, "doc test")));
             outcome.append(Outcome::new(FAILED));
             let file = File::options().append(true).open(directory.join(OUTPUT));
@@ -357,9 +384,10 @@ impl RustTarget {
         }
     }
 
-    /// Runs and checks these units, in real time if `run` has no seed, and leaves their files in `place`.
-    fn run_units(&self, units: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
-        let groups = self.groups(units, run);
+    /// Runs and checks a process for each of these `groups` of units, in real time if `run` has no seed, and leaves their
+    /// files in `place`. Also returns whether a group lacks its result, because some of its tests must leave it.
+    fn run_groups(&self, groups: &[Vec<usize>], place: &Place, run: &Run<'_>) -> Result<(Outcome, bool), Error> {
+        let must_regroup = AtomicBool::new(false);
         let folders = Folders::appending(place, groups.len(), self.session.echo(run))?;
         // A soak or a search has its limit to end a test that hangs. In a large suite it would hit an arbitrary test.
         let is_limit_per_test = self.session.options.first.is_some() || run.is_provoked();
@@ -369,16 +397,26 @@ impl RustTarget {
             let spent = begin.map_or(Duration::ZERO, |it| it.elapsed());
             let limit = self.session.options.time_limit.map_or(Duration::MAX, |it| it.saturating_sub(spent));
             let ending = Execution { target: self, suite: &self.suite, index, others, place: &own, run, limit }.run();
+            // A run that names its tests is about just that group.
+            let may_regroup = !others.is_empty() && run.others.is_empty() && run.seed.is_some();
             let end = match ending.map_err(Error::at(own.path()))? {
+                Ending::Recorded(_) if may_regroup && self.find_scenarios(&groups[position], &own) => None,
                 Ending::Recorded(end) => Some(end),
-                // It is not known which of the tests is the reason.
+                Ending::Refused(cause) if may_regroup => {
+                    self.find_refused(&groups[position], &cause, &own, run)?;
+                    None
+                }
                 Ending::Refused(cause) if !others.is_empty() => return Err(Error::Refused(cause)),
                 Ending::Refused(cause) => {
                     self.known(index).refusal = Some(cause);
-                    private::create(&own.path().join(OUTPUT)).map_err(Error::at(own.path()))?;
                     None
                 }
             };
+            if end.is_none() {
+                must_regroup.fetch_or(may_regroup, Relaxed);
+                own.clear(&[]);
+                private::create(&own.path().join(OUTPUT)).map_err(Error::at(own.path()))?;
+            }
             // The trace of a Rust test is written when its process has ended.
             crate::target::followed(run.follower, &own, || ());
             let outcome =
@@ -397,12 +435,14 @@ impl RustTarget {
         let mut all = Outcome { is_split, has_run_all: stop.is_none(), ..Outcome::new(End::Status(0)) };
         for (position, mut outcome) in outcomes.into_iter().enumerate().filter_map(|(at, it)| Some((at, it?))) {
             folders.adopt(position, &mut outcome)?;
-            let (ran_alone, known) = (groups[position].len() == 1, self.known(groups[position][0]));
-            let may_be_disturbed =
-                ran_alone && known.uses_files && !known.runs_alone && self.has_overlapped.load(Relaxed);
+            let group = &groups[position];
+            let ran_alone = group.len() == 1;
+            let uses_files = self.known(group[0]).uses_files;
+            let runs_alone = group.iter().any(|index| self.known(*index).runs_alone);
+            let may_be_disturbed = uses_files && !runs_alone && self.has_overlapped.load(Relaxed);
             outcome.tests.iter_mut().for_each(|it| (it.ran_alone, it.may_be_disturbed) = (ran_alone, may_be_disturbed));
             all.append(outcome);
         }
-        Ok(Outcome { end: stop.unwrap_or(all.end), ..all })
+        Ok((Outcome { end: stop.unwrap_or(all.end), ..all }, must_regroup.into_inner()))
     }
 }

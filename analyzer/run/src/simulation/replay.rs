@@ -57,11 +57,9 @@ impl Replay {
             run.seed.map(|seed| ["--date", &date, "--simulate", "--seed", &seed.to_string()].map(OsString::from));
         let mut own: Vec<OsString> = seed.into_iter().flatten().chain(options.iter().cloned()).collect();
         // Tests that ran in one process can have affected each other. A schedule implies one process.
-        let is_together = run.test.is_none() && !outcome.is_split && !options.iter().any(|word| word == "--schedule");
-        if run.shares_process() {
-            // In real time, the command itself runs them in one process.
-            own.extend(run.seed.map(|_| "--together".into()));
-        } else if is_together && target.sharing() == Sharing::WithoutJobs {
+        let is_one_process = !run.others.is_empty() || run.test.is_none() && !outcome.is_split;
+        let has_schedule = options.iter().any(|word| word == "--schedule");
+        if is_one_process && run.seed.is_some() && !has_schedule && target.sharing() == Sharing::WithoutJobs {
             own.extend(["-j".into(), "1".into()]);
         }
         let stall = target.session().options.stall;

@@ -113,13 +113,14 @@ impl Opinion {
             return Shown::Nothing;
         }
         let has_failed = if self == Opinion::InGroup {
-            // The other tests of the group do not matter.
+            // The other tests of the group do not matter, but a process that fails outside all of them clears none.
             let parent = test.and_then(|name| name.split('/').next());
             let is_own = |ran: &Test| Some(ran.name.as_str()) == parent;
             if !outcome.tests.iter().any(is_own) {
                 return Shown::Nothing;
             }
-            outcome.failed_tests(options).any(is_own)
+            let fails_outside_tests = outcome.has_failed(options) && outcome.failed_tests(options).next().is_none();
+            fails_outside_tests || outcome.failed_tests(options).any(is_own)
         } else {
             outcome.has_failed(options)
         };

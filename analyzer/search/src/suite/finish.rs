@@ -12,7 +12,6 @@ use peerscope_run::go::NO_GO_FILES;
 use peerscope_run::outcome::Outcome;
 use peerscope_run::simulation::digest;
 use peerscope_run::supervisor::End;
-use peerscope_run::target::Sharing;
 
 use super::clock::Clock;
 use super::context::Context;
@@ -136,7 +135,7 @@ fn note_refusal(context: &Context<'_>, state: &mut State, begun: &Begun, cause: 
 
     let has_moved_to_real_time = agenda::note_refusal(test, begun.kind, cause.clone());
     if has_moved_to_real_time {
-        let may_have_subtests = context.target.sharing() != Sharing::Never;
+        let may_have_subtests = context.target.session().is_go();
         if may_have_subtests {
             agenda::list_subtests(test);
         }

@@ -18,7 +18,7 @@ use peerscope_report::report::{Report, Style};
 use peerscope_run::Error;
 use peerscope_run::launcher::Launcher;
 use peerscope_run::session::Session;
-use peerscope_run::target::{Run, Sharing};
+use peerscope_run::target::Run;
 use peerscope_search::bugs::List;
 use peerscope_search::campaign::Done;
 use peerscope_search::judge::Policy;
@@ -117,8 +117,8 @@ impl Search<'_> {
     ) -> Result<Series<'l>, Failure> {
         let target = launcher.target();
         let session = launcher.session();
-        // A run that has a process for each test uses the cores by itself, unless the user wants whole runs in parallel.
-        let splits = target.sharing() == Sharing::Never && self.jobs.is_none();
+        // A run of Cargo's tests has several processes, and uses the cores by itself, unless the user wants whole runs in parallel.
+        let splits = matches!(launcher, Launcher::Rust(_)) && self.jobs.is_none();
         let first = Run { seed: self.seed, echo: wanted.verbose, jobs: splits.then(args::cores), ..Run::default() };
         let provoker = self.provoker(session, Policy::Survive(self.pause));
         let provoker = provoker.knowing(saved::aims(self.saved, session)).assuming_flaky();

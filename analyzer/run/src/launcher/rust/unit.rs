@@ -36,12 +36,13 @@ pub(super) struct Execution<'a> {
 }
 
 impl Execution<'_> {
-    /// Waits for its turn. Tests run in parallel processes, so a `static` lock no longer keeps them from using the same
-    /// file at once, and some must run alone.
+    /// Waits for its turn. Processes run in parallel, which Cargo's do not, so those that use the same file must run
+    /// alone.
     pub(super) fn run(self) -> io::Result<Ending> {
-        let Execution { target: rust, index, run, .. } = self;
+        let Execution { target: rust, index, others, run, .. } = self;
+        let is_disturbed = [index].iter().chain(others).any(|index| rust.known(*index).runs_alone);
         // A run in real time cannot be repeated to see whether another test disturbed it.
-        if run.is_alone || run.seed.is_none() || rust.suite.units[index].is_serial || rust.known(index).runs_alone {
+        if run.is_alone || run.seed.is_none() || rust.suite.units[index].is_serial || is_disturbed {
             let _alone = rust.gate.write().unwrap_or_else(PoisonError::into_inner);
             return self.once();
         }

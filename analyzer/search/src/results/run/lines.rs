@@ -15,8 +15,8 @@ use peerscope_trace::parallel::lock;
 /// The repetitions of a test that have the same result.
 pub(crate) struct Line {
     pub(crate) name: String,
-    /// The position of the first repetition among the tests of the run.
-    pub(crate) first: usize,
+    /// The position of the first repetition among the tests of the run; `None` if the test has no events.
+    pub(crate) first: Option<usize>,
     pub(crate) verdict: Verdict,
     /// Whether it has passed only in real time.
     pub(super) is_undecided: bool,
@@ -54,10 +54,22 @@ pub(super) fn of(outcome: &Outcome, session: &Session) -> Vec<Line> {
             // Such a test has failed in the simulation, and passed only in real time.
             let is_undecided = verdict == Verdict::Passed && lock(&session.undecided).contains(&test.name);
             let name = test.name.clone();
-            lines.push(Line { name, first, verdict, is_undecided, notes, count: 0, durations_ns: Vec::new() });
+            lines.push(Line {
+                name,
+                first: Some(first),
+                verdict,
+                is_undecided,
+                notes,
+                count: 0,
+                durations_ns: Vec::new(),
+            });
         }
         lines[position].count += 1;
         lines[position].durations_ns.extend(test.duration_ns);
+    }
+    for (name, verdict) in outcome.without_events.iter().cloned() {
+        let notes = Vec::from_iter((verdict != Verdict::Skipped).then(|| "no events".to_owned()));
+        lines.push(Line { name, first: None, verdict, is_undecided: false, notes, count: 1, durations_ns: Vec::new() });
     }
     lines
 }

@@ -64,6 +64,6 @@ impl RunResults {
     /// The first repetition of each test that the report lists as failed.
     fn failed_tests(&self) -> impl Iterator<Item = &Test> {
         let failed = self.lines.iter().filter(|line| line.verdict == Verdict::Failed);
-        failed.map(|line| &self.outcome.tests[line.first])
+        failed.filter_map(|line| Some(&self.outcome.tests[line.first?]))
     }
 }

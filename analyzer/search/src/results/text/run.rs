@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use peerscope_report::report::escape::{Escaped, clip, quoted};
-use peerscope_report::report::{Report, Style};
+use peerscope_report::report::{Report, Style, verdicts};
 use peerscope_run::captured::{OUTPUT, Tail};
 use peerscope_run::supervisor::End;
 use peerscope_trace::text::duration;
@@ -44,7 +44,8 @@ pub(crate) fn write(results: &RunResults, options: &Options<'_>, out: &mut dyn W
     if options.verbosity == Verbosity::Normal {
         write_output(results, options.kept, out)?;
     }
-    for line in &results.lines {
+    // A project may have thousands of tests that record nothing. The summary counts them.
+    for line in results.lines.iter().filter(|line| line.first.is_some() || line.verdict == verdicts::Verdict::Failed) {
         write_test(line, out)?;
     }
     let reports = results.joined_reports();
@@ -69,7 +70,9 @@ fn write_output(results: &RunResults, kept: Option<&Path>, out: &mut dyn Write) 
         return messages.write(out);
     }
     let has_unexplained_failure = results.outcome.end != End::Status(0) && !results.is_explained();
-    if results.outcome.is_untraced() || has_unexplained_failure {
+    let has_failure_without_events =
+        results.lines.iter().any(|it| it.first.is_none() && it.verdict == verdicts::Verdict::Failed);
+    if results.outcome.is_untraced() || has_unexplained_failure || has_failure_without_events {
         let crash = kept.and_then(Tail::of_crash);
         crash.as_ref().unwrap_or(&results.tail).write(out)?;
     }
