@@ -38,6 +38,10 @@ const ANNOUNCING: &str = "became become becomes becoming changed converted conve
 /// Whether the term beside a line's role or vote is the peer's own. A logger may add the role to every line, such as
 /// one that shows the `term` of a request.
 pub(super) fn has_own_term(record: &Record<'_>) -> bool {
+    // The logger has added a second, different term.
+    if record.fields.contains_key("term_2") {
+        return false;
+    }
     let is_explicit = fields::find(&record.fields, &["currentterm", "newrole", "newstate"]).is_some();
     let prose = record.prose().trim().to_lowercase();
     let is_bare = prose.is_empty() || prose == "vote" || fields::is_role(&prose);

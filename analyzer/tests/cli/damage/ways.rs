@@ -75,6 +75,7 @@ pub(super) const OF_LINES: &[(&str, Way)] = &[
     ("a field of the wrong type", |file, dice| {
         edit_event(file, dice, |event, field| event[field] = serde_json::json!({"torn": true}));
     }),
+    ("an empty kind", |file, dice| edit_event(file, dice, |event, _| event["kind"] = "".into())),
     ("a misspelled kind", |file, dice| {
         edit_event(file, dice, |event, _| {
             event["kind"] = format!("{}x", event["kind"].as_str().expect("a kind")).into()

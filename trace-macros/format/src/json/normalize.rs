@@ -39,7 +39,7 @@ impl Checks {
         let is_complete = match kind {
             Some(Kind::ReplyUsed) => !(has("rpc") && has("msg")),
             Some(kind) => rules::required(kind).iter().all(|field| has(field.name)),
-            None => spelling::kind(name).or_else(|| spelling::similar_kind(name, has)).is_none(),
+            None => spelling::kind(name).or_else(|| spelling::similar_kind(name, has)).is_none() && !is_garbled(name),
         };
         let (mut values, mut has_duration) = (Vec::new(), false);
         for (at, (name, raw)) in line.fields().enumerate() {
@@ -169,9 +169,19 @@ pub(super) fn event(name: &str, fields: &mut Fields, clock: &mut Clock, place: P
                 let why =
                     || (format!("unknown `kind` {}", shown(&name.into())), format!("did you mean `{}`?", kind.name()));
                 troubles.ambiguous(kind, "kind", place, why);
+            } else if is_garbled(name) {
+                let why =
+                    || (format!("invalid `kind` {}", shown(&name.into())), "expected a name such as `role`".into());
+                troubles.ambiguous(Kind::Lost, "kind", place, why);
             }
         }
     }
+}
+
+/// Whether `name` is neither a standard kind of any version, nor one of the user's own, which has a dot. The event may
+/// have had any kind, so it is as good as lost.
+fn is_garbled(name: &str) -> bool {
+    name.is_empty() || !name.is_ascii() && !name.contains('.')
 }
 
 fn is_extra(kind: Option<Kind>, name: &str) -> bool {

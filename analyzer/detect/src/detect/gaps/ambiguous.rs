@@ -31,10 +31,11 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
         let file = if trace.sources().len() > 1 { format!("{}, ", source.name) } else { String::new() };
         for Ambiguity { kind, field, why } in source.header.ambiguities() {
             let Some(kind) = Kind::from_name(kind) else { continue };
-            faults.push((kind, field));
-            if !detector.judges_by.contains(&kind) {
+            // `lost` stands for an event that may have had any kind.
+            if kind != Kind::Lost && !detector.judges_by.contains(&kind) {
                 continue;
             }
+            faults.push((kind, field));
             for (_, replaced) in REPLACES.iter().filter(|(phrase, _)| why.contains(phrase)) {
                 outcome.gaps.retain(|gap| !gap.why.contains(replaced));
             }
@@ -45,7 +46,6 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
     if faults.is_empty() || outcome.findings.is_empty() || SELF_EVIDENT.contains(&detector.name) {
         return;
     }
-    faults.retain(|(kind, _)| detector.judges_by.contains(kind));
     for (kind, field) in faults {
         match field {
             None | Some("kind") => {
