@@ -189,6 +189,7 @@ impl<'a> Record<'a> {
 
     /// Whether the field `name` is missing or invalid, and the record means something else without it. The fields of
     /// the envelope, such as `peer`, are not part of a record, and always count as missing.
+    #[cfg(feature = "json")]
     pub fn lacks_essential(&self, name: &str) -> bool {
         use crate::vocabulary::rules;
         let Some(kind) = self.kind().filter(|kind| rules::is_essential(*kind, name)) else { return false };
