@@ -143,7 +143,7 @@ pub(super) const OF_CHUNKS: &[(&str, Way)] = &[
         let start = any_byte(file, dice);
         overwrite(file, start, dice, |dice| dice.within(0..256) as u8);
     }),
-    ("a flipped bit", flip),
+    ("a flipped bit", |file, dice| flip(file, dice)),
     ("five flipped bits", |file, dice| (0..5).for_each(|_| flip(file, dice))),
     ("a flipped bit in a chunk's header", |file, dice| {
         let start = any_chunk(file, dice).start;
@@ -171,8 +171,7 @@ fn any_byte(file: &[u8], dice: &mut Dice) -> usize {
     dice.pick(&Vec::from_iter(payload.filter(|at| file[*at] != 0)))
 }
 
-#[expect(clippy::ptr_arg, reason = "it is a `Way`")]
-fn flip(file: &mut Vec<u8>, dice: &mut Dice) {
+fn flip(file: &mut [u8], dice: &mut Dice) {
     let at = any_byte(file, dice);
     file[at] ^= 1 << dice.within(0..8);
 }
