@@ -4,6 +4,8 @@
 //! nothing shows that or its opposite, it is [`unconfirmed`]. The module also finds the tasks that joined a panicked
 //! task and then continued.
 
+use std::cell::LazyCell;
+
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind, TaskJoined};
@@ -69,13 +71,20 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
     panics
 }
 
-/// The panics that are not known to have been caught, besides those of [`panics`].
+/// The panics that are not known to have been caught or received, besides those of [`panics`].
 ///
 /// The recorder cannot see a join of an untracked thread, or a `catch_unwind` after which a thread records nothing.
 pub(crate) fn unconfirmed<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
-    let mut open = open_panics(facts.trace(), facts.panics());
-    open.retain(|panic| !is_of_killed_peer(facts, panic));
+    let trace = facts.trace();
+    let mut open = open_panics(trace, facts.panics());
+    let joined = LazyCell::new(|| FxHashSet::from_iter(trace.events_of(&[Kind::TaskJoined]).filter_map(joined_task)));
+    open.retain(|panic| !joined.contains(&panic.task) && !is_of_killed_peer(facts, panic));
     open
+}
+
+/// The task whose result the event `joined` has received.
+fn joined_task(joined: Event<'_>) -> Option<TaskId> {
+    joined.trace().task_of(joined, joined.typed::<TaskJoined<'_>>()?.child?)
 }
 
 fn is_of_killed_peer(facts: &Facts<'_>, panic: &Panic<'_>) -> bool {
@@ -302,8 +311,7 @@ pub(crate) fn survivors(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Option<E
     }));
     let has_ended_by_panic = |task: TaskId| place_of.contains_key(&task) || failed.contains(&task);
     for event in trace.events_of(&[Kind::TaskJoined]) {
-        let child = event.typed::<TaskJoined<'_>>().and_then(|body| trace.task_of(event, body.child?));
-        let Some(place) = child.and_then(|child| place_of.get(&child)) else { continue };
+        let Some(place) = joined_task(event).and_then(|child| place_of.get(&child)) else { continue };
         let next = trace.next_step(event.id()).map(|next| trace.event(next));
         // A task did not continue if the panic ended it too, or ended the program.
         let went_on = next.is_none_or(|next| match next.body() {
