@@ -37,6 +37,18 @@ fn a_command_that_always_fails_never_passes() {
 
 #[test]
 #[ignore = "needs Go"]
+fn a_search_does_not_pass_a_test_that_fails_in_the_second_opinion_on_another() {
+    let project = Project::new(folder("passes/slash_in_subtest"));
+    let tests = "var done int\nfunc TestA(*testing.T) { done = 1 }\n\
+        func TestB(t *testing.T) { if done != 1 { t.Fatal() }; done = 2 }\n\
+        func TestC(t *testing.T) { if done == 2 { t.Fatal() } }\n";
+    project.write("chain/a_test.go", &format!("package a\n\nimport \"testing\"\n\n{tests}"));
+    let search = "peerscope search --seed 1 -j 1 -n 1 --for 60min -- $TESTS ./chain";
+    project.expect(search, 2, "why TestC fails when its whole package runs");
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn a_goroutine_that_panics_after_the_last_test_is_a_warning() {
     let project = Project::new(folder("passes/slash_in_subtest"));
     let test = "func TestLeaves(*testing.T) { go func() { time.Sleep(time.Second); panic(\"boom\") }() }\n";

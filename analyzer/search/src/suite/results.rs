@@ -15,6 +15,7 @@ use super::state::State;
 use super::test::{Role, failures, observations, suspects};
 use super::{entries, gaps, neighbors};
 use crate::campaign::Done;
+use crate::judge::account::Weight;
 use crate::judge::history::{Opinion, Purpose, Shown};
 use crate::judge::test::Blame;
 use crate::verdict::Recording;
@@ -208,6 +209,12 @@ fn note_other_failures(context: &Context<'_>, state: &mut State, index: usize, d
         let Some(failed_index) = state.position(done.run.binary, &failed.name) else { continue };
         if failed_index != index {
             state.tests[failed_index].needs_own_process = true;
+        }
+        // That run was the user's command, so the search must not pass, even if this test fails in no other run.
+        if failed_index != index && state.tests[failed_index].ledger.failures.is_empty() {
+            let text =
+                format!("why {} fails when its whole package runs; use `peerscope test --simulate`", failed.name);
+            state.gaps.add(Weight::Unchecked("the command as it is".into()), text);
         }
     }
 }
