@@ -1,7 +1,5 @@
 //! Serves the requests of `peerscope::nodes`, which looks the function up by name. They take no step.
 
-use alloc::vec::Vec;
-
 use super::disk::Disk;
 use super::disk_errors::DiskError;
 use super::host::{self, Handle};
