@@ -193,7 +193,8 @@ impl<'a> Record<'a> {
     pub fn lacks_essential(&self, name: &str) -> bool {
         use crate::vocabulary::rules;
         let Some(kind) = self.kind().filter(|kind| rules::is_essential(*kind, name)) else { return false };
-        let Some(value) = self.field(name) else { return true };
+        // Most events rightly leave out a field that has a default.
+        let Some(value) = self.field(name) else { return rules::is_required(kind, name) };
         let has_type = rules::declared(Some(kind)).any(|field| field.name == name && fits(value, field.ty));
         let is_variant = |names: &[&str]| <&str>::from_value(value).is_some_and(|text| names.contains(&text));
         !has_type || rules::variants(Some(kind), name).is_some_and(|variants| !is_variant(variants.names))

@@ -43,7 +43,12 @@ pub(crate) fn required(kind: Kind) -> &'static [FieldInfo] {
 pub(crate) fn is_essential(kind: Kind, name: &str) -> bool {
     let is_flag = declared(Some(kind)).any(|field| field.name == name && field.ty == FieldType::Flag);
     let is_enumeration = variants(Some(kind), name).is_some_and(|variants| !variants.is_open);
-    is_flag || is_enumeration || required(kind).iter().chain(ENVELOPE).any(|field| field.name == name)
+    is_flag || is_enumeration || is_required(kind, name)
+}
+
+/// Whether every event of `kind` has the field `name`.
+pub(crate) fn is_required(kind: Kind, name: &str) -> bool {
+    required(kind).iter().chain(ENVELOPE).any(|field| field.name == name)
 }
 
 /// Whether an event of `kind` describes the state of a peer, and so requires `peer`.
