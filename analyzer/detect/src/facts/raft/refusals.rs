@@ -76,6 +76,11 @@ impl<'f, 't> Refusals<'f, 't> {
         }
     }
 
+    /// Whether `ballot` may be a real vote that [`Refusals::cancel`] cannot recognize, because no reply is recorded.
+    pub(crate) fn is_undecided(&self, ballot: &Ballot) -> bool {
+        ballot.is_unchanged && self.replies.is_empty()
+    }
+
     /// Whether the trace ends before the reply to the candidate, which may still be a refusal.
     pub(crate) fn is_pending(&self, ballot: &Ballot) -> bool {
         let last = self.requests.get(&(ballot.voter, Some(ballot.candidate))).and_then(|handled| handled.last());

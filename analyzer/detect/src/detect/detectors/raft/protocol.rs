@@ -62,6 +62,12 @@ pub(crate) fn unreadable_votes(facts: &Facts<'_>) -> impl Iterator<Item = Gap> {
     termless.into_iter().chain(unnamed)
 }
 
+/// The gap for a vote that would break a rule, if it is not merely left from an earlier term.
+pub(crate) fn undecided_vote() -> Gap {
+    Gap::everywhere("a vote kept its value in a new term, and no reply shows whether it was given again")
+        .advise("record the replies to RequestVote, with `granted`")
+}
+
 /// Why a detector of votes is not applicable, if it is not. To clear or restore a vote is not to cast one.
 pub(crate) fn no_votes(facts: &Facts<'_>) -> Option<&'static str> {
     facts.ballots().by_term().flatten().all(|ballot| ballot.restored).then_some("no peer votes")

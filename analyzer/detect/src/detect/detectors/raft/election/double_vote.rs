@@ -52,10 +52,22 @@ vote is also forgotten if its file or its directory was not synced before a loss
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let words = Given { facts, by_peer: OnceCell::new() };
     let refusals = Refusals::new(facts);
-    let evaluate = |ballots: &[Ballot]| evaluate(&words, ballots.iter().filter(|ballot| !refusals.cancel(ballot)));
-    let findings = facts.ballots().by_term().filter_map(evaluate).collect();
+    let mut findings = Vec::new();
+    let mut has_undecided = false;
+    for ballots in facts.ballots().by_term() {
+        let real = ballots.iter().filter(|ballot| !refusals.cancel(ballot));
+        let possible = ballots.iter().filter(|ballot| !refusals.cancel(ballot) || refusals.is_undecided(ballot));
+        match evaluate(&words, real) {
+            Some(finding) => findings.push(finding),
+            None if ballots.iter().any(|ballot| refusals.is_undecided(ballot)) => {
+                has_undecided |= evaluate(&words, possible).is_some();
+            }
+            None => {}
+        }
+    }
     let mut gaps = protocol::gaps(facts, &[Kind::Vote]);
     gaps.extend(protocol::unreadable_votes(facts));
+    gaps.extend(has_undecided.then(protocol::undecided_vote));
     Outcome::new(findings, gaps)
 }
 
@@ -455,7 +467,11 @@ mod tests {
                    vote peer 2 {text} in term 3
                    vote peer 2 votes for peer 1 in term 3"
             );
-            for (reply, verdict) in [("", "clean double-vote"), (grant, &double)] {
+            let refusal =
+                grant.replace(r#""to":0"#, r#""to":1"#).replace(r#""term":3"#, r#""term":2"#).replace("true", "false");
+            let undecided =
+                "gap double-vote: a vote kept its value in a new term, and no reply shows whether it was given again";
+            for (reply, verdict) in [("", undecided), (&refusal, "clean double-vote"), (grant, &double)] {
                 check_ended(&format!(
                     r#"
                     {{"ts":1,"peer":2,"term":2,"kind":"vote","for":0}}

@@ -68,6 +68,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         .filter(|ballot| !refusals.cancel(ballot) && !refusals.is_pending(ballot));
     let findings = given.filter_map(|ballot| evaluate(facts, &claimed, ballot, &mut unsure)).collect();
     let mut outcome = Outcome::new(findings, gaps);
+    let mut undecided = facts.ballots().by_term().flat_map(first_for_each).filter(|it| refusals.is_undecided(it));
+    if undecided.any(|ballot| evaluate(facts, &claimed, ballot, &mut unsure).is_some()) {
+        outcome.gaps.push(protocol::undecided_vote());
+    }
     outcome.gaps.extend(unsure.gaps(facts));
     outcome.gaps.extend(protocol::unreadable_votes(facts));
     outcome
