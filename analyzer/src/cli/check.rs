@@ -97,6 +97,13 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
             input::say(&reading.notes);
             let run = Run { reading, paths: &traces, findings: &findings, flaky: flaky.as_ref(), is_only: true };
             (check(run, &settings, &mut invocation, &mut page)?, Vec::new())
+        } else if let Some(pipe) = runs.iter().flatten().find(|path| !path.is_file()) {
+            // Each run is read again by itself, which a pipe does not allow.
+            let pipe = pipe.display();
+            return Err(Failure::Usage(format!(
+                "the inputs hold {} runs; check {pipe} by itself, or save it to a file",
+                runs.len()
+            )));
         } else {
             // Other commands show the latest run. A check must not pass over a failure in an earlier one.
             let skipped = reading.problems.iter().filter(|problem| problem.kind == ProblemKind::Unreadable);

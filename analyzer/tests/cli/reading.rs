@@ -188,6 +188,18 @@ fn two_runs_are_checked_apart() {
 }
 
 #[test]
+#[cfg(unix)]
+fn a_run_from_a_pipe_is_not_merged_with_another() {
+    let folder = Folder::new();
+    let one = folder.file("one.jsonl", one_run("2026-01-31T12:00:00Z", "fresh", 0));
+    let again = folder.file("again.jsonl", one_run("2026-01-31T12:00:01Z", "fresh", 0));
+    let line = ["-c", r#"cat "$2" | "$0" check "$1" /dev/stdin"#, env!("CARGO_BIN_EXE_peerscope"), &one, &again];
+    let done = std::process::Command::new("sh").args(line).output().unwrap();
+    let error = String::from_utf8_lossy(&done.stderr);
+    assert!(done.status.code() == Some(2) && error.contains("the inputs hold 2 runs"), "{error}");
+}
+
+#[test]
 fn only_the_leaders_of_one_run_conflict() {
     // Without its header's clock, a file does not show when it was recorded.
     let timeless = |peers: &[u64]| process(0, peers, "").replace(r#""boot":"b","#, "");

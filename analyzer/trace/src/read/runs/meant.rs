@@ -41,9 +41,7 @@ pub fn open_meant(
 ) -> Result<Meant, Error> {
     let [path] = paths else {
         let reading = open_with(paths, rules, progress, outlined)?;
-        // A pipe cannot be read again.
-        let can_divide = reading.trace.sources().iter().all(|source| Path::new(&source.name).is_file());
-        let runs = match can_divide && looks_like_several_runs(&reading) {
+        let runs = match looks_like_several_runs(&reading) {
             true => runs_to_check(&reading, split::runs(&reading.trace, Unrelated::SameRun)),
             false => Vec::new(),
         };
