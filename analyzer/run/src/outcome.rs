@@ -399,7 +399,8 @@ impl Checker {
                 outcome.unrecorded.push(Recorded::nothing());
             }
         }
-        runner.complete(outcome);
+        let mut verdicts = Vec::from_iter(outcome.tests.iter_mut().map(|test| (&*test.name, &mut test.verdict)));
+        outcome.without_events = runner.complete(&mut verdicts, &outcome.unrecorded);
         let ran = outcome.without_events.iter().filter(|(_, verdict)| *verdict != Verdict::Skipped);
         let silent = Vec::from_iter(ran.map(|(name, _)| name.clone()));
         outcome.silent = (!outcome.tests.is_empty() && !silent.is_empty()).then(|| recording::listed(&silent, "test"));

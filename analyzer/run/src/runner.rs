@@ -11,7 +11,7 @@ use peerscope_report::report::Report;
 use peerscope_report::report::verdicts::Verdict;
 use peerscope_trace::model::Trace;
 
-use crate::outcome::Outcome;
+use crate::recording::Unrecorded;
 use crate::supervisor::End;
 use crate::transcript::results::Results;
 
@@ -77,12 +77,18 @@ impl<'r> Runner<'r> {
         }
     }
 
-    /// Adds the results that the traces of `outcome` lack.
-    pub(crate) fn complete(&self, outcome: &mut Outcome) {
-        let missing = BTreeSet::from_iter(outcome.unrecorded.iter().flat_map(|it| it.tests.iter().cloned()));
+    /// Corrects the verdicts of the recorded `tests`, and returns the results that the traces lack. The `unrecorded` tests
+    /// already have a gap.
+    pub(crate) fn complete(
+        &self,
+        tests: &mut [(&str, &mut Verdict)],
+        unrecorded: &[Unrecorded],
+    ) -> Vec<(String, Verdict)> {
+        let missing = BTreeSet::from_iter(unrecorded.iter().flat_map(|it| it.tests.iter().cloned()));
+        let mut without_events = Vec::new();
         let mut recorded = BTreeMap::<String, Vec<Verdict>>::new();
-        for test in &outcome.tests {
-            recorded.entry(test.name.clone()).or_default().push(test.verdict);
+        for (name, verdict) in &*tests {
+            recorded.entry((*name).to_owned()).or_default().push(**verdict);
         }
 
         // A test that passes can print the output of another `go test`.
@@ -90,10 +96,10 @@ impl<'r> Runner<'r> {
         for name in failed_in_go.filter(|name| !missing.contains(*name)) {
             let has_failed = recorded.get(name).is_some_and(|all| all.iter().any(|it| *it >= Verdict::Unknown));
             // Go can fail a test after its last cleanup, for a data race.
-            match outcome.tests.iter_mut().rfind(|test| test.name == *name) {
-                Some(test) if !has_failed => test.verdict = Verdict::Failed,
+            match tests.iter_mut().rfind(|(other, _)| other == name) {
+                Some((_, verdict)) if !has_failed => **verdict = Verdict::Failed,
                 Some(_) => {}
-                None => outcome.without_events.push((name.clone(), Verdict::Failed)),
+                None => without_events.push((name.clone(), Verdict::Failed)),
             }
         }
 
@@ -107,8 +113,9 @@ impl<'r> Runner<'r> {
                 lacking.drain(position..lacking.len().min(position + 1));
             }
             lacking.retain(|verdict| are_comparable || *verdict == Verdict::Failed && !shows_failure);
-            outcome.without_events.extend(lacking.into_iter().map(|verdict| ((*name).to_owned(), verdict)));
+            without_events.extend(lacking.into_iter().map(|verdict| ((*name).to_owned(), verdict)));
         }
+        without_events
     }
 }
 

@@ -49,7 +49,7 @@ fn tests_share_a_static_also_beside_one_that_cannot_be_simulated() {
         #[test] fn second() { take() }
         #[test] fn starts_a_process() { std::process::Command::new("true").status().unwrap(); }
         #[test] #[should_panic] fn expects() { panic!() }
-        #[test] #[ignore] fn ignored() {}"#;
+        #[test] #[ignore = "on purpose"] fn ignored() {}"#;
     let run = |command: &str| {
         let line = format!("peerscope {command} -o \"$OUT\" --seed 1 -- cargo test --lib -- --test-threads=1");
         in_package("taking", &[("src/lib.rs", TESTS)], &line)

@@ -160,8 +160,11 @@ impl<'a> Event<'a> {
                 Slot::Common(_) => {}
                 Slot::Extra if name == "inferred" => line += &format!(" {name}={value}"),
                 Slot::Extra
-                    if ["worker", "nested", "unshared", "external", "pool", "direct", "thread", "fields", "digest"]
-                        .contains(&name) => {}
+                    if [
+                        "worker", "nested", "unshared", "external", "pool", "direct", "thread", "fields", "digest",
+                        "panicked",
+                    ]
+                    .contains(&name) => {}
                 Slot::Extra => panic!("the vocabulary has no field {name} at {line}"),
             }
         }

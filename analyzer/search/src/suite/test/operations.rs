@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use peerscope_format::vocabulary::Kind;
 use peerscope_run::target::TestId;
 use peerscope_trace::model::Trace;
+use peerscope_trace::text::count;
 
 use crate::judge::account::{Account, Weight};
-use crate::results::search::headline::plural;
 
 /// The calls of each operation in all runs of one test, by its name.
 #[derive(Default)]
@@ -15,7 +15,7 @@ pub(crate) struct Operations(BTreeMap<String, Calls>);
 
 #[derive(Default)]
 struct Calls {
-    begun: u64,
+    begun: usize,
     has_succeeded: bool,
     first_error: Option<String>,
 }
@@ -38,7 +38,7 @@ impl Operations {
     /// Enters a gap for each operation of `test` that was called, and has never succeeded.
     pub(in crate::suite) fn enter_gaps(&self, test: &TestId, account: &mut Account) {
         for (name, calls) in self.0.iter().filter(|(_, calls)| calls.begun > 0 && !calls.has_succeeded) {
-            let count = plural(calls.begun, "call");
+            let count = count(calls.begun, "call");
             let how = calls.first_error.as_deref().unwrap_or("no call has returned");
             account.add(Weight::Lesser, format!("`{name}` in {test}, which has not succeeded in {count}; {how}"));
         }

@@ -1,3 +1,5 @@
+//! A client that gets secrets from its environment and its arguments, and prints none of them.
+
 use std::{env, fmt, fs};
 
 pub struct Secret(pub String);

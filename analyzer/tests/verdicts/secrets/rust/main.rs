@@ -1,3 +1,5 @@
+//! Runs the client as a program.
+
 fn main() {
     secrets::login();
 }
