@@ -164,7 +164,7 @@ func TestLeaves(t *testing.T) { pool.Go(job); go time.Sleep(1500 * time.Millisec
 	_, events := run("PEERSCOPE_SEED=1", "-test.run=Waits")
 	expectEvents(t, events, 1, traceEvent{"kind": "test.end", "why": "boom", "src": "m_test.go:3"})
 	out, events := run("PEERSCOPE_SEED=1", "-test.run=Leaves")
-	expectEvents(t, events, 1, traceEvent{"topic": "thread", "ends_task": true, "src": "m_test.go:3"})
+	expectEvents(t, events, 1, traceEvent{"topic": "thread", "ends_task": "true", "src": "m_test.go:3"})
 	if out != "PASS\n" {
 		t.Error(out)
 	}
