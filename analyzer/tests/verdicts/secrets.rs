@@ -110,6 +110,17 @@ fn a_program_without_secrets_keeps_its_values() {
 }
 
 #[test]
+#[ignore = "needs Go"]
+fn a_value_from_the_linker_is_a_secret() {
+    let planted = Planted::new(Project::new(folder("secrets/go")), "");
+    let test = "package main\nimport \"testing\"\nvar linked string\nfunc TestLinked(t *testing.T) {\n\
+        copied := linked\nif copied != \"\" {\nt.Fail()\n}\n}\n";
+    planted.project.write("main_test.go", test);
+    planted.project.write("Makefile", "test:\n\t@$(TESTS) -ldflags '-X a.linked=$(SECRET_VARIABLE)'\n");
+    planted.expect("peerscope test --simulate --seed 1 -- make test", 1, "copied = <hidden>");
+}
+
+#[test]
 #[ignore = "heavy; .ci/run runs it"]
 fn a_rust_program_keeps_its_secrets() {
     let project = Project::new(folder("secrets/rust"));

@@ -8,11 +8,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 )
 
-const goWrapperDirName = "peerscope-go-wrapper"
+const (
+	goWrapperDirName = "peerscope-go-wrapper"
+
+	// linkedEnv has the flags that set variables through the linker. ../rt/secrets_input.go reads it.
+	linkedEnv = "PEERSCOPE_LINKED"
+)
 
 func init() {
 	if filepath.Base(os.Args[0]) == "go" {
@@ -53,11 +59,27 @@ func execGo(args []string) error {
 		if err := saveOutputs(program, args); err != nil {
 			return err
 		}
+		if isSimulated {
+			os.Setenv(linkedEnv, linkedValues(concat(args, []string{os.Getenv("GOFLAGS")})))
+		}
 		if isSimulated && subcommand(args) == "test" {
 			args = withoutRealTimeout(args)
 		}
 	}
 	return syscall.Exec(program, concat([]string{"go"}, args), os.Environ())
+}
+
+// linkerValue matches -X, as in `-ldflags "-s -X a.key=1"` and `-ldflags=all=-X=a.key=1`.
+var linkerValue = regexp.MustCompile(`(^|[\s='"])--?X[\s=]`)
+
+// linkedValues joins the words that have the linker's flag -X.
+func linkedValues(words []string) (linked string) {
+	for _, word := range words {
+		if linkerValue.MatchString(word) {
+			linked += word + " "
+		}
+	}
+	return linked
 }
 
 // leavePath removes the wrapper from the PATH, and reports whether it was that of a simulated build.

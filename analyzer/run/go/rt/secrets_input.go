@@ -1,16 +1,21 @@
 //go:build simulation
 
-// Notices that a simulated program has input from its command line or its environment.
+// Notices that a simulated program has input from its command line, its environment or the linker.
 
 package rt
 
 import (
 	"os"
+	"runtime/debug"
 	"strings"
 	"syscall"
 )
 
 func init() {
+	linked := linkedValues()
+	if linked != "" {
+		noteSecrets()
+	}
 	syscall.PeerscopeWatchVariables(noteSecrets, noteEnvironment)
 	for i := 1; i < len(os.Args); i++ {
 		// A search passes the name of a test as a word of its own.
@@ -20,7 +25,21 @@ func init() {
 	}
 	if concealsAll {
 		concealNumbersIn(append(syscall.PeerscopeEnviron(), os.Args[1:]...))
+		concealNumbersIn([]string{linked})
 	}
+}
+
+// linkedValues returns the flags of the build, if they set a variable with -X.
+func linkedValues() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			if setting.Key == "-ldflags" && strings.Contains(setting.Value, "-X") {
+				return setting.Value
+			}
+		}
+	}
+	// Go leaves them out with -trimpath, and from most tests before 1.24. The wrapper of `go` has seen them.
+	return os.Getenv("PEERSCOPE_LINKED")
 }
 
 func noteEnvironment() {
