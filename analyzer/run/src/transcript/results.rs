@@ -88,12 +88,19 @@ impl Results {
 /// Reads a line such as `PASS [   0.004s] (1/3) BINARY TEST`.
 fn nextest_result(line: &str) -> Option<(&str, &str, Verdict)> {
     let (status, rest) = line.split_once(" [")?;
-    let verdict = match status.split_whitespace().last()? {
-        "PASS" | "LEAK" => Verdict::Passed,
+    let status = status.trim();
+    let status = status.strip_prefix("TRY ").and_then(|rest| rest.split_once(' ')).map_or(status, |(_, own)| own);
+    let verdict = match status.trim_start() {
+        "PASS" | "LEAK" | "SLOW + LEAK" | "TIMEOUT-PASS" | "TMPASS" => Verdict::Passed,
         "SKIP" => Verdict::Skipped,
-        "FAIL" | "TIMEOUT" | "ABORT" | "LEAK-FAIL" => Verdict::Failed,
+        "FAIL" | "FAIL + LEAK" | "XFAIL" | "TIMEOUT" | "LEAK-FAIL" => Verdict::Failed,
+        // After `TRY n`, a status is shorter, and a signal has no prefix.
+        "FL+LK" | "LKFAIL" | "TMT" => Verdict::Failed,
+        "HUP" | "INT" | "QUIT" | "ILL" | "TRAP" | "ABRT" | "FPE" | "KILL" | "SEGV" | "PIPE" | "ALRM" | "TERM" => {
+            Verdict::Failed
+        }
+        signal if signal.starts_with("SIG") || signal.starts_with("ABORT") => Verdict::Failed,
         // A test that takes long is announced with `SLOW` and `TERMINATING`, and has its result later.
-        signal if signal.starts_with("SIG") => Verdict::Failed,
         _ => return None,
     };
     let (time, names) = rest.split_once("] ")?;
@@ -127,5 +134,15 @@ mod tests {
         let text = "        PASS [   0.004s] (1/3) m a\n  TRY 1 FAIL [   0.004s] (───) m b\ntest b ... FAILED\n  \
             TRY 2 PASS [   0.004s] (2/3) m b\n     SIGABRT [   0.104s] m::other a\n        SLOW [> 60.000s] m c\n";
         assert_eq!(of_rust(text), "a Passed, b Passed, a Failed");
+    }
+
+    #[test]
+    fn the_whole_status_of_nextest_decides() {
+        let result = |status: &str| of_rust(&format!(" {status} [   0.004s] (1/1) m a"));
+        for status in ["FAIL + LEAK", "XFAIL", "ABORT SIG 7", "TRY 2 FL+LK", "TRY 2 TMT", "TRY 10 SEGV", "TRY 2 SIG 7"]
+        {
+            assert_eq!(result(status), "a Failed", "{status}");
+        }
+        assert_eq!(["LEAK", "TRY 2 LEAK", "SETUP PASS"].map(result), ["a Passed", "a Passed", ""]);
     }
 }
