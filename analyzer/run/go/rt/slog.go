@@ -328,9 +328,13 @@ func recordLine(g *G, site *Site, level, message string, attrs *slogAttrs) {
 			topic = userTopic(text)
 			continue
 		}
-		// Different peers can have the same replacement.
-		if key == "peer" && !isIncomplete(value) {
+		if _, isHidden := value.(hiddenPeer); isHidden {
+			// A rule would take the serial number for another peer than the name in a printed line.
+			peer, value = value, withheld
+		} else if key == "peer" && !isIncomplete(value) {
+			// Different peers can have the same replacement.
 			peer = value
+			noteShownPeer(peer)
 		}
 		args = append(args, key, value)
 	}

@@ -28,8 +28,30 @@ func peerNamesOf(test string) *peerNames {
 	return peerNamesByTest.get(key)
 }
 
+// hiddenPeer is an attribute `peer` that a handler might have redacted, such as a client's address. The trace has a
+// serial number in its place.
+type hiddenPeer struct{ value interface{} }
+
+// shownPeers has the hashes of the names that the trace has in clear.
+var shownPeers table[bool]
+
+func noteShownPeer(peer interface{}) {
+	rec.Lock()
+	defer rec.Unlock()
+	shownPeers.put(hashString(loggedName(peer)), true)
+}
+
+func isShownPeer(peer interface{}) bool {
+	rec.Lock()
+	defer rec.Unlock()
+	name := loggedName(peer)
+	return name != "" && shownPeers.get(hashString(name))
+}
+
 func loggedName(peer interface{}) string {
 	switch id := peer.(type) {
+	case hiddenPeer:
+		return loggedName(id.value)
 	case string:
 		return id
 	case int64:
@@ -56,13 +78,19 @@ func (g *G) scopeOfLine(peer interface{}) *Scope {
 		return names.inferredScope(key, own)
 	}
 	names.areIDs = true
+	// A peer keeps its first id, even if a later line prints its name.
+	scope := names.scopes.get(key)
+	if scope == nil {
+		if _, isHidden := peer.(hiddenPeer); isHidden {
+			peer = "hidden" + strconv.Itoa(names.scopes.size+1)
+		}
+		scope = NewScope(own.Test, nil, peer, 0)
+		names.scopes.put(key, scope)
+	}
 	if own.isListener && own.Peer == nil {
-		own.Peer, own.id = peer, 0
+		own.Peer, own.id = scope.Peer, 0
 	}
-	if names.scopes.get(key) == nil {
-		names.scopes.put(key, NewScope(own.Test, nil, peer, 0))
-	}
-	return names.scopes.get(key)
+	return scope
 }
 
 // inferredScope learns a name from a goroutine that has a peer, and applies it to one that has none.

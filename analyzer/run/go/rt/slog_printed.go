@@ -148,8 +148,13 @@ func asReplacement(value interface{}) interface{} {
 func (a *slogAttrs) withoutTexts() *slogAttrs {
 	result := a.with("", nil, printsText)
 	for i := 0; i < len(result.pairs); i += 2 {
-		if key := result.pairs[i]; key != "topic" && key != "peer" {
-			result.pairs[i+1] = withoutText(result.pairs[i+1])
+		key, value := result.pairs[i], result.pairs[i+1]
+		if key == "topic" || key == "peer" && isShownPeer(value) {
+			continue
+		}
+		result.pairs[i+1] = withoutText(value)
+		if key == "peer" && result.pairs[i+1] == withheld && !isIncomplete(value) {
+			result.pairs[i+1] = hiddenPeer{value}
 		}
 	}
 	return result
