@@ -44,7 +44,17 @@ func mayRedact(t reflect.Type) bool {
 		"strconv", "strings", "syscall", "time":
 		return false
 	}
-	return !t.Implements(protobufType)
+	// A wrapper inherits the mark of the message that it embeds, but can have its own String.
+	return !t.Implements(protobufType) || hasEmbeddedField(declared)
+}
+
+func hasEmbeddedField(t reflect.Type) bool {
+	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
+		if t.Field(i).Anonymous {
+			return true
+		}
+	}
+	return false
 }
 
 // formatsItself reports whether package fmt calls a method of t for this verb.

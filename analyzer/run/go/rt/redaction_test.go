@@ -14,6 +14,8 @@ type (
 	byText      []byte
 	byJSON      struct{ Text string }
 	byPointer   struct{ Text string }
+	Generated   struct{ Text string }
+	byWrapper   struct{ *Generated }
 	code        int
 	transparent struct {
 		Round int
@@ -27,6 +29,8 @@ func (byError) Error() string               { return "***" }
 func (byText) MarshalText() ([]byte, error) { return nil, nil }
 func (byJSON) MarshalJSON() ([]byte, error) { return nil, nil }
 func (*byPointer) String() string           { return "***" }
+func (*Generated) ProtoMessage()            {}
+func (byWrapper) String() string            { return "***" }
 func (code) String() string                 { return "***" }
 func (b transparent) String() string        { return fmt.Sprintf("%d.%s", b.Round, b.By) }
 
@@ -36,7 +40,7 @@ func TestATypeThatFormatsItselfKeepsItsSecret(t *testing.T) {
 	const secret = "4711"
 	for _, value := range []interface{}{
 		byString(secret), pointerTo(byString(secret)), byGoString(secret), byError{secret}, byText(secret), byJSON{secret},
-		&byPointer{secret}, code(4711),
+		&byPointer{secret}, byWrapper{&Generated{secret}}, code(4711),
 	} {
 		for _, holder := range []interface{}{value, logged{value}, []interface{}{value}} {
 			if text := fmt.Sprint(attributeValue(holder, printsText)); strings.Contains(text, secret) || !isIncomplete(text) {
