@@ -6,14 +6,14 @@ mod stacks;
 
 use std::ffi::OsString;
 use std::fs::File;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use peerscope_explore::schedule::Schedule;
 use peerscope_format::header::StopReason;
-use peerscope_format::{earlier, wire};
+use peerscope_format::{earlier, json, wire};
 use peerscope_report::report::escape::quoted;
 use peerscope_report::settings::Settings;
 use peerscope_run::os::{self, Signals};
@@ -187,6 +187,16 @@ fn move_old_trace(path: &Path) -> Result<(), Failure> {
     let path = target.as_deref().unwrap_or(path);
     if !path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) {
         return Ok(());
+    }
+    // Old runs are deleted from the folder, so nothing else may get there.
+    let mut begin = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(wire::FILE_HEAD as u64).read_to_end(&mut begin));
+    read.map_err(|error| Failure::Input(format!("{}: {error}", path.display())))?;
+    if !wire::FileHead::is_begin(&begin) && !json::is_trace(&begin) {
+        let path = path.display();
+        return Err(Failure::Input(format!(
+            "{path}: refusing to overwrite a file that is not a trace; choose another -o"
+        )));
     }
     let siblings = wire::siblings(path);
     let continues = read::is_being_written(path) || siblings.iter().any(|file| read::is_being_written(file));

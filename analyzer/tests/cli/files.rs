@@ -60,6 +60,16 @@ fn run_keeps_the_previous_trace_and_suggestions_are_quoted() {
     assert!(run.out.contains("peerscope log 'my run.earlier/1.pscope' --around"), "{}", run.out);
 }
 
+#[cfg(unix)]
+#[test]
+fn run_leaves_a_file_that_is_not_a_trace() {
+    let folder = Folder::new();
+    let path = folder.file("notes.pscope", "notes");
+    let run = peerscope(&["run", "-o", &path, "true"]);
+    assert!(run.status != 0 && run.err.contains("not a trace"), "{}", run.err);
+    assert_eq!(fs::read_to_string(path).unwrap(), "notes");
+}
+
 #[test]
 fn a_dump_of_1500_goroutines_fits_one_screen() {
     let folder = Folder::new();
