@@ -43,6 +43,9 @@ const PRINT_MAPPING: &str = "-print-mapping";
 const VALUES: &str = "-values";
 const PRINT: &str = "-print";
 
+/// Tells the simulated runtime that the command is not `go`, and so may start programs that prepare a build.
+const IN_SCRIPT: &str = "PEERSCOPE_IN_SCRIPT";
+
 /// Whether to instrument the Go code that a command builds.
 #[derive(Clone, Copy)]
 pub enum Instrument {
@@ -121,6 +124,8 @@ pub struct Project {
     patterns: Vec<String>,
     /// Whether the command has a flag such as `-race`, so that it cannot reuse what the rewriter compiles.
     has_build_flags: bool,
+    /// Whether the command is another one than `go`.
+    is_script: bool,
     /// An overlay file with an earlier version of the files that have been edited.
     kept: Option<PathBuf>,
     /// A file with the lines and expressions to print.
@@ -154,6 +159,7 @@ impl Project {
             flags,
             patterns: Vec::new(),
             has_build_flags: name == "go" && flags::has_build_flags(&command[1..]),
+            is_script: name != "go",
             kept: None,
             question: None,
         }
@@ -243,6 +249,7 @@ impl Project {
             // The race detector sleeps for a real second at each exit, in which no simulated goroutine runs.
             let own = variables.remove("GORACE").or_else(|| env::var("GORACE").ok()).unwrap_or_default();
             variables.insert("GORACE".into(), format!("atexit_sleep_ms=0 {own}"));
+            variables.extend(self.is_script.then(|| (IN_SCRIPT.into(), "1".into())));
         }
         let journal = Arc::new(Journal::open(toolchain.rewriter, &self.directory)?);
         Ok(Overlay { variables, directory, mode, journal })

@@ -1,20 +1,24 @@
 // Keeps instrumented executables from outlasting the peerscope command, after which make would call them up to date.
 //
 // Before a build, the wrapper of `go` enters each output in a journal, with the file that it replaces. The journal is a
-// directory of the cache, and ../driver/executables.rs sees to it that it is undone.
+// directory of the cache, and ../driver/executables.rs sees to it that it is undone. A script can also move or copy an
+// output, or build past the wrapper, so the project is then searched for the rest.
 
 package main
 
 import (
 	"bytes"
+	"debug/buildinfo"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
+	"time"
 )
 
 const (
@@ -22,6 +26,9 @@ const (
 
 	// The files of an entry of the journal.
 	pathFile, previousFile = "path", "previous"
+
+	// startEntry is an empty entry, with the time of the first go command.
+	startEntry = "start"
 
 	// instrumentedMark is part of the message with which an instrumented executable objects to running by itself.
 	instrumentedMark = " was built by Peerscope for "
@@ -36,24 +43,38 @@ var outputLine = regexp.MustCompile(`(?m)^(?:mv \S+|cp \S+|touch) (.+)$`)
 // saveOutputs enters the files in the journal that this go command is about to write.
 func saveOutputs(program string, args []string) error {
 	journal := os.Getenv(journalEnv)
-	if journal == "" || !writesForUser(args, journal) {
+	if journal == "" || writesToCache(args, journal) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Join(journal, startEntry), 0o700); err != nil {
+		return err
+	}
+	if !writesForUser(args) {
 		return nil
 	}
 	for _, path := range outputsOf(program, args) {
-		if err := saveOutput(journal, path); err != nil {
+		err := saveOutput(journal, path, false)
+		// From another file system, Go writes through a symbolic link, and into the file that is there.
+		if target, linkErr := filepath.EvalSymlinks(path); err == nil && linkErr == nil && isSymlink(path) {
+			err = saveOutput(journal, target, true)
+		}
+		if err != nil {
 			return fmt.Errorf("cannot keep the previous %s: %w", path, err)
 		}
 	}
 	return nil
 }
 
+func cacheOf(journal string) string { return filepath.Join(journal, "..", "..") }
+
+// writesToCache recognizes the flag that the peerscope command itself passes to each run of prebuilt tests.
+func writesToCache(args []string, journal string) bool {
+	output, _ := flagValue(args, "o")
+	return strings.HasPrefix(filepath.Clean(output), filepath.Join(cacheOf(journal), "binaries")+"/")
+}
+
 // writesForUser spares most commands the time of outputsOf.
-func writesForUser(args []string, journal string) bool {
-	// The peerscope command itself passes this to each run of prebuilt tests.
-	ownBinaries := filepath.Join(journal, "..", "..", "binaries") + "/"
-	if output, _ := flagValue(args, "o"); strings.HasPrefix(filepath.Clean(output), ownBinaries) {
-		return false
-	}
+func writesForUser(args []string) bool {
 	_, keepsTest := flagValue(args, keepingFlags)
 	name := subcommand(args)
 	return name == "build" || name == "install" || name == "test" && keepsTest
@@ -61,7 +82,13 @@ func writesForUser(args []string, journal string) bool {
 
 // outputsOf asks Go, whose rules for those names depend on the packages, GOBIN and the platform.
 func outputsOf(program string, args []string) (paths []string) {
-	dryRun := exec.Command(program, args...)
+	dryRun := exec.Command(program)
+	for _, arg := range args {
+		// With this flag, Go wraps the script in JSON.
+		if _, isJSON := flagValue([]string{arg}, "json"); !isJSON {
+			dryRun.Args = append(dryRun.Args, arg)
+		}
+	}
 	dryRun.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -n")
 	// The real command reports any error.
 	script, _ := dryRun.CombinedOutput()
@@ -81,7 +108,7 @@ func outputsOf(program string, args []string) (paths []string) {
 	return paths
 }
 
-func saveOutput(journal, path string) error {
+func saveOutput(journal, path string, needsCopy bool) error {
 	info, err := os.Stat(path)
 	exists := err == nil
 	if exists && !info.Mode().IsRegular() {
@@ -102,9 +129,9 @@ func saveOutput(journal, path string) error {
 		return err
 	}
 	if exists && !isInstrumented(path) {
-		// Go replaces a file without writing into it, so a link is as good as a copy.
+		// Where Go replaces a file without writing into it, a link is as good as a copy.
 		previous := filepath.Join(entry, previousFile)
-		if os.Link(path, previous) != nil {
+		if needsCopy || os.Link(path, previous) != nil {
 			if err := runTool("cp", "-pP", path, previous); err != nil {
 				return err
 			}
@@ -114,7 +141,7 @@ func saveOutput(journal, path string) error {
 }
 
 // restoreOutputs undoes the journal, unless another peerscope command still uses its executables.
-func restoreOutputs(journal string) error {
+func restoreOutputs(journal, project string) error {
 	lock, err := lockFile(filepath.Join(journal, ".users"), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil
@@ -123,12 +150,37 @@ func restoreOutputs(journal string) error {
 	}
 	defer lock.Close()
 	entries, err := os.ReadDir(journal)
+	if start, statErr := os.Stat(filepath.Join(journal, startEntry)); statErr == nil {
+		err = errors.Join(err, removeStrays(project, cacheOf(journal), start.ModTime()))
+	}
 	for _, entry := range entries {
 		if entry.IsDir() {
 			err = errors.Join(err, restoreOutput(filepath.Join(journal, entry.Name())))
 		}
 	}
 	return err
+}
+
+// removeStrays removes the instrumented executables that the project has gained since start.
+func removeStrays(project, cache string, start time.Time) (failed error) {
+	// Some file systems round their times.
+	start = start.Add(-2 * time.Second)
+	cacheInfo, _ := os.Stat(cache)
+	filepath.Walk(project, func(path string, info fs.FileInfo, err error) error {
+		switch {
+		case err != nil:
+			// What we cannot read is not ours.
+		case info.IsDir() && (info.Name() == ".git" || os.SameFile(info, cacheInfo)):
+			return filepath.SkipDir
+		case info.Mode().IsRegular() && info.Mode()&0o111 != 0 && info.ModTime().After(start):
+			// A script can quote the mark, and the peerscope command has it too.
+			if _, err := buildinfo.ReadFile(path); err == nil && isInstrumented(path) {
+				failed = errors.Join(failed, os.Remove(path))
+			}
+		}
+		return nil
+	})
+	return failed
 }
 
 func restoreOutput(entry string) error {
@@ -159,6 +211,11 @@ func isInstrumented(path string) bool {
 
 func isPresent(path string) bool {
 	_, err := os.Lstat(path)
+	return err == nil
+}
+
+func isSymlink(path string) bool {
+	_, err := os.Readlink(path)
 	return err == nil
 }
 

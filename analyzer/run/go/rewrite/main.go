@@ -54,10 +54,10 @@ func main() {
 	var asked question
 	flag.Func("print", "simulate, and print the expressions in this JSON `file`", asked.load)
 	flag.Func("kept", "read the source through this overlay `file`", loadKept)
-	journal := flag.String("restore", "", "only take back the executables in this journal `directory`")
+	journal := flag.String("restore", "", "only take back the executables in this journal `directory`, and those below -base")
 	flag.Parse()
 	if *journal != "" {
-		if err := restoreOutputs(*journal); err != nil {
+		if err := restoreOutputs(*journal, *base); err != nil {
 			fmt.Fprintln(os.Stderr, "peerscope: cannot take back an instrumented executable:", err)
 			os.Exit(1)
 		}

@@ -14,9 +14,18 @@ all: test
 	cd .. && go -C "$(CURDIR)" build -o 'with space' .
 	GOBIN="$(CURDIR)/bin" go install
 	go test -c
+	go build -o new . && mv new moved
 
+# Without the permission to execute it, the copy stays.
 copy: app
-	cp app copy
+	cat app > copy
+
+replace:
+	go build -o link .
+	go build -json -o json .
+
+key:
+	go run . > key
 
 hang: app
 	touch built && sleep 600

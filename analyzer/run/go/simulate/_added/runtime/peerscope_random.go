@@ -100,6 +100,19 @@ func PeerscopeRandom() uint64 {
 	return draw
 }
 
+// PeerscopeNeedsRealKeys reports whether a script has started this program, and it is not a test. It may then be a
+// step of the build, such as `go run ./keygen > key`, whose output outlasts the simulation.
+func PeerscopeNeedsRealKeys() bool {
+	const suffix, flag = ".test", "-test."
+	for i, arg := range argslice {
+		isTestName := i == 0 && len(arg) >= len(suffix) && arg[len(arg)-len(suffix):] == suffix
+		if isTestName || len(arg) > len(flag) && arg[:len(flag)] == flag {
+			return false
+		}
+	}
+	return gogetenv("PEERSCOPE_IN_SCRIPT") != ""
+}
+
 var simEntropyBytes [8]byte
 
 //go:linkname simEntropy

@@ -5,7 +5,11 @@ package rand
 import "runtime"
 
 // The file's name makes this run after the package's own initialization.
-func init() { Reader = seededReader{} }
+func init() {
+	if !runtime.PeerscopeNeedsRealKeys() {
+		Reader = seededReader{}
+	}
+}
 
 type seededReader struct{}
 
