@@ -332,9 +332,11 @@ func (p *labPeer) mayHaveCompacted(t *labTask, skip, length int) bool {
 	}
 	isCommitted := p.last() <= p.commit || p.last() <= p.applied || p.has(PartCommit) && p.last() <= p.absolute(p.readCommit())
 	switch newLast := p.base + length - skip; {
+	case p.isHandlingRequestUpTo(t, newLast): // Even a moved entry is then where the leader has put it.
+		return false
 	case hasMovedEnd:
 		return true
-	case newLast >= p.commit && !isCommitted, p.isHandlingRequestUpTo(t, newLast):
+	case newLast >= p.commit && !isCommitted:
 		return false
 	case hasEnd: // The entries are alike, so either end may be gone.
 		return true
