@@ -403,7 +403,7 @@ fn without_atomics_it_still_simulates_and_reports_that() {
 #[ignore = "builds tokio and parking_lot"]
 fn libraries_need_no_edits() {
     let tests = "--features libraries --test libraries";
-    simulate("--verify", &format!("{tests} correct")).expect(0, &["3 passed in 1 d", "verified"]);
+    simulate("--verify", &format!("{tests} correct")).expect(0, &["3 passed in 12 h", "verified"]);
     let search = "peerscope soak -o \"$OUT\" -j 1 -n 20 --simulate --provoke --stage delays";
     shell(&format!("{search} -- cargo test {tests} correct_if"), &[]).expect(0, &["fails only with delays"]);
     let line = marked("tests/libraries.rs", "rare_lost_notification");
