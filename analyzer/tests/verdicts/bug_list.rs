@@ -174,8 +174,10 @@ fn tests_of_one_name_in_two_packages_have_their_own_bugs() {
 #[ignore = "needs Go"]
 fn a_bug_stays_open_for_a_test_that_confirm_has_not_run() {
     let project = Project::new(folder("namesakes"));
-    // Unlike an assertion, a panic at one line is one bug in all tests.
-    project.expect(r#"sed -i 's/t.Fatalf(.*/panic("wrong")/' check/check.go && commit"#, 0, "");
+    let deadlock =
+        r#"s/t.Fatalf(.*/var mu sync.Mutex; mu.Lock(); mu.Lock()/; s/^import .*/import ("sync"; "testing")/"#;
+    // Unlike an assertion, a deadlock at one line is one bug in all tests.
+    project.expect(&format!("sed -i '{deadlock}' check/check.go && commit"), 0, "");
     project.expect(&format!("peerscope search {LIMITS} -- $TESTS ./a"), 1, "This is bug 1\nnot bug 2");
     let confirm = format!("sed -i 's/n + 2/n * 2/' a/sums.go && peerscope confirm {LIMITS} -- $TESTS ./a");
     project.expect(&confirm, 1, "^  1. still there");

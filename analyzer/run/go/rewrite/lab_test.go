@@ -111,7 +111,7 @@ func buildLab(t *testing.T, f *fixture) (string, func(args string) []traceEvent)
 	return binary, func(args string) []traceEvent {
 		path := filepath.Join(t.TempDir(), "trace.pscope")
 		command := exec.Command(binary, strings.Fields("-test.run="+args)...)
-		command.Env = []string{"PEERSCOPE_TRACE=" + path, "DAEMON_TRACE=" + binary + ".pscope"}
+		command.Env = []string{"PEERSCOPE_TRACE=" + path, "DAEMON_TRACE=" + binary + ".pscope", "PEERSCOPE_SEED=1"}
 		if out, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %s", args, out)
 		}

@@ -91,7 +91,7 @@ func TestSemanticsAreUnchanged(t *testing.T) {
 		{"kind": "once.pass"},
 		{"kind": "timer.fire"},
 		{"kind": "sleep", "for": "1000000"},
-		{"msg": "    7% {} [len 1] \uFFFD", "src": f.lineOf("main.go", `DPrintf("`)},
+		{"msg": "    7% <main.loud> [len 1] \uFFFD", "src": f.lineOf("main.go", `DPrintf("`)},
 		{"kind": "process.end", "how": "exit 3"},
 	} {
 		expectEvents(t, events, 1, pattern)

@@ -336,6 +336,8 @@ func (p *labPeer) mayHaveCompacted(t *labTask, skip, length int) bool {
 		return false
 	case hasMovedEnd:
 		return true
+	case t.handling != nil: // A handler may truncate first, and then append.
+		return false
 	case newLast >= p.commit && !isCommitted:
 		return false
 	case hasEnd: // The entries are alike, so either end may be gone.
