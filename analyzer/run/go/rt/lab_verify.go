@@ -316,8 +316,8 @@ func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length in
 // mayHaveCompacted reports whether a log that has become shorter may have lost its start to a snapshot whose index is
 // not mapped. Otherwise it has lost its end, and the detectors decide whether that was allowed.
 func (p *labPeer) mayHaveCompacted(t *labTask, skip, length int) bool {
-	// In a lab, only a snapshot's own handler compacts, and its index is known.
-	if t.handling != nil && p.node == nil {
+	// Among the handlers, only that of a snapshot compacts, and its index is known.
+	if t.handling != nil {
 		return false
 	}
 	end, blank := p.entries[len(p.entries)-1], commandDigest(nil)
@@ -332,12 +332,10 @@ func (p *labPeer) mayHaveCompacted(t *labTask, skip, length int) bool {
 	}
 	isCommitted := p.last() <= p.commit || p.last() <= p.applied || p.has(PartCommit) && p.last() <= p.absolute(p.readCommit())
 	switch newLast := p.base + length - skip; {
-	case p.isHandlingRequestUpTo(t, newLast): // Even a moved entry is then where the leader has put it.
+	case p.isHandlingRequestUpTo(newLast): // Even a moved entry is then where the leader has put it.
 		return false
 	case hasMovedEnd:
 		return true
-	case t.handling != nil: // A handler may truncate first, and then append.
-		return false
 	case newLast >= p.commit && !isCommitted:
 		return false
 	case hasEnd: // The entries are alike, so either end may be gone.
@@ -348,13 +346,13 @@ func (p *labPeer) mayHaveCompacted(t *labTask, skip, length int) bool {
 }
 
 // isHandlingRequestUpTo reports whether the peer is handling an AppendEntries request whose entries end at index.
-func (p *labPeer) isHandlingRequestUpTo(t *labTask, index int) bool {
+func (p *labPeer) isHandlingRequestUpTo(index int) bool {
 	for _, call := range p.openRequests {
 		if call.last == index {
 			return true
 		}
 	}
-	return t.handling != nil && t.handling.last == index
+	return false
 }
 
 func (p *labPeer) verifyApply(g *G, site *Site, index int, digest interface{}) bool {
