@@ -1,7 +1,7 @@
 //! Finds the panics that ended a task or the whole program, each with its message and the event that recorded it.
 //!
 //! A panic is recorded before anything can catch it, so it counts only if a later event shows what it has ended. If
-//! nothing shows that or its opposite, it is [`unconfirmed`]. The module also finds the tasks that joined a panicked
+//! nothing shows that or its opposite, it is `unconfirmed`. The module also finds the tasks that joined a panicked
 //! task and then continued.
 
 use std::cell::LazyCell;
