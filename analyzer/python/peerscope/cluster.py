@@ -17,6 +17,7 @@ import json
 import logging
 import os
 import random
+import re
 import shlex
 import shutil
 import subprocess
@@ -48,7 +49,8 @@ _JOURNAL = "journal.ndjson"
 _MIN_BATCH, _BATCH_SECONDS = 8, 10
 _T = TypeVar("_T")
 _Json = dict[str, Any]
-_Outcome = tuple[list[tuple[_Json, bytes]], str]  # Each run's journal record and files, and the diagnostics.
+# The header of a batch's journal, each run's record and files, and the diagnostics.
+_Outcome = tuple[_Json, list[tuple[_Json, bytes]], str]
 _Path = str | os.PathLike[str]
 
 
@@ -103,7 +105,10 @@ def soak(
                 yield partial(_soak_batch, words, batch, [*own, *options], os.path.abspath(cwd), folder.absolute())
 
         printed: set[str] = set()
-        for results, diagnostics in _execute(client, tasks()):
+        for header, results, diagnostics in _execute(client, tasks()):
+            # The worker's header has the command without its private arguments.
+            if journal.seek(0, os.SEEK_END) == 0:
+                _append(journal, {"command": header["command"]})
             sys.stderr.writelines(f"{line}\n" for line in diagnostics.splitlines() if line not in printed)
             printed.update(diagnostics.splitlines())
             if in_batches and results:
@@ -306,13 +311,14 @@ def _soak_batch(command: list[str], runs: range, options: Sequence[str], cwd: st
         done = _peerscope(["soak", *own, *options, "--", *command], cwd)
         _output(done)
         results = []
-        for record in map(json.loads, Path(folder, _JOURNAL).read_bytes().splitlines()[1:]):
+        header, *records = map(json.loads, Path(folder, _JOURNAL).read_bytes().splitlines())
+        for record in records:
             name = str(record["run"])
             if "replay" in record:
                 record["replay"]["command"] = _with_schedule_in(record["replay"]["command"], folder, destination, name)
             files = next(filter(Path.is_dir, [Path(folder, name), Path(folder, "passed", name)]), None)
             results.append((record, _pack(files or Path(), files.iterdir() if files else [])))
-        return results, done.stderr
+        return header, results, done.stderr
 
 
 def _with_schedule_in(command: str, scratch: str, destination: Path, run: str) -> str:
@@ -375,12 +381,26 @@ def _journal(folder: Path, command: list[str], resume: bool) -> Iterator[tuple[B
             raise Error(f"{folder} is in use by another soak; wait for it, or choose another -o") from None
         journal.seek(0)
         lines = [line for line in journal if line.endswith(b"\n")] if _summary(folder)["runs"] else []
-        if lines and not (resume and json.loads(lines[0])["command"] == command):
+        if lines and not (resume and _is_same_command(json.loads(lines[0])["command"], command)):
             raise Error(f"{folder} already holds a soak; repeat its command with --resume, or choose another -o")
         journal.truncate(sum(map(len, lines)))
-        if not lines:
-            _append(journal, {"command": command})
         yield journal, {record["run"]: record for record in map(json.loads, lines[1:])}
+
+
+def _is_same_command(shown: list[str], command: list[str]) -> bool:
+    return len(shown) == len(command) and all(map(_stands_for, shown, command))
+
+
+def _stands_for(shown: str, word: str) -> bool:
+    """Whether a word in the header of a journal is `word`, or reads it from the cache."""
+    if shown in (word, shlex.quote(word)):
+        return True
+    private = re.fullmatch(r'(.*?)"\$\(cat (.*)\)"', shown)
+    if not private:
+        return False
+    flag, file = private[1], Path(shlex.split(private[2])[0])
+    # The cache of a worker on another machine cannot be read.
+    return not file.exists() or flag + os.fsdecode(file.read_bytes()) == word
 
 
 def _append(journal: BinaryIO, entry: _Json) -> None:

@@ -66,6 +66,14 @@ def test_resume_continues_a_local_soak(client: Client) -> None:
     assert started() == [1, 2, 3, 4, 5]
 
 
+def test_the_journal_has_no_private_argument_but_notices_another(client: Client) -> None:
+    cluster.soak([*COMMAND, "--key=MadeUp4711"], "runs", runs=1, scheduler=client)
+    assert "MadeUp4711" not in Path("runs/journal.ndjson").read_text()
+    with pytest.raises(Error, match="repeat its command"):
+        cluster.soak([*COMMAND, "--key=Another"], "runs", runs=2, scheduler=client, resume=True)
+    assert cluster.soak([*COMMAND, "--key=MadeUp4711"], "runs", runs=2, scheduler=client, resume=True)["runs"] == 2
+
+
 def test_check_equals_the_local_reports(client: Client) -> None:
     local("soak", "-n", "3", "--keep", "-o", "runs", "--", *COMMAND)
     Path("runs/1/t.jsonl").write_text("damaged")
