@@ -219,11 +219,12 @@ fn all_names<I: Dense, S: Copy + Eq + Hash>(table: &Table<I, S>) -> (BTreeSet<St
     let mut rows: Vec<I> = table.ids().collect();
     rows.sort_by_key(|row| table.id(*row));
     let mut there = BTreeSet::new();
-    let mut all: Vec<String> = Vec::new();
+    let mut listed = BTreeSet::new();
+    let mut all = Vec::new();
     for row in rows {
         let (id, name) = (table.id(row).to_string(), table.name(row).into_owned());
         let words = if id == name { id.clone() } else { format!("{id} ({name})") };
-        if !all.contains(&words) {
+        if listed.insert(words.clone()) {
             all.push(words);
         }
         there.extend([id, name]);
