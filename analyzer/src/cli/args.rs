@@ -25,7 +25,7 @@ impl Where {
         if let Some(option) = self.queries.iter().find(|it| it.strip_prefix("--").is_some_and(is_option)) {
             return Err(Failure::Usage(format!("`--where` needs a filter, but found the option `{option}`")));
         }
-        Query::parse(&self.text()).map(Query::with_log_text).map_err(Failure::Input)
+        Query::parse(&self.text()).map_err(Failure::Input)
     }
 
     pub(crate) fn text(&self) -> String {

@@ -148,7 +148,7 @@ fn the_log_shows_the_name_of_each_lock() {
 
 fn matching(trace: &Trace, filter: &str) -> Vec<u32> {
     let facts = Facts::new(trace, &[]);
-    let query = Query::parse(filter).expect("a filter").with_log_text();
+    let query = Query::parse(filter).expect("a filter");
     trace.events().filter(|event| query.matches(&facts, event.id())).map(|event| event.id().0).collect()
 }
 

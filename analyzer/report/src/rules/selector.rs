@@ -1,4 +1,4 @@
-//! The filter of a rule. It is stricter than that of `--where`, because nobody looks at what it has selected.
+//! The filter of a rule. It also says where it cannot decide, because nobody looks at what it has selected.
 //!
 //! A word that looks like a comparison is one, or is refused. A comparison of a value that is not recorded whole is
 //! neither true nor false.
@@ -32,7 +32,7 @@ struct Comparison {
     operator: Operator,
     /// The right side, if it could name a field.
     other_field: Option<String>,
-    /// `commit = true` and `new-balance<0` used to be text. They still are for an event without the field.
+    /// Stored rules mean `commit = true` and `new-balance<0` as text for an event without the field.
     as_text: Option<Query>,
 }
 
@@ -180,14 +180,12 @@ impl Comparison {
             let seeks_word = self.operator == Operator::Equal && !self.is_negated;
             return if is_number && seeks_word && !holds { Err(Choice::NoWord(&self.field)) } else { Ok(holds) };
         };
-        match self.operator {
-            // `role==leader` means the text, even in an event that also has a field `leader`.
-            Operator::Equal if holds => Ok(true),
-            Operator::Unequal if !holds => Ok(false),
-            _ if !wholeness.is_whole(event, name, &other) => Err(Choice::Unknown(name)),
-            Operator::Equal => Ok(value == other),
-            Operator::Unequal => Ok(value != other),
-            Operator::Order => Ok(holds),
-        }
+        // `role==leader` means the text, even in an event that also has a field `leader`.
+        let is_equal = match self.operator {
+            Operator::Equal => holds,
+            Operator::Unequal => !holds,
+            Operator::Order => false,
+        };
+        if is_equal || wholeness.is_whole(event, name, &other) { Ok(holds) } else { Err(Choice::Unknown(name)) }
     }
 }

@@ -123,7 +123,7 @@ fn logged_peer<'t>(event: Event<'t>, id: Id<'t>) -> Option<Scalar<'t>> {
 }
 
 /// Returns the named argument of a log line.
-pub(crate) fn argument<'t>(event: Event<'t>, name: &str) -> Option<Scalar<'t>> {
+fn argument<'t>(event: Event<'t>, name: &str) -> Option<Scalar<'t>> {
     arguments(event)?.get(name).map(Scalar::of)
 }
 

@@ -8,6 +8,7 @@ mod parse;
 #[cfg(test)]
 mod tests;
 mod texts;
+mod typed;
 
 use std::fmt;
 
@@ -18,16 +19,14 @@ use self::condition::{Condition, Key};
 pub(crate) use self::expressions::Fields;
 pub use self::hints::hints;
 pub use self::matcher::Matcher;
-pub(crate) use self::parse::split_words;
 pub use self::texts::Texts;
+pub(crate) use self::typed::{split_at_operator, typed_words, without_negation};
 
 /// A parsed filter. The default matches every event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Query {
     /// The cheapest come first. They rule out most events before any description is formatted.
     words: Vec<Word>,
-    /// Whether text also matches the description that `peerscope log` prints.
-    has_log_text: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,22 +43,17 @@ impl Query {
     /// # Errors
     /// If a term, a range or a duration is invalid.
     pub fn parse(text: &str) -> Result<Query, String> {
-        Ok(Query { words: parse::words(text, false)?, has_log_text: false })
-    }
-
-    /// Parses the filter of a rule, in which a comparison never matches as text. `txn=1` would match `txn=12`.
-    pub(crate) fn parse_strictly(text: &str) -> Result<Query, String> {
-        Ok(Query { words: parse::words(text, true)?, has_log_text: true })
+        Ok(Query { words: parse::words(text)? })
     }
 
     /// Parses a filter whose comparisons may name these expressions of a program, and have spaces.
     pub(crate) fn parse_with_expressions(text: &str, fields: &Fields) -> Result<Query, String> {
-        Ok(Query { words: expressions::words(text, fields)?, has_log_text: true })
+        Ok(Query { words: expressions::words(text, fields)? })
     }
 
     /// Whether a comparison reads the field `name`.
     pub(crate) fn compares(&self, name: &str) -> bool {
-        self.words.iter().any(|word| matches!(&word.condition, Condition::Field(it, _) if it.reads(name)))
+        self.words.iter().any(|word| matches!(&word.condition, Condition::Field(it) if it.reads(name)))
     }
 
     /// Whether it selects by the term of an event.
@@ -73,12 +67,6 @@ impl Query {
         self.words.iter().any(|word| names(word) && !word.is_negated)
     }
 
-    /// Lets plain words also match the description that `peerscope log` prints.
-    #[must_use]
-    pub fn with_log_text(self) -> Query {
-        Query { has_log_text: true, ..self }
-    }
-
     /// Whether it compares durations, which depend on later events.
     pub fn has_duration(&self) -> bool {
         self.words.iter().any(|word| matches!(word.condition, Condition::Lasts(..)))
@@ -87,7 +75,7 @@ impl Query {
     /// Whether it searches the descriptions of events, which [`Texts`] makes faster.
     #[doc(hidden, alias = "internal")]
     pub fn has_text(&self) -> bool {
-        self.words.iter().any(|word| word.condition.has_text())
+        self.words.iter().any(|word| matches!(word.condition, Condition::Text(_)))
     }
 
     /// Whether it has no words.
@@ -97,7 +85,7 @@ impl Query {
 
     /// Whether `event` matches every word.
     pub fn matches(&self, facts: &Facts<'_>, event: EventId) -> bool {
-        self.words.iter().all(|word| self.accepts(word, facts, facts.trace().event(event), None))
+        self.words.iter().all(|word| word.accepts(facts, facts.trace().event(event), None))
     }
 
     /// Whether it could match a log line without a topic, of which only this is known: its message, and "name=" for each
@@ -111,13 +99,15 @@ impl Query {
     pub(crate) fn may_match_log(&self) -> bool {
         self.words.iter().all(|word| word.is_negated || word.condition.may_hold_for_log())
     }
+}
 
-    fn accepts<'t>(&self, word: &Word, facts: &Facts<'t>, event: Event<'t>, texts: Option<&Texts>) -> bool {
+impl Word {
+    fn accepts<'t>(&self, facts: &Facts<'t>, event: Event<'t>, texts: Option<&Texts>) -> bool {
         let has_text = |text: &str| match texts.and_then(|texts| texts.of(event.id())) {
-            Some(known) if self.has_log_text => known.contains(text),
-            _ => texts::descriptions(facts, event, self.has_log_text).any(|it| it.contains(text)),
+            Some(known) => known.contains(text),
+            None => texts::descriptions(facts, event).any(|it| it.contains(text)),
         };
-        word.condition.holds(facts, event, &has_text) != word.is_negated
+        self.condition.holds(facts, event, &has_text) != self.is_negated
     }
 }
 

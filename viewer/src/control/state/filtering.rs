@@ -17,7 +17,7 @@ const PAGE: isize = 20;
 impl State {
     /// Sets the query, which means the same as in `peerscope log --where`. An invalid one changes nothing.
     pub(crate) fn set_query(&mut self, text: &str) -> Result<(), String> {
-        self.set_filter(Filter { query: Query::parse(text)?.with_log_text(), ..self.filter.clone() });
+        self.set_filter(Filter { query: Query::parse(text)?, ..self.filter.clone() });
         Ok(())
     }
 

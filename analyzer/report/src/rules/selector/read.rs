@@ -1,28 +1,19 @@
-//! Reads the filter of a rule: joins `ok == false` into one word, and refuses what only looks like a comparison.
+//! Reads the filter of a rule: finds its comparisons, and refuses what only looks like a comparison.
 
 use super::{Comparison, Operator, Selector};
 use crate::words::field::is_name;
-use crate::words::filter::{Query, split_words};
-
-/// Each comes before its own prefixes.
-const OPERATORS: [&str; 7] = ["==", "!=", "<=", ">=", "=", "<", ">"];
+use crate::words::filter::{Query, split_at_operator, typed_words, without_negation};
 
 impl Selector {
     /// The error names the word and a remedy.
     pub(in crate::rules) fn parse(text: &str) -> Result<Selector, String> {
-        let typed = Vec::from_iter(split_words(text));
-        let mut all = Vec::new();
         let mut plain = Vec::new();
         let mut comparisons = Vec::new();
-        let mut rest = &typed[..];
-        while !rest.is_empty() {
-            let parts;
-            (parts, rest) = rest.split_at(length_of_first(rest)?);
-            match comparison(parts)? {
+        for parts in typed_words(text)? {
+            match comparison(&parts)? {
                 Some(comparison) => comparisons.push(comparison),
                 None => plain.extend(parts),
             }
-            all.push(parts.concat());
         }
         let connective = plain.iter().find(|word: &&&str| matches!(**word, "&&" | "||"));
         if let Some(word) = connective
@@ -30,38 +21,12 @@ impl Selector {
         {
             return Err(format!("invalid word `{word}`: {CONNECTIVES}"));
         }
-        let all = Query::parse_strictly(&all.join(" "))?;
-        Ok(Selector { all, plain: Query::parse_strictly(&plain.join(" "))?, comparisons })
+        Ok(Selector { all: Query::parse(text)?, plain: Query::parse(&plain.join(" "))?, comparisons })
     }
 }
 
 const CONNECTIVES: &str = "an event must match all words, so separate comparisons with a space; for alternatives, \
                            write `method==Put,Get` or one rule for each";
-
-/// Returns how many of the typed words form the first one. A comparison may have spaces around its operator.
-fn length_of_first(words: &[&str]) -> Result<usize, String> {
-    let [first, second, rest @ ..] = words else { return Ok(1) };
-    if OPERATORS.contains(second) {
-        return Ok(if rest.is_empty() { 2 } else { 3 });
-    }
-    // `term=` is a useful text, but `ok==` is not.
-    if let Some((left, operator, "")) = split_at_operator(first)
-        && is_name(without_negation(left))
-        && operator != "="
-    {
-        return Ok(2);
-    }
-    match split_at_operator(second) {
-        Some(("", _, _)) if !is_name(without_negation(first)) => Ok(1),
-        Some(("", "<" | ">", number)) if number.parse::<f64>().is_ok() => Err(format!(
-            "ambiguous words `{first} {second}`: write `{first}{second}` to compare a field, or `{second}ns` for a time"
-        )),
-        // A time, such as `>5ms`.
-        Some(("", "<" | ">", _)) => Ok(1),
-        Some(("", _, right)) if !right.starts_with(['=', '>']) => Ok(2),
-        _ => Ok(1),
-    }
-}
 
 /// Returns `None` for a word with another meaning.
 fn comparison(parts: &[&str]) -> Result<Option<Comparison>, String> {
@@ -72,7 +37,7 @@ fn comparison(parts: &[&str]) -> Result<Option<Comparison>, String> {
     let Some((left, operator, right)) = split_at_operator(word) else {
         return if is_spaced { Err(refusal(&typed)) } else { Ok(None) };
     };
-    let query = Query::parse_strictly(word)?;
+    let query = Query::parse(word)?;
     if query.has_text() || !is_name(left) {
         let is_misleading = is_spaced || query.has_text() && looks_like_comparison(left, operator, right);
         return if is_misleading { Err(refusal(&typed)) } else { Ok(None) };
@@ -86,10 +51,10 @@ fn comparison(parts: &[&str]) -> Result<Option<Comparison>, String> {
     if right.starts_with(['=', '<', '>']) && !is_bracketed {
         return Err(refusal(&typed));
     }
-    let as_text = if is_spaced {
-        Query::parse_strictly(without_negation(&typed)).ok()
-    } else if left.contains('-') || operator.starts_with(['<', '>']) && is_name(right) && right.contains('-') {
-        Query::parse_strictly(&format!("\"{word}\"")).ok()
+    let has_hyphen = left.contains('-') || operator.starts_with(['<', '>']) && is_name(right) && right.contains('-');
+    let as_text = if is_spaced || has_hyphen {
+        let quoted = |part: &&str| format!("\"{}\" ", without_negation(part).trim_matches('"'));
+        Some(Query::parse(&String::from_iter(parts.iter().map(quoted)))?)
     } else {
         None
     };
@@ -140,26 +105,4 @@ fn has_second_comparison(value: &str) -> bool {
     let is_comparison =
         |item| split_at_operator(item).is_some_and(|it| is_name(it.0) && it.1 == "==" && !it.2.is_empty());
     value.contains("&&") || value.contains("||") || value.split(',').any(is_comparison)
-}
-
-fn without_negation(word: &str) -> &str {
-    match word.strip_prefix('-') {
-        Some(rest) if rest.starts_with(|it: char| it.is_alphabetic() || it == '"') => rest,
-        _ => word,
-    }
-}
-
-/// Splits at the first operator outside double quotes.
-fn split_at_operator(word: &str) -> Option<(&str, &'static str, &str)> {
-    let mut is_quoted = false;
-    for (at, letter) in word.char_indices() {
-        is_quoted ^= letter == '"';
-        let operator = OPERATORS.into_iter().find(|operator| word[at..].starts_with(operator));
-        if let Some(operator) = operator
-            && !is_quoted
-        {
-            return Some((&word[..at], operator, &word[at + operator.len()..]));
-        }
-    }
-    None
 }

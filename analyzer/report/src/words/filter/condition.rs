@@ -16,12 +16,11 @@ pub(super) enum Condition {
     /// Any of these values, which are in lower case.
     Key(Key, Vec<String>),
     Term(Vec<RangeInclusive<u64>>),
-    /// A comparison. With a text, it also matches the events whose description contains that text.
-    Field(Comparison, Option<String>),
+    Field(Comparison),
     /// The wait, hold or RPC that the event begins is longer or shorter than this many ns.
     Lasts(Ordering, u64),
-    /// A part of the event's description. `name=value` also matches that argument of a log line.
-    Text(String, Option<Comparison>),
+    /// A part of the event's description, in lower case.
+    Text(String),
 }
 
 /// What stands before the colon of a word.
@@ -32,11 +31,11 @@ pub(super) enum Key {
     Topic,
     /// The peer's name or id.
     Peer,
-    /// A part of the task's name, or its id.
+    /// The task's id, or a part of its name.
     Task,
     /// A part of the test's name.
     Test,
-    /// A part of `file:line`.
+    /// Whole parts of `directory/file:line`.
     Source,
 }
 
@@ -57,8 +56,9 @@ pub(super) struct Comparison {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Test {
-    AnyOf(Vec<Scalar<'static>>),
-    NoneOf(Vec<Scalar<'static>>),
+    /// The value is one of these, or equals the field that they name.
+    AnyOf(Vec<Scalar<'static>>, Option<String>),
+    NoneOf(Vec<Scalar<'static>>, Option<String>),
     /// The value is in one of these relations to a number.
     Number([Ordering; 2], Scalar<'static>),
     /// The same for another field.
@@ -74,15 +74,10 @@ impl Condition {
     pub(super) fn cost(&self) -> u8 {
         match self {
             Condition::Key(..) | Condition::Term(_) => 0,
-            Condition::Field(_, None) => 1,
+            Condition::Field(_) => 1,
             Condition::Lasts(..) => 2,
-            Condition::Field(_, Some(_)) | Condition::Text(..) => 3,
+            Condition::Text(_) => 3,
         }
-    }
-
-    /// Whether it searches the descriptions of events.
-    pub(super) fn has_text(&self) -> bool {
-        matches!(self, Condition::Field(_, Some(_)) | Condition::Text(..))
     }
 
     /// See [`super::Query::may_match_unseen`]. The description is in lower case.
@@ -94,8 +89,8 @@ impl Condition {
             // A trace has only the files of the program.
             Condition::Key(Key::Source, _) | Condition::Lasts(..) => false,
             Condition::Key(..) | Condition::Term(_) => true,
-            Condition::Field(comparison, _) => has_field(&comparison.field),
-            Condition::Text(text, comparison) => mentions(text) || comparison.iter().any(|it| has_field(&it.field)),
+            Condition::Field(comparison) => has_field(&comparison.field),
+            Condition::Text(text) => mentions(text),
         }
     }
 
@@ -111,14 +106,9 @@ impl Condition {
         match self {
             Condition::Key(key, values) => values.iter().any(|value| key.has(event, value)),
             Condition::Term(ranges) => event.term().is_some_and(|term| ranges.iter().any(|it| it.contains(&term.0))),
-            Condition::Field(comparison, text) => {
-                comparison.holds(facts, event, field::get(facts, event, &comparison.field))
-                    || text.as_deref().is_some_and(has_text)
-            }
+            Condition::Field(comparison) => comparison.holds(facts, event),
             Condition::Lasts(relation, ns) => lasts(facts, event).is_some_and(|own| own.cmp(ns) == *relation),
-            Condition::Text(text, comparison) => {
-                has_text(text) || comparison.iter().any(|it| it.holds(facts, event, field::argument(event, &it.field)))
-            }
+            Condition::Text(text) => has_text(text),
         }
     }
 }
@@ -136,7 +126,10 @@ impl Key {
                     || self.accepts(&trace.peers().id(peer).to_string(), wanted)
             }),
             Key::Task => event.task().is_some_and(|task| {
-                trace.tasks().id(task).to_string() == wanted || self.accepts(&names::task(trace, task), wanted)
+                // A number is an id. The full name of another task may have it as the line that spawned that task.
+                let is_name = wanted.parse::<u64>().is_err();
+                trace.tasks().id(task).to_string() == wanted
+                    || is_name && self.accepts(&names::task(trace, task), wanted)
             }),
         }
     }
@@ -148,9 +141,19 @@ impl Key {
                 is_same(start, wanted) && (rest.is_empty() || rest.starts_with('.') || wanted.ends_with('.'))
             }),
             Key::Topic | Key::Peer => is_same(value, wanted),
-            Key::Task | Key::Test | Key::Source => value.to_lowercase().contains(wanted),
+            Key::Task => contains_unsplit(value, wanted, |it| it.is_ascii_digit()),
+            Key::Source => contains_unsplit(value, wanted, |it| it.is_alphanumeric() || matches!(it, '_' | '-')),
+            // The labs join unrelated numbers: `TestFigure83C` is the test `Figure8` of part `3C`.
+            Key::Test => value.to_lowercase().contains(wanted),
         }
     }
+}
+
+/// Whether `value` contains `wanted`, which is in lower case, without splitting a run of characters that `belong` together.
+fn contains_unsplit(value: &str, wanted: &str, belong: fn(char) -> bool) -> bool {
+    let value = value.to_lowercase();
+    let splits = |at: usize| value[..at].ends_with(belong) && value[at..].starts_with(belong);
+    value.match_indices(wanted).any(|(start, _)| !splits(start) && !splits(start + wanted.len()))
 }
 
 /// Compares without regard to case.
@@ -167,20 +170,21 @@ impl Comparison {
     }
 
     /// An event without the field fails every comparison.
-    fn holds<'t>(&self, facts: &Facts<'t>, event: Event<'t>, value: Option<Scalar<'_>>) -> bool {
-        let Some(value) = value else { return false };
+    fn holds<'t>(&self, facts: &Facts<'t>, event: Event<'t>) -> bool {
+        let Some(value) = field::get(facts, event, &self.field) else { return false };
         let equals = |wanted: &Scalar<'_>| match (&value, wanted) {
             (Scalar::Text(own), Scalar::Text(wanted)) => is_same(own, wanted),
             (_, Scalar::Text(wanted)) => self.constant(event).is_some_and(|name| is_same(name, wanted)),
             _ => value == *wanted,
         };
         let relates = |by: &[Ordering], other: &Scalar<'_>| value.compare(other).is_some_and(|it| by.contains(&it));
+        let equals_field = |name: &String| field::get(facts, event, name).is_some_and(|other| other == value);
         match &self.test {
-            Test::AnyOf(all) => all.iter().any(equals),
-            Test::NoneOf(all) => !all.iter().any(equals),
+            Test::AnyOf(all, name) => all.iter().any(equals) || name.iter().any(equals_field),
+            Test::NoneOf(all, name) => !all.iter().any(equals) && !name.iter().any(equals_field),
             Test::Number(by, number) => relates(by, number),
             Test::Field(by, name) => field::get(facts, event, name).is_some_and(|other| relates(by, &other)),
-            Test::SameAs(name) => field::get(facts, event, name).is_some_and(|other| other == value),
+            Test::SameAs(name) => equals_field(name),
             Test::OtherThan(name) => field::get(facts, event, name).is_some_and(|other| other != value),
         }
     }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::condition::{Comparison, Condition, Test};
-use super::{Word, parse};
+use super::{Word, parse, typed};
 use crate::words::field::is_name;
 
 /// The name of the field that holds each expression, by the text of that expression.
@@ -14,7 +14,7 @@ pub(crate) type Fields = BTreeMap<String, String>;
 pub(super) fn words(text: &str, fields: &Fields) -> Result<Vec<Word>, String> {
     let mut words = Vec::new();
     let mut rest = text.trim_start();
-    while let Some(first) = parse::split_words(rest).next() {
+    while let Some(first) = typed::split_words(rest).next() {
         let length = if let Some(word) = comparison(rest, fields) {
             let length = word.source.len();
             words.push(word);
@@ -24,7 +24,7 @@ pub(super) fn words(text: &str, fields: &Fields) -> Result<Vec<Word>, String> {
         } else if first == "&&" {
             first.len()
         } else {
-            words.extend(parse::words(first, false)?);
+            words.extend(parse::words(first)?);
             first.len()
         };
         rest = rest[length..].trim_start();
@@ -44,12 +44,12 @@ fn comparison(text: &str, fields: &Fields) -> Option<Word> {
     let (test, rest) = match expression(rest, fields, ends_word) {
         Some((other, rest)) => (test_of_fields(operator, other)?, rest),
         None => {
-            let value = parse::split_words(rest).next()?;
+            let value = typed::split_words(rest).next()?;
             (parse::test(operator, value)?, &rest[value.len()..])
         }
     };
     let source = text[..text.len() - rest.len()].to_owned();
-    let condition = Condition::Field(Comparison { field: field.to_owned(), test }, None);
+    let condition = Condition::Field(Comparison { field: field.to_owned(), test });
     Some(Word { source, is_negated, condition })
 }
 
@@ -73,11 +73,11 @@ fn expression<'a>(text: &'a str, fields: &'a Fields, may_follow: fn(&str) -> boo
 /// Returns the operator at the start of `text`, and what follows it, without the spaces around it.
 fn operator(text: &str) -> Option<(&'static str, &str)> {
     let trimmed = text.trim_start();
-    let operator = parse::OPERATORS.into_iter().find(|it| trimmed.starts_with(it))?;
+    let operator = typed::OPERATORS.into_iter().find(|it| trimmed.starts_with(it))?;
     Some((operator, trimmed[operator.len()..].trim_start()))
 }
 
-/// In other filters, the right side of `==` is always a constant.
+/// In other filters, the right side of `==` may also be a text.
 fn test_of_fields(operator: &str, other: &str) -> Option<Test> {
     match operator {
         "==" | "=" => Some(Test::SameAs(other.to_owned())),

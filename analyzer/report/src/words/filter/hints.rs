@@ -17,7 +17,7 @@ const MAX_READ: u32 = 2_000;
 /// Says which word of `query` leaves no event, and what the events have that the words before it match. The text is
 /// escaped. Returns `None` if an event matches.
 pub fn hints(query: &Query, facts: &Facts<'_>, texts: Option<&Texts>) -> Option<String> {
-    let first = |count: usize| Query { words: query.words[..count].to_vec(), ..*query };
+    let first = |count: usize| Query { words: query.words[..count].to_vec() };
     let is_empty = |count: usize| Matcher::new(&first(count), facts, texts).events().next().is_none();
     let count = (0..query.words.len()).find(|count| is_empty(count + 1))?;
     let (before, word) = (first(count), &query.words[count]);
@@ -51,14 +51,16 @@ fn alternatives<'t>(word: &Word, facts: &Facts<'t>, events: &[Event<'t>]) -> Opt
             let terms = events.iter().filter_map(|event| event.term());
             listed("available", terms.map(|term| term.to_string()), "")
         }
-        Condition::Field(comparison, _) | Condition::Text(_, Some(comparison)) => match values(&comparison.field) {
-            none if none.is_empty() => fields(&comparison.field),
+        Condition::Field(comparison) => match values(&comparison.field) {
+            none if none.is_empty() => {
+                format!("{}; to search for text, put it in double quotes", fields(&comparison.field))
+            }
             all => {
                 let wanted = word.source.rsplit(['=', '<', '>']).next()?;
                 listed(&format!("`{}==` can be", comparison.field), all.into_iter(), wanted)
             }
         },
-        Condition::Text(..) => match word.source.split_once(':') {
+        Condition::Text(_) => match word.source.split_once(':') {
             Some((name, value)) if !values(name).is_empty() => {
                 format!("to compare that field, write `{name}=={value}`")
             }

@@ -51,7 +51,7 @@ impl<'a, 't> Matcher<'a, 't> {
     #[inline]
     pub fn matches(&mut self, event: Event<'t>) -> bool {
         self.query.words.iter().zip(&mut self.known).all(|(word, (by, results))| {
-            let evaluate = || self.query.accepts(word, self.facts, event, self.texts);
+            let evaluate = || word.accepts(self.facts, event, self.texts);
             match by {
                 By::Shape => results[event.shape_row() as usize].unwrap_or_else(evaluate),
                 By::Scope => *results[event.base_index()].get_or_insert_with(evaluate),
@@ -73,13 +73,11 @@ fn prepare(word: &Word, trace: &Trace) -> (By, Vec<Option<bool>>) {
         }
         Condition::Key(Key::Task, _) => return (By::Task, vec![None; trace.tasks().len() + 1]),
         Condition::Key(key, values) => trace.shapes().map(|shape| of_shape(*key, values, shape)).collect(),
-        Condition::Field(comparison, None) => {
+        Condition::Field(comparison) => {
             let shapes = field::shapes_with(trace, &comparison.field).into_iter();
             shapes.map(|may_have| if may_have { None } else { Some(false) }).collect()
         }
-        Condition::Field(_, Some(_)) | Condition::Lasts(..) | Condition::Text(..) => {
-            trace.shapes().map(|_| None).collect()
-        }
+        Condition::Lasts(..) | Condition::Text(_) => trace.shapes().map(|_| None).collect(),
     };
     (By::Shape, results.into_iter().map(|result| result.map(|holds| holds != word.is_negated)).collect())
 }

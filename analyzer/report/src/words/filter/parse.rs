@@ -5,36 +5,29 @@ use std::ops::RangeInclusive;
 
 use super::Word;
 use super::condition::{Comparison, Condition, KEYS, Test};
+use super::typed::{OPERATORS, split, typed_words, without_negation};
 use crate::report::duration;
 use crate::words::field::{Scalar, is_name};
 
-/// One that begins with another comes first.
-pub(super) const OPERATORS: [&str; 7] = ["==", "!=", "<=", ">=", "=", "<", ">"];
-
-/// With `is_strict`, comparisons do not also match as text.
-pub(super) fn words(text: &str, is_strict: bool) -> Result<Vec<Word>, String> {
+pub(super) fn words(text: &str) -> Result<Vec<Word>, String> {
     let mut words = Vec::new();
-    for source in split_words(text) {
-        let negated =
-            source.strip_prefix('-').filter(|rest| rest.starts_with(|it: char| it.is_alphabetic() || it == '"'));
-        let condition = condition(negated.unwrap_or(source), is_strict)?;
-        words.push(Word { source: source.into(), is_negated: negated.is_some(), condition });
+    for parts in typed_words(text)? {
+        let joined = parts.concat();
+        if comparison(without_negation(&joined)).is_some() {
+            words.push(word(&joined)?);
+        } else {
+            for part in parts {
+                words.push(word(part)?);
+            }
+        }
     }
     words.sort_by_key(|word| word.condition.cost());
     Ok(words)
 }
 
-pub(crate) fn split_words(text: &str) -> impl Iterator<Item = &str> {
-    split(text, char::is_whitespace).filter(|word| !word.is_empty())
-}
-
-/// Splits at the separators that are not between a pair of double quotes.
-fn split(text: &str, is_separator: fn(char) -> bool) -> impl Iterator<Item = &str> {
-    let mut quotes_left = text.matches('"').count() / 2 * 2;
-    text.split(move |it| {
-        quotes_left = quotes_left.saturating_sub(usize::from(it == '"'));
-        is_separator(it) && quotes_left.is_multiple_of(2)
-    })
+fn word(source: &str) -> Result<Word, String> {
+    let unsigned = without_negation(source);
+    Ok(Word { source: source.into(), is_negated: unsigned.len() < source.len(), condition: condition(unsigned)? })
 }
 
 fn quoted(text: &str) -> Option<&str> {
@@ -46,10 +39,10 @@ fn list(text: &str) -> impl Iterator<Item = &str> {
     items.map(|item| quoted(item).unwrap_or(item))
 }
 
-fn condition(word: &str, is_strict: bool) -> Result<Condition, String> {
+fn condition(word: &str) -> Result<Condition, String> {
     let lower = word.to_lowercase();
     if let Some(phrase) = quoted(&lower) {
-        return Ok(Condition::Text(phrase.into(), None));
+        return Ok(Condition::Text(phrase.into()));
     }
     if let Some(time) = word.strip_prefix(['>', '<']) {
         let ns = time.parse().ok().or_else(|| duration::parse(time));
@@ -66,12 +59,7 @@ fn condition(word: &str, is_strict: bool) -> Result<Condition, String> {
     {
         return Ok(Condition::Key(*key, list(values).map(str::to_owned).collect()));
     }
-    Ok(match comparison(word) {
-        Some((_, comparison)) if is_strict => Condition::Field(comparison, None),
-        Some(("=", comparison)) => Condition::Text(lower, Some(comparison)),
-        Some((_, comparison)) => Condition::Field(comparison, Some(lower)),
-        None => Condition::Text(lower, None),
-    })
+    Ok(comparison(word).map_or(Condition::Text(lower), Condition::Field))
 }
 
 /// Parses `3`, `3..5`, `3-5`, `3..` or `..5`. Both ends are included.
@@ -87,30 +75,30 @@ fn range(text: &str) -> Option<RangeInclusive<u64>> {
     (!range.is_empty()).then_some(range)
 }
 
-/// Also returns the operator.
-fn comparison(word: &str) -> Option<(&'static str, Comparison)> {
+fn comparison(word: &str) -> Option<Comparison> {
     let (field, rest) = word.split_at(word.find(['=', '!', '<', '>'])?);
     let operator = OPERATORS.into_iter().find(|it| rest.starts_with(it))?;
     let value = &rest[operator.len()..];
     if !is_name(field) || value.is_empty() {
         return None;
     }
-    Some((operator, Comparison { field: field.into(), test: test(operator, value)? }))
+    Some(Comparison { field: field.into(), test: test(operator, value)? })
 }
 
 pub(super) fn test(operator: &str, value: &str) -> Option<Test> {
     let values = || list(value).map(|it| Scalar::of_text(it.to_owned())).collect();
+    let other_field = is_name(value).then(|| value.to_owned());
     let ordered = |by| match duration::parse(value).map_or_else(|| Scalar::of_text(value.to_owned()), Scalar::Natural) {
         number if number.number().is_some() => Some(Test::Number(by, number)),
-        _ => is_name(value).then(|| Test::Field(by, value.into())),
+        _ => other_field.clone().map(|name| Test::Field(by, name)),
     };
     let test = match operator {
         "<" => ordered([Less, Less])?,
         "<=" => ordered([Less, Equal])?,
         ">" => ordered([Greater, Greater])?,
         ">=" => ordered([Greater, Equal])?,
-        "!=" => Test::NoneOf(values()),
-        _ => Test::AnyOf(values()),
+        "!=" => Test::NoneOf(values(), other_field),
+        _ => Test::AnyOf(values(), other_field),
     };
     Some(test)
 }

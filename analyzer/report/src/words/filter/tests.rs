@@ -37,12 +37,18 @@ const EXAMPLES: &[(&str, &[u32])] = &[
     ("\"txn 7\"", &[0]),
     ("kind:log -votedfor", &[0]),
     ("-src:a.rs task:3", &[3]),
+    ("index=7", &[2]),
+    ("index>9", &[3]),
+    ("index == 7", &[2]),
+    ("-commit ==true peer:0", &[0, 5]),
+    ("to==msg_term", &[5]),
+    ("txn!=to method==Prepare peer:0", &[5]),
     // These match as text.
-    ("index=7", &[2, 3]),
-    ("index>9", &[1, 3]),
+    ("\"index=7\"", &[2, 3]),
+    ("\"index>9\"", &[1]),
     ("S0->S1 ->", &[0]),
     ("-1,", &[1]),
-    ("why=\"too", &[4]),
+    ("\"too", &[4]),
 ];
 
 fn matching(query: &Query, facts: &Facts<'_>) -> Vec<u32> {
@@ -54,15 +60,12 @@ fn each_form_of_word_selects_its_events() {
     let trace = trace_from_jsonl(TRACE);
     let facts = Facts::new(&trace, &[]);
     for (text, expected) in EXAMPLES {
-        assert_eq!(matching(&Query::parse(text).unwrap().with_log_text(), &facts), *expected, "{text}");
-    }
-    for (text, expected) in [("index=7", [2]), ("index>9", [3])] {
-        assert_eq!(matching(&Query::parse_strictly(text).unwrap(), &facts), expected, "{text}");
+        assert_eq!(matching(&Query::parse(text).unwrap(), &facts), *expected, "{text}");
     }
 }
 
 #[test]
-fn a_comparison_matches_its_own_text_in_any_event_except_in_a_rule() {
+fn a_comparison_matches_its_own_text_only_in_quotes() {
     let trace = trace_from_jsonl(
         r#"
             {"ts":0,"task":1,"kind":"log","msg":"check {what}","args":{"what":"len>0"}}
@@ -74,9 +77,34 @@ fn a_comparison_matches_its_own_text_in_any_event_except_in_a_rule() {
     );
     let facts = Facts::new(&trace, &[]);
     let found = |query: Query| Vec::from_iter(Matcher::new(&query, &facts, None).events().map(|event| event.id().0));
-    assert_eq!(found(Query::parse("len>0").unwrap().with_log_text()), [0, 1, 2, 4]);
-    assert_eq!(found(Query::parse("-len>0").unwrap().with_log_text()), [3]);
-    assert_eq!(found(Query::parse_strictly("len>0").unwrap()), [2]);
+    assert_eq!(found(Query::parse("len>0").unwrap()), [2]);
+    assert_eq!(found(Query::parse("-len>0").unwrap()), [0, 1, 3, 4]);
+    assert_eq!(found(Query::parse("\"len>0\"").unwrap()), [0, 1, 4]);
+}
+
+#[test]
+fn numbers_and_file_names_match_whole() {
+    let trace = trace_from_jsonl(
+        r#"
+            {"ts":0,"task":3,"kind":"task.spawn","child":13,"src":"raft/raft.go:3"}
+            {"ts":1,"task":13,"kind":"commit","src":"raft/raft.go:31"}
+            {"ts":2,"task":31,"kind":"task.begin","name":"worker1 ticker","src":"kvraft/kvraft.go:3"}
+            {"ts":3,"task":32,"kind":"task.begin","name":"worker12","src":"raft/my_raft.go:3"}
+            "#,
+    );
+    let facts = Facts::new(&trace, &[]);
+    for (text, expected) in [
+        ("task:3", &[0][..]),
+        ("task:tick", &[2]),
+        ("task:worker", &[2, 3]),
+        ("task:worker1", &[2]),
+        ("src:raft.go:3", &[0]),
+        ("src:Raft.go", &[0, 1]),
+        ("src:raft/", &[0, 1, 3]),
+        ("src:kvraft", &[2]),
+    ] {
+        assert_eq!(matching(&Query::parse(text).unwrap(), &facts), expected, "{text}");
+    }
 }
 
 #[test]
@@ -84,7 +112,10 @@ fn a_filter_without_matches_gets_what_exists() {
     let trace = trace_from_jsonl(TRACE);
     let hint = |text| hints(&Query::parse(text).unwrap(), &Facts::new(&trace, &[]), None).unwrap_or_default();
     assert_eq!(hint("topic:timr"), "no event matches `topic:timr`; available: timer, ballot, commit, 2pc, rpc");
-    assert_eq!(hint("kind:commit idx>1"), "no event with `kind:commit` matches `idx>1`; fields: index");
+    assert_eq!(
+        hint("kind:commit idx>1"),
+        "no event with `kind:commit` matches `idx>1`; fields: index; to search for text, put it in double quotes"
+    );
     assert_eq!(hint("txn==9"), "no event matches `txn==9`; `txn==` can be: 7, 8");
     assert_eq!(hint("txn:7"), "no event matches `txn:7`; to compare that field, write `txn==7`");
     assert!(hint("topc:x").contains("keys: kind, topic, peer"));
@@ -103,9 +134,9 @@ proptest! {
     #[test]
     fn a_prepared_filter_has_the_same_results(words in prop::collection::vec(word(), 0..3)) {
         let query = match Query::parse(&words.join(" ")) {
-            Ok(query) => query.with_log_text(),
+            Ok(query) => query,
             Err(error) => {
-                prop_assert!(error.contains("expected"));
+                prop_assert!(error.contains("expected") || error.contains("ambiguous"));
                 return Ok(());
             }
         };
@@ -144,7 +175,7 @@ fn all_words_must_be_true_of_an_event() {
     assert_eq!(found(">5ms"), [0, 1]);
     assert_eq!(found(">5ms peer:0"), [0]);
     assert_eq!(found("<1ms"), [3], "as long as the trace goes");
-    assert_eq!(found("src:raft.rs:4"), [0, 1]);
+    assert_eq!(found("src:raft.rs"), [0, 1]);
     assert_eq!(found("task:2").len(), 3);
 }
 

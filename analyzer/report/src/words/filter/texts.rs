@@ -70,7 +70,7 @@ impl Piece {
             if start >= max_bytes {
                 break;
             }
-            for description in descriptions(facts, trace.event(EventId(index as u32)), true) {
+            for description in descriptions(facts, trace.event(EventId(index as u32))) {
                 if !piece.all[start..].starts_with(&description) {
                     piece.all.extend([&description, "\0"]);
                 }
@@ -82,16 +82,16 @@ impl Piece {
 }
 
 /// Formats the descriptions of `event` in lower case, one at a time.
-pub(super) fn descriptions<'t>(facts: &Facts<'t>, event: Event<'t>, of_log: bool) -> impl Iterator<Item = String> {
-    let logged = of_log.then(|| describe(event));
+pub(super) fn descriptions<'t>(facts: &Facts<'t>, event: Event<'t>) -> impl Iterator<Item = String> {
+    let logged = describe(event);
     // A constant also matches by its number.
-    let numbered = (of_log && has_names(event)).then(|| describe_with(event, false));
+    let numbered = has_names(event).then(|| describe_with(event, false));
     let shown = std::iter::once_with(move || event_text(facts, event.id())).flat_map(move |text| {
         // A filter for `Mutex<State>` matches whatever the source calls that lock.
         let unlabeled = names::with_recorded_names(facts, event, &text);
         std::iter::once(text).chain(unlabeled)
     });
-    logged.into_iter().chain(numbered).chain(shown).map(into_lowercase)
+    std::iter::once(logged).chain(numbered).chain(shown).map(into_lowercase)
 }
 
 fn into_lowercase(mut text: String) -> String {

@@ -25,7 +25,7 @@ proptest! {
         let run = Arc::new(Run::new(trace_from_jsonl(TRACE.split_once('\n').unwrap().1), Vec::new()));
         let text = words.join(" ");
         let of_command = |more: String| {
-            let query = Query::parse(&format!("{text} {more}")).unwrap().with_log_text();
+            let query = Query::parse(&format!("{text} {more}")).unwrap();
             let all = run.trace().events().map(|event| event.id());
             run.facts(|facts| Vec::from_iter(all.filter(|event| query.matches(facts, *event))))
         };
