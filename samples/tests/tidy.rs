@@ -278,6 +278,32 @@ fn detectors_and_facts_know_no_clock_and_no_other_detector() {
     assert_eq!(uses("analyzer/detect/src/detect/detectors/", &[], &others), NOWHERE);
 }
 
+/// A misspelled constant does not compile, but a misspelled string would silently match nothing.
+#[test]
+fn a_detector_is_named_by_its_constant() {
+    let mut literals = Vec::new();
+    for (name, text) in sources() {
+        // The samples list their expected findings, as tests do.
+        let is_test =
+            ["samples/", "/test_support/", "/tests/", "/tests.rs", "/benches/"].iter().any(|it| name.contains(it));
+        if is_test {
+            continue;
+        }
+        let product = text.split("mod tests {").next().unwrap();
+        for detector in DETECTORS.iter().filter(|detector| product.contains(detector.name)) {
+            let (literal, module) = (format!("\"{}\"", detector.name), detector.name.replace('-', "_"));
+            let constant = format!("const {}: &str = {literal};", module.to_uppercase());
+            let is_declaration = |line: &str| {
+                name.ends_with(&format!("/{module}.rs"))
+                    || name.starts_with("analyzer/detect/src/diagnose/") && line.ends_with(&constant)
+            };
+            let lines = code(product).filter(|(_, line)| line.contains(&literal) && !is_declaration(line));
+            literals.extend(lines.map(|(number, line)| format!("{name}:{number}: {line}")));
+        }
+    }
+    assert_eq!(literals, NOWHERE, "use the constants of `detect::registry`");
+}
+
 #[test]
 fn the_model_knows_neither_files_nor_screens() {
     let banned = ["serde", "std::path", "std::io", "anstyle", "crate::report", "crate::read", "crate::facts"];

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use peerscope_detect::detect::finding::Class;
+use peerscope_detect::detect::registry;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::FindingNote;
 use peerscope_trace::model::{Event, EventId, Trace};
@@ -28,7 +29,8 @@ fn point_before(kind: Kind) -> Option<Point> {
 
 /// Whether `finding` says that another interleaving fails.
 pub(super) fn is_prediction(finding: &FindingNote) -> bool {
-    finding.class == Class::Predicted || matches!(finding.detector, "lock-order-inversion" | "notify-without-lock")
+    finding.class == Class::Predicted
+        || matches!(finding.detector, registry::LOCK_ORDER_INVERSION | registry::NOTIFY_WITHOUT_LOCK)
 }
 
 /// The plans to try for a prediction, the most precise first.

@@ -24,11 +24,17 @@ use super::source::Sources;
 use super::test_code::TestCode;
 
 /// The detectors outside the families `locks` and `signaling` that report a task which waits.
-const WAITING: &[&str] = &["leaked-task", "pool-exhausted", "stuck-task", "unanswered-rpc"];
+const WAITING: &[&str] =
+    &[registry::LEAKED_TASK, registry::POOL_EXHAUSTED, registry::STUCK_TASK, registry::UNANSWERED_RPC];
 
 /// The detectors of those families whose errors hold whatever other tasks do next.
-const CERTAIN: &[&str] =
-    &["channel-misuse", "deadlock-cycle", "lock-never-released", "self-deadlock", "wait-group-misuse"];
+const CERTAIN: &[&str] = &[
+    registry::CHANNEL_MISUSE,
+    registry::DEADLOCK_CYCLE,
+    registry::LOCK_NEVER_RELEASED,
+    registry::SELF_DEADLOCK,
+    registry::WAIT_GROUP_MISUSE,
+];
 
 /// The name that Go's recorder gives to a goroutine whose start it has not seen.
 const ADOPTED_GOROUTINE: &str = "goroutine of uninstrumented code";
@@ -176,7 +182,7 @@ fn doubt_of(
     let in_test = |event: &Event<'_>| finding.test.is_none() || test_name(*event) == finding.test;
     let delays: Vec<_> = delay_events(trace).filter(in_test).collect();
     let ends = || trace.events_of(&[Kind::TestEnd]).filter(|_| finding.test.is_some()).filter(in_test);
-    if finding.detector != TEST_FAILED && finding.detector != "task-panicked" {
+    if finding.detector != TEST_FAILED && finding.detector != registry::TASK_PANICKED {
         let last = ends().next().map(Event::ts).or_else(|| trace.times().max()).unwrap_or(0);
         let is_unfinished = reports_wait(finding) && delays.iter().any(|delay| end_of(*delay) >= last);
         return is_unfinished.then_some(Doubt::Unfinished);

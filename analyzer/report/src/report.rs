@@ -47,6 +47,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_detect::detect::finding::{Class, Severity};
+use peerscope_detect::detect::registry;
 use peerscope_detect::facts::Facts;
 use peerscope_trace::model::{Accuracy, Source, Trace};
 use peerscope_trace::read::{Problem, Progress};
@@ -433,7 +434,7 @@ impl Report {
     pub(crate) fn has_clean_detector(&self) -> bool {
         let has_tasks = self.traces.iter().any(|trace| trace.tasks > 0);
         let can_leak = has_tasks && !self.unseen.contains(&unseen::CHECKABLE_EVENTS);
-        self.clean.iter().any(|name| can_leak || *name != "leaked-task")
+        self.clean.iter().any(|name| can_leak || *name != registry::LEAKED_TASK)
     }
 
     /// Adds the report of another run and renumbers its findings. A detector stays clean only if it is clean in both.

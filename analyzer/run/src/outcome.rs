@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use peerscope_detect::detect::custom::Timing;
 use peerscope_detect::detect::finding::{Class, Severity, TEST_FAILED};
+use peerscope_detect::detect::registry;
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::custom::kept;
@@ -449,7 +450,7 @@ fn set_aside(files: &[PathBuf], report: &Report, run: &Path) -> Option<String> {
     };
     let paths: Vec<_> = files.iter().map(moved).collect();
     let mut errors = report.findings.iter().filter(|it| it.severity == Severity::Error && it.caused_by.is_empty());
-    let error = errors.find(|finding| !matches!(finding.detector, "test-failed" | "task-panicked"))?;
+    let error = errors.find(|finding| !matches!(finding.detector, TEST_FAILED | registry::TASK_PANICKED))?;
     Some(format!(
         "{} in a child process of a test that passed; see `peerscope check {}`",
         error.detector,

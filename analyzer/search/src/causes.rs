@@ -6,6 +6,7 @@ use std::fmt;
 use std::path::Path;
 
 use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
+use peerscope_detect::detect::registry;
 use peerscope_explore::fairness;
 use peerscope_report::report::twin::Unsynced;
 use peerscope_report::report::{FindingNote, Options, Report};
@@ -94,12 +95,12 @@ pub(crate) fn is_failure(end: End) -> bool {
 
 /// Whether a finding holds however its run would have continued. A wait could still end, and a test may expect a panic.
 fn is_final(finding: &FindingNote) -> bool {
-    !fairness::reports_wait(finding) && finding.detector != "task-panicked"
+    !fairness::reports_wait(finding) && finding.detector != registry::TASK_PANICKED
 }
 
 /// Whether the findings of a detector only repeat a test's own verdict.
 pub(crate) fn is_assertion(detector: &str) -> bool {
-    matches!(detector, TEST_FAILED | "task-panicked")
+    matches!(detector, TEST_FAILED | registry::TASK_PANICKED)
 }
 
 impl Cause {

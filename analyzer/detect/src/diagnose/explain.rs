@@ -14,7 +14,7 @@ use super::links::ancestors;
 use super::path::{self, Suspect};
 use super::{Family, Raised, TASK_PANICKED, proof, steps};
 use crate::course::{self, Symptom};
-use crate::diagnose::finding::{Class, Object, Severity, TEST_FAILED};
+use crate::diagnose::finding::{ANSWER_BEFORE_PERSIST, Class, Object, Severity, TEST_FAILED};
 use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
 
@@ -31,7 +31,7 @@ const MAX_FOLLOWED: usize = 64;
 const MAX_SUSPECTS: usize = 64;
 /// The detector whose findings are harmless unless the peer restarts later. Replying before persisting loses state only
 /// in a crash.
-pub(super) const NEEDS_RESTART: &str = "answer-before-persist";
+pub(super) const NEEDS_RESTART: &str = ANSWER_BEFORE_PERSIST;
 
 /// Adds the causes of each failed test to `causes`. If a test has none, adds the events before the failure to its
 /// finding. Returns each failure without a cause, paired with the errors that fit it best.

@@ -6,8 +6,15 @@
 use peerscope_format::value::Term;
 use peerscope_trace::model::{EventId, PeerId, PeerScope, RpcId, TaskId, VariableId};
 
+// Diagnosis cannot import the detectors, so those that it names take their names from here.
 /// The detector whose findings diagnosis starts from.
 pub const TEST_FAILED: &str = "test-failed";
+/// The detector that reports a panic.
+pub const TASK_PANICKED: &str = "task-panicked";
+pub(crate) const ANSWER_BEFORE_PERSIST: &str = "answer-before-persist";
+pub(crate) const COMMIT_WITHOUT_QUORUM: &str = "commit-without-quorum";
+pub(crate) const LEADER_WITHOUT_MAJORITY: &str = "leader-without-majority";
+pub(crate) const NOT_LINEARIZABLE: &str = "not-linearizable";
 
 /// How the fix of a failed test begins if no finding explains it.
 pub const CAUSE_UNKNOWN: &str = "cause unknown";
@@ -19,9 +26,6 @@ pub const DELIVER_IN_ORDER: &str = "deliver snapshots and entries in the order i
 pub(crate) fn cause_unknown(fact: &str) -> String {
     if fact.is_empty() { CAUSE_UNKNOWN.into() } else { format!("{CAUSE_UNKNOWN}; {fact}") }
 }
-
-/// The detector that reports a panic.
-pub const TASK_PANICKED: &str = "task-panicked";
 
 /// How strong the evidence for a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,16 +8,18 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId};
 
 use super::Raised;
-use super::finding::{CAUSE_UNKNOWN, Finding, Severity, TEST_FAILED, Witness};
+use super::finding::{
+    CAUSE_UNKNOWN, COMMIT_WITHOUT_QUORUM, Finding, LEADER_WITHOUT_MAJORITY, NOT_LINEARIZABLE, Severity, TEST_FAILED,
+    Witness,
+};
 use super::request::history::{Call, Fate, History, Read, server_of};
 use super::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use crate::describe::Words;
 use crate::facts::Facts;
 use crate::nodes;
 
-const NOT_LINEARIZABLE: &str = "not-linearizable";
 /// These count a majority of all nodes, which holds only while all are members.
-const NEED_MEMBERS: [&str; 2] = ["leader-without-majority", "commit-without-quorum"];
+const NEED_MEMBERS: [&str; 2] = [LEADER_WITHOUT_MAJORITY, COMMIT_WITHOUT_QUORUM];
 /// The steps that run code of the test, which may change the members.
 const OWN_ACTIONS: [&str; 3] = ["admin", "operation", "operation-behind"];
 const MOST_CHANGES: usize = 3;

@@ -47,19 +47,19 @@ impl FindingNote {
     /// then mostly on correct lines, such as the one that sends each request.
     fn is_stall_without_statement(&self) -> bool {
         match self.detector {
-            "apply-stalled"
-            | "commit-stalled"
-            | "election-livelock"
-            | "higher-term-ignored"
-            | "leader-churn"
-            | "slow-log-backtracking"
-            | "votes-without-leader" => true,
+            registry::APPLY_STALLED
+            | registry::COMMIT_STALLED
+            | registry::ELECTION_LIVELOCK
+            | registry::HIGHER_TERM_IGNORED
+            | registry::LEADER_CHURN
+            | registry::SLOW_LOG_BACKTRACKING
+            | registry::VOTES_WITHOUT_LEADER => true,
             // Otherwise it has a follower's reply that contradicts its log, or the write of a wrong index.
-            "follower-never-catches-up" => {
+            registry::FOLLOWER_NEVER_CATCHES_UP => {
                 let is_leaders_call = |kind: &str| kind == Kind::RpcSend.name() || kind == Kind::RpcReturn.name();
                 self.responsible().is_some_and(|witness| is_leaders_call(&witness.kind))
             }
-            "silent-peer" => self.is_cause_unknown(),
+            registry::SILENT_PEER => self.is_cause_unknown(),
             _ => false,
         }
     }
@@ -98,7 +98,7 @@ impl Report {
 /// Whether `finding` only repeats that the task which `cause` is about is stuck.
 fn restates(finding: &FindingNote, cause: &FindingNote) -> bool {
     let is_known = |event: u32| cause.witnesses.iter().any(|witness| witness.event == event);
-    finding.detector == "stuck-task"
+    finding.detector == registry::STUCK_TASK
         && cause.severity <= finding.severity
         && finding.witnesses.iter().all(|witness| is_known(witness.event))
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use peerscope_detect::detect::detector::Detector;
 use peerscope_detect::detect::gaps::{LOST, inferred};
-use peerscope_detect::detect::registry::DETECTORS;
+use peerscope_detect::detect::registry::{self, DETECTORS};
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::Trace;
 
@@ -38,26 +38,32 @@ const WITHOUT_ARRIVALS: &str = "whether a peer acts on a stale reply, because th
 const UNRECOGNIZED_RAFT: &str = "the Raft state in `";
 
 /// The Raft detectors that still apply if only the mapping of the log is wrong.
-const WITHOUT_LOG: &[&str] =
-    &["double-vote", "leader-without-majority", "stale-reply-acted-on", "term-regression", "two-leaders-in-term"];
+const WITHOUT_LOG: &[&str] = &[
+    registry::DOUBLE_VOTE,
+    registry::LEADER_WITHOUT_MAJORITY,
+    registry::STALE_REPLY_ACTED_ON,
+    registry::TERM_REGRESSION,
+    registry::TWO_LEADERS_IN_TERM,
+];
 
 /// The detectors that would take an injected delay for the program's own slowness.
 const TIMING: &[&str] = &[
     "raft/liveness",
-    "busy-wait",
-    "long-lock-hold",
-    "polling-sleep",
-    "snapshot-too-large",
-    "starved-peer",
-    "task-outlives-kill",
-    "writer-starvation",
+    registry::BUSY_WAIT,
+    registry::LONG_LOCK_HOLD,
+    registry::POLLING_SLEEP,
+    registry::SNAPSHOT_TOO_LARGE,
+    registry::STARVED_PEER,
+    registry::TASK_OUTLIVES_KILL,
+    registry::WRITER_STARVATION,
 ];
 
 /// The Raft detectors that would take bytes on a connection for messages with empty fields.
-const OF_MESSAGES: &[&str] = &["answer-before-persist", "stale-index-from-reply", "stale-reply-acted-on"];
+const OF_MESSAGES: &[&str] =
+    &[registry::ANSWER_BEFORE_PERSIST, registry::STALE_INDEX_FROM_REPLY, registry::STALE_REPLY_ACTED_ON];
 
 /// Those of them that check what a peer does with a reply.
-const OF_ARRIVALS: &[&str] = &["stale-index-from-reply", "stale-reply-acted-on"];
+const OF_ARRIVALS: &[&str] = &[registry::STALE_INDEX_FROM_REPLY, registry::STALE_REPLY_ACTED_ON];
 
 /// The key in the header of a trace that only the Rust simulator has written.
 pub const SCHEDULER_ONLY: &str = "scheduler_only";
@@ -67,12 +73,12 @@ pub const UNORDERED_TASKS: &str = "unordered_tasks";
 
 /// The detectors of locks and signals that such a trace can support. Most report hangs.
 const OF_HANGS: &[&str] = &[
-    "lock-held-across-await",
-    "deadlock-cycle",
-    "lock-never-released",
-    "lock-order-inversion",
-    "lost-wakeup",
-    "self-deadlock",
+    registry::LOCK_HELD_ACROSS_AWAIT,
+    registry::DEADLOCK_CYCLE,
+    registry::LOCK_NEVER_RELEASED,
+    registry::LOCK_ORDER_INVERSION,
+    registry::LOST_WAKEUP,
+    registry::SELF_DEADLOCK,
 ];
 
 /// Whether the gap with this text casts doubt on what `detector` finds.
@@ -98,7 +104,7 @@ pub(super) fn complete(
     let scenarios = peerscope_detect::nodes::starts(trace).count();
     if scenarios > 0 && scenarios == trace.tests().len() {
         // A scenario checks progress and answers itself, and stops its tasks where they are.
-        let own = ["leaked-task", "unanswered-rpc", "deposed-leader-serves"];
+        let own = [registry::LEAKED_TASK, registry::UNANSWERED_RPC, registry::DEPOSED_LEADER_SERVES];
         options.skip.extend(own.iter().chain(TIMING).map(|name| (*name).to_owned()));
     } else if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
@@ -150,8 +156,8 @@ fn unchecked_raft_of_nodes(trace: &Trace) -> (Vec<&'static str>, Option<&'static
     };
     // A rewritten node records its syncs, but not what they save. The scenario's crashes check the rest.
     if trace.sources().iter().any(|source| source.is_rewritten()) {
-        skipped.push("persisted-state-lost");
-        skipped.extend((!has(&[Kind::Log], "synced_file")).then_some("answer-before-persist"));
+        skipped.push(registry::PERSISTED_STATE_LOST);
+        skipped.extend((!has(&[Kind::Log], "synced_file")).then_some(registry::ANSWER_BEFORE_PERSIST));
     }
     (skipped, why)
 }

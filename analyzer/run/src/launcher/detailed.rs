@@ -10,6 +10,7 @@ use std::time::Duration;
 use std::{fs, slice};
 
 use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::detect::registry;
 use peerscope_detect::diagnose::request;
 use peerscope_detect::facts::Facts;
 use peerscope_detect::nodes;
@@ -205,8 +206,9 @@ impl Detailed {
 
 /// Whether the first finding is a wait for a lock or a data race, to which values add nothing.
 fn is_explained(report: &Report) -> bool {
-    first_finding(report)
-        .is_some_and(|it| it.detector == "data-race" || it.witnesses.iter().any(|it| it.kind == Kind::LockWait.name()))
+    first_finding(report).is_some_and(|it| {
+        it.detector == registry::DATA_RACE || it.witnesses.iter().any(|it| it.kind == Kind::LockWait.name())
+    })
 }
 
 /// Returns a line of the Raft below a service, if that has delivered the failed request and the run is long. Most

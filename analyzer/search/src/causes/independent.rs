@@ -4,6 +4,7 @@
 //! the built-in detectors therefore stay together, and their first root cause stands for all. Two kinds of finding do not
 //! follow from the others: a violation of one of the project's own rules, and a data race.
 
+use peerscope_detect::detect::registry;
 use peerscope_report::report::{FindingNote, Options, Report};
 use peerscope_run::outcome::Outcome;
 use peerscope_run::supervisor::End;
@@ -12,8 +13,6 @@ use peerscope_run::target::{Run, Target};
 use super::Cause;
 use crate::causes;
 use crate::identity::Owner;
-
-const DATA_RACE: &str = "data-race";
 
 /// One bug of a run. It has the findings whose chain of causes starts with this.
 #[derive(Clone, Debug, PartialEq)]
@@ -47,7 +46,7 @@ impl<'o> Parts<'o> {
         let is_other_proof = |root: &FindingNote| {
             let is_built_in = options.thresholds.find_custom(root.detector).is_none();
             let is_proof = !causes::is_assertion(root.detector) && root.src().is_some() && fails(root);
-            is_built_in && is_proof && root.detector != DATA_RACE
+            is_built_in && is_proof && root.detector != registry::DATA_RACE
         };
         let parts = Parts { options, separates_races: failures.iter().any(|(_, root)| is_other_proof(root)) };
 
@@ -80,7 +79,7 @@ impl<'o> Parts<'o> {
     fn of_root(&self, root: &FindingNote) -> Part {
         if self.options.thresholds.find_custom(root.detector).is_some() {
             Part::Rule(root.detector, root.src().map(str::to_owned))
-        } else if root.detector == DATA_RACE && self.separates_races {
+        } else if root.detector == registry::DATA_RACE && self.separates_races {
             Part::DataRaces
         } else {
             Part::Rest
@@ -206,7 +205,7 @@ mod tests {
     fn a_data_race_is_a_bug_beside_a_proof_but_not_beside_an_assertion() {
         let renamed = |second: &'static str| {
             let mut run = outcome(&[A, B], 0);
-            run.0.reports[0].findings[0].detector = DATA_RACE;
+            run.0.reports[0].findings[0].detector = "data-race";
             run.0.reports[0].findings[1].detector = second;
             bugs(&run)
         };

@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use peerscope_detect::detect::registry;
 use peerscope_explore::aim::{Aim, Seen};
 use peerscope_explore::change::Change;
 use peerscope_explore::evidence::Count;
@@ -80,8 +81,8 @@ fn is_bug_of_program(done: &Done, deciding: Option<&twin::Cause>, session: &Sess
 
     // A hang or an assertion can follow the panic of another task. Without a cause, that is the best evidence.
     let mut findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
-    let has_crashed =
-        findings.any(|finding| finding.detector == "task-panicked" && finding.src().is_some_and(is_program_line));
+    let has_crashed = findings
+        .any(|finding| finding.detector == registry::TASK_PANICKED && finding.src().is_some_and(is_program_line));
     let Some(deciding) = deciding else { return has_crashed };
     if !deciding.is_race_in_program {
         return false;

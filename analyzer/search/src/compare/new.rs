@@ -3,6 +3,7 @@
 use std::mem;
 use std::time::Duration;
 
+use peerscope_detect::detect::registry;
 use peerscope_explore::aim::Aim;
 use peerscope_explore::change::Change;
 use peerscope_explore::tuning::confirm as tuning;
@@ -185,7 +186,8 @@ impl<'a> Runs<'a> {
     ///
     /// One lost wakeup leaves several tasks stuck. Which of their lines a report names depends on the run.
     fn has_hang_like(&self, aim: &Aim) -> bool {
-        let is_hang = |detector: Option<&str>| matches!(detector, Some("stuck-task" | "channel-without-partner"));
+        let is_hang =
+            |detector: Option<&str>| matches!(detector, Some(registry::STUCK_TASK | registry::CHANNEL_WITHOUT_PARTNER));
         let Some(failure) = &aim.failure else { return false };
         let has_hung = |done: &Done| is_hang(done.verdict.finding().0) && done.verdict.owner.test == failure.test;
         is_hang(failure.detector.as_deref()) && self.series.ledger().failures.iter().any(has_hung)

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use peerscope_detect::detect::registry;
 use peerscope_explore::aim::Aim;
 use peerscope_explore::tuning::confirm as tuning;
 use peerscope_format::vocabulary::Kind;
@@ -62,7 +63,7 @@ fn relevant_race(outcome: &Outcome, aim: &Aim) -> Option<String> {
     let channel_lines = BTreeSet::from_iter(operations.filter_map(|event| event.src()));
 
     let findings = outcome.reports.iter().flat_map(|report| &report.findings);
-    for race in findings.filter(|finding| finding.detector == "data-race") {
+    for race in findings.filter(|finding| finding.detector == registry::DATA_RACE) {
         let lines = BTreeSet::from_iter(race.witnesses.iter().filter_map(|witness| witness.src.as_deref()));
         let is_relevant = lines.iter().any(|line| aim.is_new_or_failing(line));
         if is_relevant && !lines.is_subset(&channel_lines) {

@@ -27,7 +27,7 @@ const STEPS_PER_DELAY: usize = 3;
 const SEED_DISTANCE: u64 = 7_777_777;
 const SEED_MODULUS: u64 = 1_000_000_007;
 /// These detectors report some steps only if the test fails afterwards, so a later injection can be needed.
-const NEED_A_FAILED_TEST: [&str; 2] = ["invalid-step", "stale-index-from-reply"];
+const NEED_A_FAILED_TEST: [&str; 2] = [registry::INVALID_STEP, registry::STALE_INDEX_FROM_REPLY];
 
 /// How a trial failed.
 pub(crate) struct Failed {

@@ -1,5 +1,6 @@
 //! Examines one failure: shrinks it, looks for its cause, and enters the time and the result in the provoker's books.
 
+use peerscope_detect::detect::registry;
 use peerscope_explore::evidence::Count;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::twin;
@@ -117,7 +118,7 @@ fn detector_knows_fix(failure: &Cause, deciding: &twin::Cause, trial: &Trial) ->
     // A detector's advice is better, unless it has only found a task that waits for what a too short sleep has missed. In
     // a lab, it is always better.
     let (detector, _) = failure.finding();
-    let is_wait = matches!(detector, Some("stuck-task" | "channel-without-partner"));
+    let is_wait = matches!(detector, Some(registry::STUCK_TASK | registry::CHANNEL_WITHOUT_PARTNER));
     if !is_wait || trial.profile.relies_on_detectors {
         return true;
     }

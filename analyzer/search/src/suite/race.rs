@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::{fs, mem};
 
+use peerscope_detect::detect::registry;
 use peerscope_explore::tuning::suite as tuning;
 
 use super::context::Context;
@@ -51,7 +52,7 @@ pub(super) fn add_entry(context: &Context<'_>, state: &mut State, index: usize) 
 fn is_saved_race(context: &Context<'_>, kind: RunKind) -> bool {
     let RunKind::Saved(index) = kind else { return false };
     let Some(failure) = &context.saved[index].failure else { return false };
-    failure.detector.as_deref() == Some("data-race")
+    failure.detector.as_deref() == Some(registry::DATA_RACE)
 }
 
 /// Merges each entry with the race detector and the usual entry of its test, so that the report has the test once. Returns a

@@ -67,7 +67,7 @@ pub(super) fn show(
 
 /// Saves the example of a detector beside the settings, and returns its path.
 fn write_sample() -> Result<PathBuf, String> {
-    let detector = registry::find("stale-reply-acted-on").ok_or("this build has no sample")?;
+    let detector = registry::find(registry::STALE_REPLY_ACTED_ON).ok_or("this build has no sample")?;
     let folder = eframe::storage_dir(env!("CARGO_PKG_NAME")).ok_or("cannot save the sample: no home directory")?;
     let file = folder.join("stale-vote.jsonl");
     let written = fs::create_dir_all(folder).and_then(|()| fs::write(&file, explain::example(detector)));

@@ -8,6 +8,7 @@ mod tests;
 
 use crate::detect::detector::Detector;
 use crate::detect::finding::{Finding, Gap, Outcome};
+use crate::detect::registry;
 use crate::facts::Facts;
 
 /// The wording of the gap for a damaged trace.
@@ -15,20 +16,20 @@ pub(super) const UNREAD: &str = "part of the trace could not be read";
 
 /// Detectors whose witnesses prove a finding whatever other events are missing.
 pub(super) const SELF_EVIDENT: &[&str] = &[
-    "apply-divergence",
-    "commit-regression",
-    "double-vote",
-    "invariant-violated",
-    "task-panicked",
-    "term-regression",
-    "test-failed",
-    "two-leaders-in-term",
+    registry::APPLY_DIVERGENCE,
+    registry::COMMIT_REGRESSION,
+    registry::DOUBLE_VOTE,
+    registry::INVARIANT_VIOLATED,
+    registry::TASK_PANICKED,
+    registry::TERM_REGRESSION,
+    registry::TEST_FAILED,
+    registry::TWO_LEADERS_IN_TERM,
 ];
 
 /// Replaces the findings that damage may explain with a gap.
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
     // Of a damaged trace, this one reports only what Go's race detector has seen.
-    let needs_no_events = detector.name == "data-race";
+    let needs_no_events = detector.name == registry::DATA_RACE;
     if !facts.coverage().damaged || needs_no_events || SELF_EVIDENT.contains(&detector.name) {
         return;
     }

@@ -9,7 +9,8 @@ use crate::detect::registry;
 use crate::facts::Facts;
 
 /// The detectors of what a restart explains: it resets the commit index and the apply index.
-const RESET_BY_RESTART: &[&str] = &["apply-gap", "apply-repeated", "commit-regression", "snapshot-regression"];
+const RESET_BY_RESTART: &[&str] =
+    &[registry::APPLY_GAP, registry::APPLY_REPEATED, registry::COMMIT_REGRESSION, registry::SNAPSHOT_REGRESSION];
 
 const TERM: &str = "this assumes that `term` is the peer's own, not a message's; log that as `current_term`";
 const TEST: &str = "this assumes that the lines belong to one test; run it alone, with `go test -v -run NAME`";

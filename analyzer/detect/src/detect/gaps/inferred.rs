@@ -15,6 +15,7 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Trace};
 
 use crate::detect::finding::{Class, Finding, Gap, Outcome, Severity};
+use crate::detect::registry;
 
 #[doc(hidden)]
 pub const WHY: &str = "the lock orders of async tasks, and other risky uses of locks and waits that did not hang";
@@ -24,7 +25,7 @@ pub const ADVICE: &str = "use the locks of the peerscope crate to check them";
 /// Replaces the findings that such events cannot support with a gap.
 pub(crate) fn apply(trace: &Trace, detector: &str, outcome: &mut Outcome) {
     // This one needs only a hold, and the poll that ends during it.
-    if detector == "lock-held-across-await" {
+    if detector == registry::LOCK_HELD_ACROSS_AWAIT {
         return;
     }
     let stands = |finding: &Finding| {
@@ -32,7 +33,7 @@ pub(crate) fn apply(trace: &Trace, detector: &str, outcome: &mut Outcome) {
         if finding.severity() == Severity::Error || !events.iter().copied().any(is_inferred) {
             return true;
         }
-        let is_inversion = detector == "lock-order-inversion" && finding.class == Class::Predicted;
+        let is_inversion = detector == registry::LOCK_ORDER_INVERSION && finding.class == Class::Predicted;
         is_inversion && supports_inversion(trace, &events)
     };
     let found = outcome.findings.len();

@@ -9,33 +9,35 @@ use peerscope_trace::model::PeerId;
 use super::{of_peers, verb};
 use crate::detect::detector::Detector;
 use crate::detect::finding::{Finding, Gap, Outcome};
+use crate::detect::registry;
 use crate::facts::Facts;
 
 /// The detectors that need the request of a reply, or must know that a vote or a copy came too late to count.
 const NEED_PAIRS: &[&str] = &[
-    "apply-stalled",
-    "commit-stalled",
-    "commit-without-quorum",
-    "conflicting-entry-kept",
-    "election-livelock",
-    "follower-never-catches-up",
-    "higher-term-ignored",
-    "invalid-step",
-    "leader-churn",
-    "leader-without-majority",
-    "slow-log-backtracking",
-    "stale-index-from-reply",
-    "stale-reply-acted-on",
-    "vote-refused-without-cause",
-    "votes-without-leader",
+    registry::APPLY_STALLED,
+    registry::COMMIT_STALLED,
+    registry::COMMIT_WITHOUT_QUORUM,
+    registry::CONFLICTING_ENTRY_KEPT,
+    registry::ELECTION_LIVELOCK,
+    registry::FOLLOWER_NEVER_CATCHES_UP,
+    registry::HIGHER_TERM_IGNORED,
+    registry::INVALID_STEP,
+    registry::LEADER_CHURN,
+    registry::LEADER_WITHOUT_MAJORITY,
+    registry::SLOW_LOG_BACKTRACKING,
+    registry::STALE_INDEX_FROM_REPLY,
+    registry::STALE_REPLY_ACTED_ON,
+    registry::VOTE_REFUSED_WITHOUT_CAUSE,
+    registry::VOTES_WITHOUT_LEADER,
 ];
 
 /// The detectors that need to know what a message asks or answers, which a digest does not show.
-const NEED_FIELDS: &[&str] = &["answer-before-persist", "commit-beyond-log", "timer-reset-without-cause"];
+const NEED_FIELDS: &[&str] =
+    &[registry::ANSWER_BEFORE_PERSIST, registry::COMMIT_BEYOND_LOG, registry::TIMER_RESET_WITHOUT_CAUSE];
 
 /// Adds a gap to a detector that needs pairs or fields, and removes the races that a message may have ordered.
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
-    if detector.name == "data-race" && !outcome.findings.is_empty() {
+    if detector.name == registry::DATA_RACE && !outcome.findings.is_empty() {
         let receivers = facts.receivers_without_ids().to_vec();
         let found = outcome.findings.len();
         outcome.findings.retain(|race| !may_be_ordered(facts, race, &receivers));

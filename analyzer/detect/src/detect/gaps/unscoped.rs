@@ -8,13 +8,14 @@ use peerscope_format::value::Value;
 
 use crate::detect::detector::Detector;
 use crate::detect::finding::{Gap, Outcome};
+use crate::detect::registry;
 use crate::facts::Facts;
 
 /// Adds the gap to a detector that checks whole clusters, and removes the findings that may combine different tests.
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
     let trace = facts.trace();
     let marks: Vec<_> = trace.sources().iter().filter_map(|source| source.header.meta(UNSCOPED_PEERS)).collect();
-    let checks_clusters = || detector.matches("raft") || detector.matches("not-linearizable");
+    let checks_clusters = || detector.matches("raft") || detector.matches(registry::NOT_LINEARIZABLE);
     if marks.is_empty() || !checks_clusters() || outcome.findings.is_empty() && (detector.idle)(facts).is_some() {
         return;
     }

@@ -25,7 +25,7 @@ const MAX_OTHER_ERRORS: usize = 2;
 /// How many events of a test can lie between its failed assertion and its end.
 const MAX_CLEANUP: usize = 2_000;
 /// The rules that cite the first and the last of many refusals.
-const REPEATED_REFUSALS: [&str; 2] = ["follower-never-catches-up", "vote-refused-without-cause"];
+const REPEATED_REFUSALS: [&str; 2] = [registry::FOLLOWER_NEVER_CATCHES_UP, registry::VOTE_REFUSED_WITHOUT_CAUSE];
 
 /// Whether `finding` only says that something failed, and no rule proves why.
 #[doc(hidden)]
@@ -254,7 +254,7 @@ impl Replay {
             // The event of such a rule is only where the service takes a message.
             (Some(_), _) if subject.is_of_service() && has_guard => moment,
             (Some(step), _) if subject.is_of_service() => {
-                search.follow_breach(step, subject.detector == "request-executed-twice");
+                search.follow_breach(step, subject.detector == registry::REQUEST_EXECUTED_TWICE);
                 moment
             }
             (Some(step), _) => start(search, step).max(if asserted.is_some() { 0 } else { moment }),

@@ -119,5 +119,5 @@ fn is_late_at_same_line(one: &Found, other: &Found) -> bool {
 
 /// Whether this `detector` reports data races or one of the project's own rules. Those do not follow from other findings.
 fn is_bug_of_its_own(detector: Option<&str>) -> bool {
-    detector.is_some_and(|name| name == "data-race" || registry::find(name).is_none())
+    detector.is_some_and(|name| name == registry::DATA_RACE || registry::find(name).is_none())
 }

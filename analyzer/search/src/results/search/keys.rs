@@ -108,7 +108,8 @@ fn of_finding<'s>(finding: &'s FindingNote, verdict: &Verdict) -> Vec<Key<'s>> {
     }
     keys.extend(wrong_read(&finding.fix, verdict));
 
-    let involves_several_tasks = matches!(finding.detector, "deadlock-cycle" | "stuck-task" | "data-race");
+    let involves_several_tasks =
+        matches!(finding.detector, registry::DEADLOCK_CYCLE | registry::STUCK_TASK | registry::DATA_RACE);
     if involves_several_tasks && finding.src().is_some() {
         let lines = finding.witnesses.iter().map(|witness| witness.src.as_deref());
         keys.push(Key::Cycle(lines.collect()));
@@ -116,7 +117,7 @@ fn of_finding<'s>(finding: &'s FindingNote, verdict: &Verdict) -> Vec<Key<'s>> {
 
     // A detector that is not built in is one of the project's own rules.
     let is_own_rule = registry::find(finding.detector).is_none();
-    let is_deadlock = finding.detector == "deadlock-cycle";
+    let is_deadlock = finding.detector == registry::DEADLOCK_CYCLE;
     for witness in &finding.witnesses {
         let Some(line) = witness.src.as_deref() else { continue };
         if is_own_rule {
@@ -205,9 +206,9 @@ fn broken_raft_rule(verdict: &Verdict, sources: Sources<'_>) -> Option<Key<'stat
     }
     let rule = match detector.name {
         // This detector stands for many rules, so two of its findings in one function need not be one bug.
-        "invalid-step" => return None,
+        registry::INVALID_STEP => return None,
         // A handler that accepts an old snapshot takes back both the snapshot and the commit index, so these are one bug.
-        "snapshot-regression" => "commit-regression",
+        registry::SNAPSHOT_REGRESSION => registry::COMMIT_REGRESSION,
         own_name => own_name,
     };
     let (function, _) = code_at(line, sources)?;

@@ -12,6 +12,7 @@ use super::operations::{Object, Operations, RealTime, words, wrong_read};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{self, Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
+use crate::diagnose::finding::NOT_LINEARIZABLE;
 use crate::facts::{Facts, PeerCoverage};
 use crate::linearizability::Budget;
 
@@ -32,7 +33,7 @@ const MEMORY: Threshold = Threshold {
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
-    name: "not-linearizable",
+    name: NOT_LINEARIZABLE,
     summary: "the client history is not linearizable: no valid order produces these results",
     explain: Explain {
         what_it_is: "\

@@ -22,7 +22,8 @@ use peerscope_trace::model::{Dense, EventId, LineId, LockId, TestId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::classes::{Class, Classes, Texts};
-use super::lock_orders::{INVERSION, LockOrders, Pattern, nested, outer};
+use super::lock_orders::{LockOrders, Pattern, nested, outer};
+use crate::detect::registry;
 use crate::detect::suppress::Allowed;
 use crate::facts::{Facts, Hold, Mode};
 
@@ -120,7 +121,7 @@ impl<T: Clone + Ord> JoinedOrders<T> {
             return;
         }
         let classes = Classes::of(trace, &mut self.texts);
-        for src in Allowed::of(trace).lines_of(INVERSION) {
+        for src in Allowed::of(trace).lines_of(registry::LOCK_ORDER_INVERSION) {
             self.allowed.insert(self.texts.place(src));
         }
 

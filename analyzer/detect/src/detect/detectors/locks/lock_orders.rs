@@ -13,9 +13,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::detect::gaps::inferred;
 use crate::facts::{Facts, Hold, Mode};
 
-/// The name of the detector that reports the cycles.
-pub(crate) const INVERSION: &str = "lock-order-inversion";
-
 /// A lock, with the mode in which it is held or requested.
 type InMode = (LockId, Mode);
 

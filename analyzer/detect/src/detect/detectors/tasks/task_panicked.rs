@@ -15,12 +15,13 @@ use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
+use crate::diagnose::finding::TASK_PANICKED;
 use crate::facts::trace::panics::{Panic, is_exit, is_poison_error, survivors, unconfirmed};
 use crate::facts::{Facts, Hold, Root};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
-    name: "task-panicked",
+    name: TASK_PANICKED,
     summary: "a task panicked",
     explain: Explain {
         what_it_is: "\

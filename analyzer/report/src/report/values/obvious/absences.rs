@@ -4,6 +4,7 @@
 
 use std::ops::Range;
 
+use peerscope_detect::detect::registry;
 use peerscope_detect::diagnose::request::RaftStep;
 use peerscope_detect::facts::Facts;
 use peerscope_format::vocabulary::Kind;
@@ -30,13 +31,13 @@ enum Action {
 }
 
 const RULES: [(&str, Action); 7] = [
-    ("state-not-restored", Action::DecodeSnapshot),
-    ("snapshot-too-large", Action::TakeSnapshot),
-    ("commit-stalled", Action::Commit),
-    ("apply-stalled", Action::Apply),
-    ("silent-peer", Action::SendRequest),
-    ("higher-term-ignored", Action::React(Kind::TermChange)),
-    ("votes-without-leader", Action::React(Kind::Role)),
+    (registry::STATE_NOT_RESTORED, Action::DecodeSnapshot),
+    (registry::SNAPSHOT_TOO_LARGE, Action::TakeSnapshot),
+    (registry::COMMIT_STALLED, Action::Commit),
+    (registry::APPLY_STALLED, Action::Apply),
+    (registry::SILENT_PEER, Action::SendRequest),
+    (registry::HIGHER_TERM_IGNORED, Action::React(Kind::TermChange)),
+    (registry::VOTES_WITHOUT_LEADER, Action::React(Kind::Role)),
 ];
 
 /// How many events of a kind are read to learn which field they record.

@@ -18,13 +18,14 @@ use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::diagnose::finding::LEADER_WITHOUT_MAJORITY;
 use crate::facts::raft::quorums::{Minority, Quorum, Quorums};
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Ballot, Claim, Facts};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
-    name: "leader-without-majority",
+    name: LEADER_WITHOUT_MAJORITY,
     summary: "a peer becomes leader without a majority of votes",
     explain: Explain {
         what_it_is: "\

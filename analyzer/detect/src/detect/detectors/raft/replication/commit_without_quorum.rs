@@ -20,6 +20,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::diagnose::finding::COMMIT_WITHOUT_QUORUM;
 use crate::facts::raft::exchanges::Exchanges;
 use crate::facts::raft::histories::committed_log;
 use crate::facts::raft::quorums::{Quorum, Quorums};
@@ -28,7 +29,7 @@ use crate::facts::{Advance, Advanced, Entry, Facts, Mark, clusters};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
-    name: "commit-without-quorum",
+    name: COMMIT_WITHOUT_QUORUM,
     summary: "an entry is committed before a majority stores it",
     explain: Explain {
         what_it_is: "\

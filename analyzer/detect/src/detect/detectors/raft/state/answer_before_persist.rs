@@ -17,13 +17,14 @@ use crate::detect::detectors::raft::elections::remembers_leader;
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::diagnose::finding::ANSWER_BEFORE_PERSIST;
 use crate::facts::Facts;
 use crate::facts::raft::exchanges::{is_command, is_named, is_prevote, last_of_request};
 use crate::facts::raft::rounds::message::assumed_term;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
-    name: "answer-before-persist",
+    name: ANSWER_BEFORE_PERSIST,
     summary: "a peer grants a vote or acknowledges entries before persisting them",
     explain: Explain {
         what_it_is: "\
