@@ -242,11 +242,10 @@ pub mod report {
         //! from the failure, or from any line, and returns a [`Story`] of a few source lines. A run without such a
         //! recording only gets [`Story::of_loops`]. `analyzer/report/DESIGN.md` describes the design.
 
-        pub use peerscope_report::report::values::{
-            PLACES, Place, Provenance as Story, Question, Replay, Step, StepId, Value,
-        };
+        pub use peerscope_report::report::provenance::{PLACES, Place, Provenance as Story, StepId, Value};
         #[doc(hidden)]
-        pub use peerscope_report::report::values::{collect, is_symptom, start_of_failure};
+        pub use peerscope_report::report::provenance::{is_symptom, start_of_failure};
+        pub use peerscope_report::report::values::{Question, Replay, Step};
     }
 
     #[doc(hidden)]

@@ -24,8 +24,8 @@ use peerscope_detect::facts::Facts;
 use peerscope_trace::model::Event;
 
 use self::markup::Markup;
+use crate::report::provenance::Provenance;
 use crate::report::twin::{Cause, Flaky};
-use crate::report::values::Provenance;
 use crate::report::{self, Invocation, Report};
 use crate::words::story::Stories;
 

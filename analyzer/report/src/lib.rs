@@ -16,6 +16,7 @@ pub mod forwards;
 pub mod html;
 #[doc(hidden)]
 pub mod labels;
+pub mod messages;
 #[doc(hidden)]
 pub mod plumbing;
 #[doc(hidden)]

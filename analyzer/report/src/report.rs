@@ -27,6 +27,7 @@ pub mod moment;
 mod panics;
 #[doc(hidden)]
 pub mod perfetto;
+pub mod provenance;
 #[doc(hidden)]
 pub mod search;
 #[doc(hidden)]
@@ -385,7 +386,7 @@ impl Report {
         let proven = bug.peek().copied().filter(|it| !it.is_cause_unknown());
         let others = groups.iter().filter(|group| group.depth == 0 && !group.is_unrelated);
         let others = others.map(|group| &self.findings[group.shown]);
-        let others = others.filter(|it| proven.is_some() && !values::is_symptom(it));
+        let others = others.filter(|it| proven.is_some() && !provenance::is_symptom(it));
         let witnesses = proven.into_iter().chain(others).flat_map(|it| &it.witnesses);
         let lines = witnesses.flat_map(|it| it.src.iter().chain(it.via.iter().map(|(src, _)| src)));
         lines

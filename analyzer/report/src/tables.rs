@@ -1,7 +1,7 @@
 //! A run as relational tables, for `peerscope export`, the Python package and your own analyses.
 
 mod declare;
-pub(crate) mod network;
+mod network;
 mod raft;
 mod run;
 mod story;

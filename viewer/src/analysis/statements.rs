@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 use std::iter::successors;
 
-use peerscope_report::report::values::{Replay, Step, StepId};
+use peerscope_report::report::provenance::StepId;
+use peerscope_report::report::values::{Replay, Step};
 use peerscope_trace::model::{Dense, EventId, SourceId, Trace};
 use peerscope_trace::value::Id;
 use peerscope_trace::vocabulary::Kind;

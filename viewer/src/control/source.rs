@@ -2,7 +2,7 @@
 //! [`Command`](super::command::Command) was released as an exhaustive enum.
 
 use eframe::egui::{Key, KeyboardShortcut, Modifiers};
-use peerscope_report::report::values::StepId;
+use peerscope_report::report::provenance::StepId;
 
 use crate::analysis::filter::Facet;
 use crate::control::command::COMMAND_SHIFT;

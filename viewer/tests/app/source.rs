@@ -5,7 +5,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
-use peerscope_report::report::values::{Replay, StepId};
+use peerscope_report::report::provenance::StepId;
+use peerscope_report::report::values::Replay;
 use peerscope_trace::model::EventId;
 
 use super::common::{Folder, TWO_LEADERS, Viewer};

@@ -3,7 +3,7 @@
 
 use super::markup::Markup;
 use crate::report::duration;
-use crate::report::values::{Place, Provenance};
+use crate::report::provenance::{Place, Provenance};
 
 pub(super) fn write(out: &mut Markup, provenance: &Provenance) {
     if provenance.is_empty() {

@@ -121,7 +121,7 @@ fn finding(
 /// Shows the bytes of each saved field before the last witness, if that is a failure for size.
 fn add_sizes(trace: &Trace, witnesses: &mut Vec<Witness>) {
     let Some(failure) = witnesses.pop() else { return };
-    let sizes = super::values::sizes_at(trace, failure.event).filter(|it| it.field::<&str>("field").is_none());
+    let sizes = super::provenance::sizes_at(trace, failure.event).filter(|it| it.field::<&str>("field").is_none());
     witnesses.extend(sizes.map(|it| Witness::new(it.id(), super::log::describe(it))));
     witnesses.push(failure);
 }

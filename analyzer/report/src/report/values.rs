@@ -9,8 +9,6 @@ mod branches;
 mod breaches;
 mod contrast;
 mod costs;
-#[doc(hidden)]
-pub mod diagram;
 pub(crate) mod files;
 mod lines;
 pub(crate) mod links;
@@ -24,31 +22,25 @@ mod provenance;
 mod questions;
 mod requests;
 mod restores;
-mod rounds;
 mod search;
 mod sizes;
 mod stalls;
 #[cfg(test)]
 mod tests;
 
-use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use peerscope_trace::model::{EventId, Trace};
-use serde::Serialize;
 
 #[doc(hidden)]
 pub use self::files::{collect, package_of, sites};
 use self::links::Links;
 use self::log::{Kind, Log, Number, Record};
 use self::program::StatementKind;
-pub use self::provenance::{PLACES, Place, Provenance, Question};
-pub(crate) use self::questions::subject;
-#[doc(hidden)]
-pub use self::questions::{failed_request, is_symptom, start_of_failure};
+pub use self::provenance::Question;
 use self::search::{Search, Trail};
-pub(crate) use self::sizes::sizes_at;
+use crate::report::provenance::{Place, Provenance, StepId, Value};
 
 /// Longer expressions are not shown as values; their parts are.
 const MAX_NAME: usize = 48;
@@ -59,10 +51,6 @@ pub struct Replay {
     /// It also has the steps of the whole run.
     pub(crate) directory: PathBuf,
 }
-
-/// One execution of a statement. Later steps have greater IDs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct StepId(pub u32);
 
 /// One execution of a statement.
 #[derive(Clone, Debug, Default)]
@@ -78,24 +66,6 @@ pub struct Step {
     pub values: Vec<Value>,
     /// Whether its condition held, if it has one.
     pub outcome: Option<bool>,
-}
-
-/// A value that a step read or wrote.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct Value {
-    /// The expression, as in the source.
-    pub name: String,
-    /// A number, the name of a constant, a shortened string, the length of a slice, or the type in an interface.
-    pub text: String,
-    /// Whether the step stored it.
-    pub is_write: bool,
-}
-
-impl fmt::Display for Value {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} {}", self.name, if self.is_write { "becomes" } else { "=" }, self.text)
-    }
 }
 
 impl Replay {

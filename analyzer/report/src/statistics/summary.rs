@@ -16,8 +16,8 @@ use serde::Serialize;
 
 use super::leaderless::{self, Leaderless};
 use super::{Clock, Counter, MOST_HOLDERS, Wish};
+use crate::messages::messages;
 use crate::report::duration;
-use crate::tables::network::messages;
 use crate::words::names;
 use crate::words::query::Query;
 

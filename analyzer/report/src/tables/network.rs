@@ -1,12 +1,14 @@
 //! The tables of RPCs, one-way messages and client operations.
 
-use peerscope_detect::facts::{Facts, Rpc, Rpcs};
-use peerscope_format::value::{Id, Term, ValueRef};
-use peerscope_format::vocabulary::{Body, Kind, OpCall, OpReturn};
+use peerscope_detect::facts::{Rpc, Rpcs};
+use peerscope_format::value::{Id, ValueRef};
+use peerscope_format::vocabulary::{Kind, OpCall, OpReturn};
 use peerscope_trace::model::{Event, EventId, Trace};
+
 use rustc_hash::FxHashMap;
 
 use super::declare::{Json, elapsed, table};
+use crate::messages::messages;
 use crate::report::log::fields::{Field, Fields};
 
 table! {
@@ -87,98 +89,6 @@ table! {
     guessed: Bool = message.is_guess,
     /// What reports call the channel: its name in the source or its place, or else `method`
     label: Text = message.label.map(Id::Text).or(message.method),
-}
-
-#[derive(Default)]
-pub(crate) struct Message<'t> {
-    pub(crate) first: EventId,
-    pub(crate) method: Option<Id<'t>>,
-    /// The label of its channel.
-    pub(crate) label: Option<&'t str>,
-    pub(crate) send: Option<EventId>,
-    pub(crate) recv: Option<EventId>,
-    pub(crate) is_guess: bool,
-    drop: Option<EventId>,
-    id: Option<Id<'t>>,
-    sender: Option<Id<'t>>,
-    receiver: Option<Id<'t>>,
-    term: Option<Term>,
-    deliveries: u64,
-}
-
-impl Message<'_> {
-    pub(crate) fn outcome(&self) -> Option<&'static str> {
-        self.recv.map(|_| "delivered").or(self.drop.map(|_| "dropped"))
-    }
-}
-
-/// Returns the messages that the program has recorded and those in its channels, in the order of their first events.
-pub(crate) fn messages<'t>(facts: &Facts<'t>) -> Vec<Message<'t>> {
-    let trace = facts.trace();
-    let mut rows = recorded_messages(facts);
-    rows.extend(facts.transfers().all().iter().map(|transfer| Message {
-        first: transfer.send,
-        method: Some(trace.tables().channels.label(transfer.channel)),
-        label: trace.label_of(transfer.channel),
-        send: Some(transfer.send),
-        recv: Some(transfer.receive),
-        sender: Some(trace.peers().id(transfer.sender)),
-        receiver: Some(trace.peers().id(transfer.receiver)),
-        deliveries: 1,
-        ..Message::default()
-    }));
-    rows.sort_by_key(|row| row.first);
-    rows
-}
-
-/// Pairs each receive and drop with the latest send that has its id, preferring a send to the same peer. A receive without
-/// an id is paired by its content.
-fn recorded_messages<'t>(facts: &Facts<'t>) -> Vec<Message<'t>> {
-    let trace = facts.trace();
-    let mut rows: Vec<Message<'_>> = Vec::new();
-    let mut latest = FxHashMap::default();
-    for event in trace.events_of(&[Kind::MsgSend, Kind::MsgRecv, Kind::MsgDrop]) {
-        let own = event.peer().map(|peer| trace.peers().id(peer));
-        let (id, method, sender, receiver, term) = match event.body() {
-            Body::MsgSend(body) => (body.msg, body.method, own.or(body.from), body.to, body.msg_term),
-            Body::MsgRecv(body) => (body.msg, body.method, body.from, own.or(body.to), body.msg_term),
-            Body::MsgDrop(body) => (body.msg, body.method, body.from, body.to, body.msg_term),
-            _ => continue,
-        };
-        let pair = if id.is_none() { facts.guesses().received_at(event.id()) } else { None };
-        let earlier = match id {
-            _ if event.kind() == Some(Kind::MsgSend) => None,
-            Some(id) => latest.get(&(id, receiver)).or_else(|| latest.get(&(id, None))).copied(),
-            None => pair.and_then(|pair| rows.binary_search_by_key(&pair.send, |row| row.first).ok()),
-        };
-        let index = earlier.unwrap_or(rows.len());
-        if earlier.is_none() {
-            // A drop is a fact, whichever send it belongs to.
-            let is_guess = id.is_none() && event.kind() != Some(Kind::MsgDrop);
-            rows.push(Message { first: event.id(), id, is_guess, ..Message::default() });
-            // Only a reused id, as in a broadcast, needs an entry per receiver.
-            if let Some(id) = id
-                && let Some(previous) = latest.insert((id, None), index)
-            {
-                latest.extend(rows[previous].receiver.map(|to| ((id, Some(to)), previous)));
-                latest.insert((id, receiver), index);
-            }
-        }
-        let row = &mut rows[index];
-        (row.method, row.term) = (row.method.or(method.map(Id::Text)), row.term.or(term));
-        (row.sender, row.receiver) = (row.sender.or(sender), row.receiver.or(receiver));
-        if row.recv.is_none() && pair.is_some_and(|pair| pair.is_exact) {
-            row.is_guess = false;
-        }
-        row.deliveries += u64::from(event.kind() == Some(Kind::MsgRecv));
-        let step = match event.kind() {
-            Some(Kind::MsgSend) => &mut row.send,
-            Some(Kind::MsgRecv) => &mut row.recv,
-            _ => &mut row.drop,
-        };
-        step.get_or_insert(event.id());
-    }
-    rows
 }
 
 table! {

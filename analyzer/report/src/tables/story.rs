@@ -6,7 +6,8 @@ use peerscope_trace::model::EventId;
 
 use super::Input;
 use super::declare::{Json, table};
-use crate::report::values::{PLACES, Place, Provenance, Question, Replay};
+use crate::report::provenance::{PLACES, Place, Provenance};
+use crate::report::values::{Question, Replay};
 use crate::report::{self, Options};
 
 table! {

@@ -27,8 +27,8 @@ use self::select::Selection;
 pub(crate) use self::select::witnesses;
 
 use crate::plumbing::Plumbing;
+use crate::report::provenance::StepId;
 use crate::report::twin::Cause;
-use crate::report::values::StepId;
 use crate::report::{Report, duration};
 
 /// A gap between two steps is labelled if it is this long, or at least the minimum and a tenth of the story.

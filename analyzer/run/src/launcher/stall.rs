@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 
 use peerscope_detect::facts::Facts;
 use peerscope_report::executions::{Recording, Sources, split};
-use peerscope_report::report::values::Provenance;
+use peerscope_report::report::provenance::Provenance;
+use peerscope_report::report::provenance::{Period, Stall};
 use peerscope_report::report::values::obvious::Tester;
-use peerscope_report::report::values::obvious::stall::{Input, Period, Stall};
+use peerscope_report::report::values::obvious::stall::{self, Input};
 use peerscope_trace::model::Trace;
 use peerscope_trace::read;
 
@@ -48,7 +49,7 @@ impl Launcher {
         let stall = match session.options.observer.phase("replaying with line counts", replay) {
             Ok(trace) => {
                 let input = Input { trace: &trace, values: None, packages: &[], root: Some(root) };
-                let mut stall = Stall::of_recording(&directory, period, &input);
+                let mut stall = stall::of_recording(&directory, period, &input);
                 stall.limit_to(&Vec::from_iter(files.into_keys()));
                 stall
             }

@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 
 use peerscope_detect::facts::Facts;
 use peerscope_report::report;
-use peerscope_report::report::values::Provenance;
-use peerscope_report::report::values::{PLACES, Question, Replay};
+use peerscope_report::report::provenance::PLACES;
+use peerscope_report::report::provenance::Provenance;
+use peerscope_report::report::values::{Question, Replay};
 use peerscope_run::go::map_reduce;
 use peerscope_run::launcher::detailed::DIRECTORY;
 use peerscope_run::place;

@@ -19,8 +19,8 @@ use self::room::{Link, Parts, Priority};
 use super::steps::{EventNumbers, Steps, stamp};
 use super::{MAX_TITLE, WIDTH, finding, has_proven_error};
 use crate::report::escape::clip;
+use crate::report::provenance::{Place, Provenance, is_symptom};
 use crate::report::style::{Ink, Style};
-use crate::report::values::{Place, Provenance, is_symptom};
 use crate::report::{FindingNote, Group, Report};
 
 const INDENT: usize = 2;

@@ -3,42 +3,29 @@
 //!
 //! `questions` picks where the search starts and `search` finds the statements. This file orders and prints them.
 
-use std::collections::BTreeSet;
-use std::io::{self, Write};
 use std::path::Path;
 
 use peerscope_detect::course;
-use peerscope_detect::describe::Words;
-use peerscope_detect::diagnose::finding::Witness;
-use peerscope_detect::diagnose::request::FailedRequest;
 use peerscope_detect::facts::Facts;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, Trace};
-use serde::Serialize;
 
 use super::contrast::Span;
 use super::links::Links;
 use super::log::Number;
-use super::obvious::stall::{Input, Period, Stall};
+use super::obvious::stall::{self, Input};
 use super::obvious::{Tester, first_refusal};
 use super::search::{Found, Search};
-use super::{Replay, StepId, Value, questions};
+use super::{Replay, StepId};
 use crate::plumbing::Plumbing;
-use crate::report::escape::{Escaped, clip};
+use crate::report::Report;
+use crate::report::escape::clip;
 use crate::report::excerpt::Excerpts;
 use crate::report::log::describe;
-use crate::report::style::{Ink, Pen};
-use crate::report::{Report, Style, duration};
+use crate::report::provenance::{Period, Place, Provenance, REQUEST_PLACES, failed_request, subject};
 
-/// How many places a provenance has, unless more are asked for.
-pub const PLACES: usize = 12;
-/// How many places of a request's provenance a report shows.
-const REQUEST_PLACES: usize = 6;
 pub(super) const MAX_VALUES: usize = 6;
 const MAX_LOG_LINES: usize = 3;
-const MAX_INDENT: usize = 6;
-/// A report keeps this many new places of its provenance, however many its finding shows.
-const MIN_NEW_PLACES: usize = 4;
 
 /// What a provenance starts from.
 #[derive(Clone, Debug)]
@@ -52,64 +39,6 @@ pub enum Question {
     Line(String, Option<String>),
     /// The last value that was read or written under this name, such as `rf.commitIndex`.
     Variable(String),
-}
-
-/// A statement that ran, and what it saw.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
-pub struct Place {
-    /// Its `file:line`.
-    pub src: String,
-    /// Its source line.
-    pub excerpt: Option<String>,
-    /// How many places lie between it and the question.
-    pub depth: usize,
-    /// Its time in the trace, in nanoseconds.
-    pub ts: u64,
-    /// The peer that ran it.
-    pub peer: Option<String>,
-    /// The same, with its group if there are several.
-    #[serde(skip)]
-    pub(crate) peer_in_words: Option<String>,
-    /// What it read and wrote.
-    pub values: Vec<Value>,
-    /// What else is known, such as how often a condition was false.
-    pub notes: Vec<String>,
-    /// Its position by nearness to the question, from 0. A place ranks after the one that it explains.
-    #[serde(skip)]
-    pub(crate) rank: usize,
-    /// The last event of its task before it.
-    #[serde(skip)]
-    pub(crate) event: Option<EventId>,
-    /// Orders the places that follow one event.
-    #[serde(skip)]
-    pub(crate) step: Number,
-}
-
-/// The statements that led to something. It states facts, and claims no cause.
-#[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
-pub struct Provenance {
-    /// What happened to the request that it follows, in one sentence.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub request: Option<String>,
-    /// One sentence about the Raft below the service, if that did its part for the request.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub raft: Option<String>,
-    /// Each place follows the one that it explains.
-    pub places: Vec<Place>,
-    /// The program's last log messages.
-    pub log: Vec<String>,
-    /// Whether there are further places.
-    pub continues: bool,
-    /// Whether a value was last written before the recorded part of the run.
-    pub incomplete: bool,
-    /// Of a stall, the lines that have begun to repeat or are no longer reached.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) stall: Option<Stall>,
-    /// The packages that its request passed through.
-    #[serde(skip)]
-    pub(crate) packages: Vec<String>,
 }
 
 impl Replay {
@@ -128,12 +57,12 @@ impl Replay {
         let is_tester = |src: &str| tester.has(src);
         let mut search = Search::new(log, Links::new(log, trace), &is_tester);
         let is_about_failure = matches!(question, Question::Failure);
-        let request = if is_about_failure { super::failed_request(facts, report) } else { None };
+        let request = if is_about_failure { failed_request(facts, report) } else { None };
         // A question for further places has already had the lines of the stall.
         let wants_stall = is_about_failure && places.start == 0;
         let period = if wants_stall { Period::of(facts, report, request.as_ref()) } else { None };
         let compare = |period, packages: &[String]| {
-            Stall::of_recording(&self.directory, period, &Input { trace, values: Some(self), packages, root })
+            stall::of_recording(&self.directory, period, &Input { trace, values: Some(self), packages, root })
         };
         // No value leads from a check of the nodes into their code.
         if let Some(period) = period.clone().filter(Period::is_of_nodes) {
@@ -189,7 +118,7 @@ impl Replay {
         let spans =
             request.as_ref().map(|it| it.followed.iter().flat_map(|it| search.spans(facts, it)).flatten().collect());
         let log = last_messages(&search, trace, moment, spans);
-        let subject = questions::subject(facts, report).filter(|_| is_about_failure);
+        let subject = subject(facts, report).filter(|_| is_about_failure);
         let title = subject.filter(|it| it.is_of_service()).map(|it| it.title.to_string());
         let (request, raft) = request.map_or((title, None), |it| (Some(it.summary), it.health));
         let packages = Vec::from_iter(search.packages.iter().map(|package| (*package).to_owned()));
@@ -240,100 +169,4 @@ fn in_tree_order(found: &[Found], first: Option<usize>) -> Vec<(usize, usize)> {
         stack.extend(children(Some(index)).map(|child| (child, depth + 1)));
     }
     ordered
-}
-
-impl Place {
-    pub(super) fn of_event(event: Event<'_>, excerpt: Option<String>, notes: Vec<String>) -> Place {
-        let (src, ts) = (event.src().unwrap_or_default().into(), event.ts());
-        let peer = event.peer().map(|peer| event.trace().peers().name(peer).into_owned());
-        let peer_in_words = event.peer().map(|peer| Words(event.trace()).peer(peer));
-        let event = Some(event.id());
-        Place { src, excerpt, depth: 0, ts, peer, peer_in_words, values: Vec::new(), notes, rank: 0, event, step: 0 }
-    }
-
-    /// Writes its source line, and below that what it saw.
-    pub(crate) fn write(&self, pen: &mut Pen<'_>) -> io::Result<()> {
-        let indent = " ".repeat(2 + 2 * self.depth.min(MAX_INDENT));
-        pen.put(Ink::Strong, format_args!("{indent}{}", Escaped(&self.src)))?;
-        pen.plain(format_args!("  {}", Escaped(clip(self.excerpt.as_deref().unwrap_or_default(), 100))))?;
-        pen.end()?;
-        let peer = self.peer_in_words.as_ref().map(|peer| format!(", {}", Escaped(peer))).unwrap_or_default();
-        let facts = Some(self.facts()).filter(|it| !it.is_empty()).map(|it| format!(": {}", Escaped(it)));
-        let time = duration::format(self.ts);
-        pen.line(Ink::Faint, format_args!("{indent}  at {time}{peer}{}", facts.unwrap_or_default()))
-    }
-
-    /// Its notes and values, in words.
-    pub fn facts(&self) -> String {
-        let values = Vec::from_iter(self.values.iter().map(Value::to_string)).join(", ");
-        Vec::from_iter(self.notes.iter().cloned().chain(Some(values).filter(|it| !it.is_empty()))).join("; ")
-    }
-}
-
-impl Provenance {
-    pub(crate) const INCOMPLETE: &str = "some values were written before the recorded part of the run";
-
-    /// The path of `request`, from the recorded events alone. Source lines are quoted from below `root`.
-    #[doc(hidden)]
-    pub fn of_request(trace: &Trace, request: FailedRequest, root: Option<&Path>) -> Provenance {
-        let (mut excerpts, mut places) = (Excerpts::new(root), Vec::<Place>::new());
-        for Witness { event, text } in request.steps {
-            let (event, rank) = (trace.event(event), places.len());
-            let Some(src) = event.src() else { continue };
-            match places.iter_mut().find(|place| place.src == src) {
-                Some(known) => known.notes.push(text),
-                None => places.push(Place { rank, ..Place::of_event(event, excerpts.line(src), vec![text]) }),
-            }
-        }
-        Provenance { request: Some(request.summary), raft: request.health, places, ..Provenance::default() }
-    }
-
-    /// A provenance that has only the lines of a stall.
-    #[doc(hidden, alias = "internal")]
-    pub fn of_stall(stall: Stall) -> Provenance {
-        Provenance { stall: Some(stall), ..Provenance::default() }
-    }
-
-    /// Whether it has neither a place nor anything about a stall.
-    #[doc(hidden, alias = "internal")]
-    pub fn is_empty(&self) -> bool {
-        self.places.is_empty() && self.stall.is_none()
-    }
-
-    /// Drops the farthest places, so that the rest and the lines `shown` before it make [`PLACES`] distinct lines.
-    /// Returns whether it dropped any.
-    #[doc(hidden)]
-    pub fn shorten(&mut self, shown: &BTreeSet<&str>) -> bool {
-        let is_new = |place: &&Place| !shown.contains(&*place.src) && !place.src.contains("_test.go:");
-        let ranks = BTreeSet::from_iter(self.places.iter().filter(is_new).map(|place| place.rank));
-        let room = PLACES.saturating_sub(shown.len()).max(MIN_NEW_PLACES);
-        let Some(end) = ranks.into_iter().nth(if self.request.is_some() { REQUEST_PLACES } else { room }) else {
-            return false;
-        };
-        self.places.retain(|place| place.rank < end);
-        true
-    }
-
-    /// Writes the places and the log messages for a terminal.
-    pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
-        let mut pen = Pen::new(out, style);
-        self.request.iter().try_for_each(|summary| pen.line(Ink::Strong, Escaped(summary)))?;
-        write_places(&mut pen, &self.places)?;
-        self.raft.iter().try_for_each(|health| pen.line(Ink::Faint, format_args!("  {}", Escaped(health))))?;
-        self.log
-            .iter()
-            .try_for_each(|message| pen.line(Ink::Faint, format_args!("  last logged: {}", Escaped(message))))?;
-        if self.incomplete {
-            pen.line(Ink::Faint, format_args!("  {}", Provenance::INCOMPLETE))?;
-        }
-        if let Some(stall) = &self.stall {
-            pen.line(Ink::Strong, format_args!("stall: {}", Escaped(&stall.summary)))?;
-            write_places(&mut pen, &stall.places)?;
-        }
-        Ok(())
-    }
-}
-
-fn write_places(pen: &mut Pen<'_>, places: &[Place]) -> io::Result<()> {
-    places.iter().try_for_each(|place| place.write(pen))
 }

@@ -4,7 +4,6 @@
 //! therefore shown even if the log of values no longer has the steps that encoded them.
 
 use peerscope_format::value::{FromValue, MapRef, ValueRef};
-use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, Trace};
 
 use super::links::Links;
@@ -12,19 +11,10 @@ use super::log::{Log, Number};
 use super::{Place, Replay, StepId};
 use crate::report::excerpt::Excerpts;
 use crate::report::log::describe;
+use crate::report::provenance::sizes_at;
 
 /// How many writes are shown for one field.
 const MAX_WRITES: usize = 2;
-/// The sizes are among this many events before the failure.
-const MAX_DISTANCE: u32 = 16;
-
-/// The events with the sizes of what was saved at `failure`.
-pub(crate) fn sizes_at(trace: &Trace, failure: EventId) -> impl Iterator<Item = Event<'_>> {
-    let near = (failure.0.saturating_sub(MAX_DISTANCE)..failure.0).map(|id| trace.event(EventId(id)));
-    let test = trace.event(failure).test();
-    near.filter(move |it| it.kind() == Some(Kind::Log) && it.topic() == Some("size") && it.test() == test)
-        .filter(|it| trace.source(it.source()).is_go())
-}
 
 /// The last write before `step` to a part of a field, and a note about it.
 fn write_to_part(log: &Log, part: MapRef<'_>, step: Number) -> Option<(Number, String)> {

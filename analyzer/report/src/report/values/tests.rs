@@ -8,6 +8,7 @@ use proptest::prelude::*;
 use super::log::Log;
 use super::program::Program;
 use super::*;
+use crate::report::provenance::{PLACES, diagram};
 use crate::report::{self, Options};
 use crate::words::story::{StepKind, Stories};
 

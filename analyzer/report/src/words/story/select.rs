@@ -11,8 +11,8 @@ use peerscope_trace::model::{Event, EventId, PeerId, Trace};
 use super::lanes::{Lanes, MAX_LANES, Owner};
 use super::{Step, StepKind, Stories, links, protocol, text};
 use crate::plumbing::{is_injection, is_synchronization};
+use crate::report::provenance::{self, diagram};
 use crate::report::twin::{Cause, CauseKind, Operation, Order};
-use crate::report::values::{self, diagram};
 use crate::report::{FindingNote, Report, WitnessNote};
 use crate::words::names::{self, MAX_TEXT, safe};
 
@@ -63,7 +63,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             let end = if is_own { events.last().copied().unwrap_or(responsible) } else { responsible };
             selection.add_deciding(end, cause);
         }
-        if values::subject(stories.facts, report).is_some_and(|subject| subject.id == finding.id) {
+        if provenance::subject(stories.facts, report).is_some_and(|subject| subject.id == finding.id) {
             selection.add_statements();
         }
         events.sort_by_key(|event| (event.id() != responsible.id(), std::cmp::Reverse(event.id())));
@@ -197,7 +197,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
                 fields: safe(&row.facts, text::MAX_QUOTE),
                 src: Some(safe(&row.src, MAX_TEXT)),
                 actor: self.trace.event(EventId(row.event)).task(),
-                statement: row.step.map(values::StepId),
+                statement: row.step.map(provenance::StepId),
                 ..self.step(self.trace.event(EventId(row.event + 1)), StepKind::Statement)
             });
         }

@@ -11,7 +11,8 @@ use eframe::egui::{
     TextWrapMode, Ui, Vec2, WidgetInfo, accesskit::Role, vec2,
 };
 use peerscope_report::report::FindingNote;
-use peerscope_report::report::values::{Step, StepId, Value};
+use peerscope_report::report::provenance::{StepId, Value};
+use peerscope_report::report::values::Step;
 use peerscope_trace::model::EventId;
 
 use super::counts;

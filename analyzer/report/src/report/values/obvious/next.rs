@@ -11,9 +11,10 @@ use peerscope_detect::diagnose::request;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, PeerId, Trace};
 
-use super::super::{Place, Provenance, is_symptom};
+use super::super::{Place, Provenance};
 use super::{Tester, is_absence};
 use crate::report::excerpt::{self, Excerpts};
+use crate::report::provenance::is_symptom;
 use crate::report::{FindingNote, Report, WitnessNote};
 
 /// How many events before a failure are searched for a line of the program.

@@ -8,104 +8,25 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use peerscope_detect::describe::Words;
-use peerscope_detect::diagnose::request::{FailedRequest, Trouble};
-use peerscope_detect::facts::Facts;
-use peerscope_detect::nodes;
 use peerscope_trace::model::{PeerId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
-use serde::Serialize;
 
 use super::super::log::Number;
 use super::super::provenance::MAX_VALUES;
-use super::super::questions::{failed_request, subject};
 use super::super::{Place, Replay, StepId};
 use super::Tester;
 use crate::executions::files::{Moment, Site, Step};
 use crate::executions::{Contexts, Recording, split};
+use crate::report::duration;
 use crate::report::excerpt::Excerpts;
-use crate::report::{Report, duration};
+use crate::report::provenance::{MIN_SPREAD_NS, Period, Stall};
 
 /// A line that runs less often in the second half of the stall is not repeated.
 const MIN_REPEATS: u64 = 3;
-/// A line whose executions are all closer together has run on one occasion, such as the start of its peer.
-const MIN_SPREAD_NS: u64 = 1_000_000;
 /// How many repeated lines, and how many lines that are no longer reached, are shown.
 const MAX_LINES: usize = 3;
 /// The same below the provenance of a request.
 const MAX_LINES_OF_REQUEST: usize = 2;
-
-/// The times of a stall, in nanoseconds.
-#[derive(Clone, Debug)]
-pub struct Period {
-    /// The end of the time in which the system has worked.
-    pub(super) onset: u64,
-    /// The middle of the wait. What ends before it is part of a normal recovery.
-    pub(super) settled: u64,
-    pub(super) end: u64,
-    /// The peers that a stalled request waits for. Under nodes, there is no request and all peers matter.
-    pub(super) waits_for: Option<Vec<PeerId>>,
-}
-
-impl Period {
-    /// The stall with which the run has failed, if it has one. `request` is the one that the failure is about.
-    pub(in super::super) fn of(facts: &Facts<'_>, report: &Report, request: Option<&FailedRequest>) -> Option<Period> {
-        let trace = facts.trace();
-        let failure = facts.failures().first().map(|failure| trace.event(failure.event));
-        let end = failure.or(trace.events().next_back())?.ts();
-        if let Some(start) = nodes::starts(trace).next() {
-            if !nodes::is_stall(&subject(facts, report)?.title) {
-                return None;
-            }
-            let onset = nodes::first_fault(start)?.ts();
-            return Some(Period {
-                onset,
-                settled: nodes::end_of_faults(start)?.ts().midpoint(end),
-                end,
-                waits_for: None,
-            });
-        }
-        let request = request?;
-        let attempts = request.followed.iter().chain(&request.between_servers);
-        let ends = attempts.flat_map(|attempt| [trace.event(attempt.send).peer(), attempt.callee]);
-        let mut peers = Vec::from_iter(ends.flatten());
-        let since = match request.trouble {
-            Trouble::Stalled(_, peer, since) => {
-                peers.push(peer);
-                since
-            }
-            Trouble::Unfinished => request.call?,
-            Trouble::Repeated | Trouble::Result | Trouble::Slow => return None,
-        };
-        let onset = trace.event(since).ts();
-        // A cluster that has never had a leader has no better time to compare with.
-        let has_worked = onset.saturating_sub(trace.events().next()?.ts()) >= MIN_SPREAD_NS;
-        has_worked.then(|| Period { onset, settled: onset.midpoint(end), end, waits_for: Some(peers) })
-    }
-
-    /// As `Period::of`, for a caller that has not followed a request.
-    pub fn of_failure(facts: &Facts<'_>, report: &Report) -> Option<Period> {
-        Period::of(facts, report, failed_request(facts, report).as_ref())
-    }
-
-    /// Whether it is the stall of a scenario with nodes.
-    pub(in super::super) fn is_of_nodes(&self) -> bool {
-        self.waits_for.is_none()
-    }
-
-    fn name_of_onset(&self) -> &'static str {
-        if self.is_of_nodes() { "the first fault" } else { "the stall" }
-    }
-}
-
-/// The lines that peers only repeat during a stall, and those that they no longer reach.
-#[derive(Clone, Debug, Serialize)]
-pub struct Stall {
-    /// What was compared, or why nothing was.
-    pub(crate) summary: String,
-    pub(crate) places: Vec<Place>,
-    #[serde(skip)]
-    pub(super) period: Period,
-}
 
 /// A source line. Lines are ordered by their function, and then as in the source.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -275,58 +196,41 @@ pub struct Input<'a> {
     pub root: Option<&'a Path>,
 }
 
-impl Stall {
-    /// Compares the steps that a replay has recorded in `directory`. If that fails, the summary says why.
-    pub fn of_recording(directory: &Path, period: Period, input: &Input<'_>) -> Stall {
-        let recorded = Recording::open(directory).and_then(|recording| Ok((recording.steps()?, recording)));
-        match recorded {
-            Ok((steps, _)) if steps.is_cut_off => Stall::not_compared(period, "the run is too long"),
-            Ok((steps, recording)) => Stall::of_steps(&recording.table.sites, steps.iter(), period, input),
-            Err(why) => Stall::not_compared(period, &why),
-        }
+/// Compares the steps that a replay has recorded in `directory`. If that fails, the summary says why.
+pub fn of_recording(directory: &Path, period: Period, input: &Input<'_>) -> Stall {
+    let recorded = Recording::open(directory).and_then(|recording| Ok((recording.steps()?, recording)));
+    match recorded {
+        Ok((steps, _)) if steps.is_cut_off => Stall::not_compared(period, "the run is too long"),
+        Ok((steps, recording)) => of_steps(&recording.table.sites, steps.iter(), period, input),
+        Err(why) => Stall::not_compared(period, &why),
     }
+}
 
-    /// A stall whose lines could not be compared, for this reason.
-    pub fn not_compared(period: Period, why: &str) -> Stall {
-        Stall { summary: format!("the lines that peers run were not compared: {why}"), places: Vec::new(), period }
+pub(super) fn of_steps(sites: &[Site], steps: impl Iterator<Item = Step>, period: Period, input: &Input<'_>) -> Stall {
+    let tester = Tester::of(input.trace);
+    let lines = Vec::from_iter(sites.iter().map(|site| {
+        let (file, number) = split(&site.src)?;
+        let package = file.rsplit_once('/').map_or("", |(folder, _)| folder);
+        let is_wanted = input.packages.is_empty() || input.packages.iter().any(|wanted| wanted == package);
+        (is_wanted && !tester.has(&site.src)).then_some(Line { file, function: &site.function, number })
+    }));
+    let comparison = Comparison::new(input.trace, &period, &lines, steps);
+    let most = if period.is_of_nodes() { MAX_LINES } else { MAX_LINES_OF_REQUEST };
+    let mut changes = Vec::new();
+    let mut is_cut = false;
+    for found in [comparison.repeated(), comparison.no_longer_reached()] {
+        let found = one_for_each_line(input.trace, found);
+        is_cut |= found.len() > most;
+        changes.extend(found.into_iter().take(most));
     }
-
-    /// Says that only the lines of these files were recorded.
-    pub fn limit_to(&mut self, files: &[&str]) {
-        self.summary += &format!(" (in {})", files.join(", "));
-    }
-
-    pub(super) fn of_steps(
-        sites: &[Site],
-        steps: impl Iterator<Item = Step>,
-        period: Period,
-        input: &Input<'_>,
-    ) -> Stall {
-        let tester = Tester::of(input.trace);
-        let lines = Vec::from_iter(sites.iter().map(|site| {
-            let (file, number) = split(&site.src)?;
-            let package = file.rsplit_once('/').map_or("", |(folder, _)| folder);
-            let is_wanted = input.packages.is_empty() || input.packages.iter().any(|wanted| wanted == package);
-            (is_wanted && !tester.has(&site.src)).then_some(Line { file, function: &site.function, number })
-        }));
-        let comparison = Comparison::new(input.trace, &period, &lines, steps);
-        let most = if period.is_of_nodes() { MAX_LINES } else { MAX_LINES_OF_REQUEST };
-        let mut changes = Vec::new();
-        let mut is_cut = false;
-        for found in [comparison.repeated(), comparison.no_longer_reached()] {
-            let found = one_for_each_line(input.trace, found);
-            is_cut |= found.len() > most;
-            changes.extend(found.into_iter().take(most));
-        }
-        let places = places(changes, &period, input);
-        let onset = format!("{} at {}", period.name_of_onset(), duration::format(period.onset));
-        let summary = match (places.is_empty(), is_cut) {
-            (true, _) => format!("no peer repeats a new line, or has stopped running a usual one, since {onset}"),
-            (false, false) => format!("the lines that peers only repeat, or no longer reach, since {onset}"),
-            (false, true) => format!("some of the lines that peers only repeat, or no longer reach, since {onset}"),
-        };
-        Stall { summary, places, period }
-    }
+    let places = places(changes, &period, input);
+    let onset = format!("{} at {}", period.name_of_onset(), duration::format(period.onset));
+    let summary = match (places.is_empty(), is_cut) {
+        (true, _) => format!("no peer repeats a new line, or has stopped running a usual one, since {onset}"),
+        (false, false) => format!("the lines that peers only repeat, or no longer reach, since {onset}"),
+        (false, true) => format!("some of the lines that peers only repeat, or no longer reach, since {onset}"),
+    };
+    Stall { summary, places, period }
 }
 
 /// Each change with its values, and below it the condition above its line.

@@ -4,8 +4,9 @@ use peerscope_detect::facts::Facts;
 use peerscope_trace::testing::trace_from_jsonl;
 
 use super::next::{self, Failure, function_at_end, is_in_rust_test};
-use super::stall::{Input, Period, Stall};
+use super::stall::{self, Input};
 use crate::executions::files::{Moment, Site, Step};
+use crate::report::provenance::Period;
 use crate::report::{self, Options};
 
 const SECOND: u64 = 1_000_000_000;
@@ -25,7 +26,7 @@ fn compared(rounds: &[(u32, u64, &[u32])]) -> Vec<String> {
     });
     let period = Period { onset: 10 * SECOND, settled: 50 * SECOND, end: 100 * SECOND, waits_for: None };
     let input = Input { trace: &trace, values: None, packages: &[], root: None };
-    let stall = Stall::of_steps(&Vec::from_iter((1..20).map(site)), steps, period, &input);
+    let stall = stall::of_steps(&Vec::from_iter((1..20).map(site)), steps, period, &input);
     let describe = |it: &report::values::Place| {
         format!("{} at {} on {}: {}", it.src, it.ts / SECOND, it.peer.as_ref().unwrap(), it.facts())
     };
@@ -67,7 +68,7 @@ fn a_stall_without_a_recording_says_that_nothing_was_compared() {
     let trace = trace_from_jsonl(r#"{"peerscope":1}"#);
     let period = Period { onset: 1, settled: 2, end: 3, waits_for: None };
     let input = Input { trace: &trace, values: None, packages: &[], root: None };
-    let stall = Stall::of_recording(tempfile::tempdir().unwrap().path(), period, &input);
+    let stall = stall::of_recording(tempfile::tempdir().unwrap().path(), period, &input);
     assert!(stall.summary.starts_with("the lines that peers run were not compared: "), "{}", stall.summary);
 }
 

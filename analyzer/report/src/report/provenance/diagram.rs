@@ -1,13 +1,14 @@
 //! Stores the places of a provenance beside its replay, so that diagrams can show them without reading the log of
 //! values.
 
-use std::io::{self, Write};
+use std::fs::File;
+use std::io::{self, BufReader, Read, Write};
 use std::path::Path;
 
 use peerscope_trace::model::{EventId, Trace};
 use serde::{Deserialize, Serialize};
 
-use super::{Provenance, files};
+use super::Provenance;
 
 /// Its name in the folder of the replay.
 pub const FILE: &str = "values.story";
@@ -47,7 +48,8 @@ pub(crate) fn load(trace: &Trace) -> Vec<Row> {
         return Vec::new();
     };
     let places = [path.with_file_name(FILE), path.with_file_name("values").join(FILE)];
-    let rows = places.iter().find_map(|file| serde_json::from_slice(&files::read(file, MAX_BYTES).ok()?).ok());
+    let read = |file| serde_json::from_reader(BufReader::new(File::open(file).ok()?.take(MAX_BYTES))).ok();
+    let rows = places.iter().find_map(read);
     let mut rows: Vec<Row> = rows.unwrap_or_default();
     rows.retain(|row| (row.event as usize + 1) < trace.len() && trace.event(EventId(row.event)).ts() == row.event_ts);
     rows.truncate(MAX_ROWS);
