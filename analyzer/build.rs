@@ -5,13 +5,14 @@ use std::path::Path;
 use std::process::Command;
 
 /// Watching git itself would compile the library again after every commit. Changes to these do that anyway.
-const INPUTS: [&str; 10] = [
+const INPUTS: [&str; 11] = [
     "Cargo.toml",
     "src",
     "import/src",
     "trace",
     "detect",
     "report/src",
+    "replay/src",
     "explore",
     "run",
     "search",

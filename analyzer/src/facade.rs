@@ -240,12 +240,12 @@ pub mod report {
         //! After a simulated Go test fails, `peerscope test` runs it again and records each statement with the values
         //! that it read and wrote. [`Replay`] reads that recording. [`Replay::story`] follows values and branches back
         //! from the failure, or from any line, and returns a [`Story`] of a few source lines. A run without such a
-        //! recording only gets [`Story::of_loops`]. `analyzer/report/DESIGN.md` describes the design.
+        //! recording only gets [`Story::of_loops`]. `analyzer/replay/DESIGN.md` describes the design.
 
+        pub use peerscope_replay::values::{Question, Replay, Step};
         pub use peerscope_report::report::provenance::{PLACES, Place, Provenance as Story, StepId, Value};
         #[doc(hidden)]
         pub use peerscope_report::report::provenance::{is_symptom, start_of_failure};
-        pub use peerscope_report::report::values::{Question, Replay, Step};
     }
 
     #[doc(hidden)]
@@ -285,40 +285,6 @@ pub mod settings {
     //! Command-line options and metadata in the trace override these settings.
 
     pub use peerscope_report::settings::{Error, FILE, Settings};
-}
-
-pub mod tables {
-    //! A run as relational tables, for `peerscope export`, the Python package and your own analyses.
-    //!
-    //! Pick a [`Table`], select its columns, and scan the rows into a [`Sink`]. Only the selected columns are computed.
-    //!
-    //! ```
-    //! use peerscope_analyzer::facts::Facts;
-    //! use peerscope_analyzer::tables::{self, Cell, Input, Sink};
-    //!
-    //! struct Total(i64);
-    //!
-    //! impl Sink for Total {
-    //!     fn cell(&mut self, _position: usize, cell: Cell<'_>) {
-    //!         if let Cell::Int(ns) = cell {
-    //!             self.0 += ns;
-    //!         }
-    //!     }
-    //! }
-    //!
-    //! let trace = peerscope_analyzer::testing::trace_from_jsonl(
-    //!     r#"{"ts":10,"task":1,"kind":"rpc.send","rpc":1,"method":"Get"}
-    //!        {"ts":35,"task":1,"kind":"rpc.return","rpc":1}"#,
-    //! );
-    //! let (facts, mut total) = (Facts::new(&trace, &[]), Total(0));
-    //! tables::find("rpcs")?.select(&["latency_ns"])?.scan(&Input::new(&facts), &mut total)?;
-    //! assert_eq!(total.0, 25);
-    //! # Ok::<(), Box<dyn std::error::Error>>(())
-    //! ```
-
-    pub use peerscope_report::tables::{
-        Cell, Column, Input, Projection, Sink, Table, Type, UnknownName, all, common_columns, find,
-    };
 }
 
 #[doc(hidden)]

@@ -61,9 +61,10 @@
 #[cfg(feature = "cli")]
 mod cli;
 mod facade;
+pub mod tables;
 pub mod testing;
 
-pub use self::facade::{detect, facts, linearizability, model, read, report, settings, tables};
+pub use self::facade::{detect, facts, linearizability, model, read, report, settings};
 #[doc(hidden)]
 pub use self::facade::{diff, explore, html, order, statistics, words};
 #[doc(hidden)]

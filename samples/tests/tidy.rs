@@ -56,10 +56,11 @@ fn uses(folder: &str, but: &[&str], words: &[&str]) -> Vec<String> {
 }
 
 /// The sources of the analyzer's crates, from the lowest.
-const ANALYZER: [&str; 7] = [
+const ANALYZER: [&str; 8] = [
     "analyzer/trace/src/",
     "analyzer/detect/src/",
     "analyzer/report/src/",
+    "analyzer/replay/src/",
     "analyzer/explore/src/",
     RUN,
     SEARCH,
@@ -233,10 +234,10 @@ fn only_the_guard_of_tests_links_the_emitter() {
 fn only_the_reader_touches_trace_files() {
     // Synthetic traces for benches are written where they are made; settings, source, findings and cause files are not traces.
     let but = [
-        "report/src/executions/files.rs",
-        "report/src/executions/sources.rs",
-        "report/src/executions/tests.rs",
-        "report/src/forwards/tests.rs",
+        "replay/src/executions/files.rs",
+        "replay/src/executions/sources.rs",
+        "replay/src/executions/tests.rs",
+        "replay/src/forwards/tests.rs",
         "report/src/labels/tests.rs",
         "report/src/project_files.rs",
         "report/src/report/ci/paths.rs",
@@ -244,9 +245,9 @@ fn only_the_reader_touches_trace_files() {
         "report/src/report/excerpt.rs",
         "report/src/report/search.rs",
         "report/src/report/twin/",
-        "report/src/report/values/files.rs",
-        "report/src/report/values/obvious/tests.rs",
-        "report/src/report/values/tests.rs",
+        "replay/src/values/files.rs",
+        "replay/src/values/obvious/tests.rs",
+        "replay/src/values/tests.rs",
         "report/src/rules/tests.rs",
         "report/src/settings.rs",
         "run/",

@@ -77,7 +77,7 @@ pub(crate) fn is_injection(event: Event<'_>) -> bool {
 }
 
 /// Whether `event` concerns the tasks of one process rather than the protocol between peers.
-pub(crate) fn is_synchronization(event: Event<'_>) -> bool {
+pub fn is_synchronization(event: Event<'_>) -> bool {
     let subject = event.kind().map(Kind::name).and_then(|name| name.split('.').next());
     matches!(subject, Some("task" | "lock" | "sem" | "cond" | "chan" | "group" | "once" | "sleep" | "var"))
 }

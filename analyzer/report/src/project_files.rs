@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 const MAX_FILE: u64 = 4 << 20;
 
 /// Returns the canonical path of `file`, if it is a source file under `root`.
-pub(crate) fn find(root: &Path, file: &str) -> Option<PathBuf> {
+pub fn find(root: &Path, file: &str) -> Option<PathBuf> {
     // The compiler names a member's files from the root of its workspace.
     let mut bases = root.ancestors().filter(|base| *base == root || base.join("Cargo.toml").is_file());
     let path = bases.find_map(|base| fs::canonicalize(base.join(file)).ok())?;

@@ -9,7 +9,7 @@ pub mod ci;
 pub mod custom;
 #[doc(hidden)]
 pub mod escape;
-pub(crate) mod excerpt;
+pub mod excerpt;
 #[doc(hidden)]
 pub mod explain;
 mod groups;
@@ -34,14 +34,13 @@ pub mod search;
 pub mod state;
 #[doc(hidden)]
 pub mod stuck;
-pub(crate) mod style;
+pub mod style;
 #[doc(hidden)]
 pub mod template;
 pub(crate) mod text;
 pub mod twin;
 #[doc(hidden)]
 mod unseen;
-pub mod values;
 pub mod verdicts;
 
 use std::io::{self, Write};
@@ -262,7 +261,7 @@ pub struct WitnessNote {
     /// A number for the peer's colour.
     pub(crate) colour: usize,
     /// Whether this event is at the source line that is responsible for the finding.
-    pub(crate) is_responsible: bool,
+    pub is_responsible: bool,
     /// The first file of its run, in a report of several runs.
     #[doc(hidden, alias = "internal")]
     pub run: usize,

@@ -18,7 +18,7 @@ mod vet;
 use std::ffi::OsString;
 use std::path::Path;
 
-use peerscope_report::executions::files::Extent;
+use peerscope_replay::executions::files::Extent;
 use peerscope_report::settings::Settings;
 
 use self::command::CommandTarget;

@@ -6,9 +6,9 @@ use std::collections::HashSet;
 use std::io::Write;
 use std::path::PathBuf;
 
+use crate::tables::{self, Input, Table};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use peerscope_detect::facts::Facts;
-use peerscope_report::tables::{self, Input, Table};
 use peerscope_search::results::Exit;
 use peerscope_trace::read::{self, Reading};
 

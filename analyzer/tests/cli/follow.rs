@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::common::peerscope;
 
-const DEPOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/report/tests/follow/values");
+const DEPOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/replay/tests/follow/values");
 /// A key/value service that restarts without reading its snapshot.
 const KVRAFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/rafts/kvraft/snapshot_not_read.jsonl.gz");
 

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::iter::successors;
 
+use peerscope_replay::values::{Replay, Step};
 use peerscope_report::report::provenance::StepId;
-use peerscope_report::report::values::{Replay, Step};
 use peerscope_trace::model::{Dense, EventId, SourceId, Trace};
 use peerscope_trace::value::Id;
 use peerscope_trace::vocabulary::Kind;

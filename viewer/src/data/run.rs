@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use peerscope_detect::facts::Facts;
+use peerscope_replay::values::Replay;
 use peerscope_report::plumbing::Plumbing;
 use peerscope_report::report::twin::Flaky;
 use peerscope_report::report::unexpected_problems;
-use peerscope_report::report::values::Replay;
 use peerscope_report::words::filter::Texts;
 use peerscope_trace::model::Trace;
 use peerscope_trace::read::Problem;

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use peerscope_report::report::values::Replay;
+use peerscope_replay::values::Replay;
 use peerscope_trace::model::Trace;
 
 use crate::data::run::Details;

@@ -5,8 +5,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
+use peerscope_replay::values::Replay;
 use peerscope_report::report::provenance::StepId;
-use peerscope_report::report::values::Replay;
 use peerscope_trace::model::EventId;
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
@@ -67,7 +67,7 @@ fn a_run_leads_to_its_detailed_replay_where_keys_step() {
     fs::create_dir(folder.path("values")).expect("a folder");
     for name in ["shop.jsonl", "values.records", "values.statements", "values.types"] {
         let recorded =
-            fs::read(format!("../analyzer/report/tests/replay/values/{name}")).expect("the analyzer's sample");
+            fs::read(format!("../analyzer/replay/tests/replay/values/{name}")).expect("the analyzer's sample");
         folder.file(&format!("values/{name}"), recorded);
     }
     let mut viewer = Viewer::open(&[&folder.file("run.jsonl", TRACE)], None);
@@ -124,7 +124,7 @@ fn the_line_of_each_witness_is_visible_in_the_story_and_on_the_timeline() {
 fn replay_with_story(rows: impl FnOnce(&Replay) -> Vec<(String, u32)>) -> (Folder, Viewer) {
     let folder = Folder::new();
     for name in ["shop.jsonl", "values.records", "values.statements", "values.types"] {
-        fs::copy(format!("../analyzer/report/tests/replay/values/{name}"), folder.path(name)).expect("a copy");
+        fs::copy(format!("../analyzer/replay/tests/replay/values/{name}"), folder.path(name)).expect("a copy");
     }
     let rows = rows(&Replay::open(&folder.path("")).expect("a replay")).into_iter().enumerate();
     let rows = Vec::from_iter(rows.map(|(row, (src, step))| {

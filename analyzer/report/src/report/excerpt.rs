@@ -17,7 +17,7 @@ const MAX_LINE: usize = 160;
 const COPY_TIME: Duration = Duration::from_secs(2);
 
 /// Quotes source lines, and caches each file that it reads.
-pub(crate) struct Excerpts {
+pub struct Excerpts {
     root: Option<PathBuf>,
     files: HashMap<String, Option<String>>,
     /// When the run was recorded. A file that has changed since is not quoted.
@@ -28,18 +28,18 @@ pub(crate) struct Excerpts {
 
 impl Excerpts {
     /// Only files under `root` are quoted, after resolving symbolic links.
-    pub(crate) fn new(root: Option<&Path>) -> Self {
+    pub fn new(root: Option<&Path>) -> Self {
         let root = root.and_then(|root| fs::canonicalize(root).ok());
         Excerpts { root, files: HashMap::new(), recorded: None, built: None }
     }
 
     /// Leaves out the files that were edited after this trace file was written.
-    pub(crate) fn unchanged_since(self, trace: Option<&str>) -> Self {
+    pub fn unchanged_since(self, trace: Option<&str>) -> Self {
         Excerpts { recorded: trace.and_then(|trace| fs::metadata(trace).ok()?.modified().ok()), ..self }
     }
 
     /// Leaves out the files that were edited after a program of this trace was built.
-    pub(crate) fn unchanged_since_build(self, trace: &Trace) -> Self {
+    pub fn unchanged_since_build(self, trace: &Trace) -> Self {
         let times = trace.sources().iter().filter_map(|source| match source.header.meta(BUILT_MS)? {
             // The recorded time is rounded down.
             Value::U64(ms) => SystemTime::UNIX_EPOCH.checked_add(Duration::from_millis(ms.saturating_add(1))),
@@ -49,7 +49,7 @@ impl Excerpts {
     }
 
     /// The whole text of `file`.
-    pub(crate) fn file(&self, file: &str) -> Option<String> {
+    pub fn file(&self, file: &str) -> Option<String> {
         let path = find(self.root.as_deref()?, file)?;
         if let Some(text) = peerscope_trace::read::pinned::text(&path) {
             return text.ok();
@@ -61,7 +61,7 @@ impl Excerpts {
     }
 
     /// The line that `src` ("file:line") names, without its indentation.
-    pub(crate) fn line(&mut self, src: &str) -> Option<String> {
+    pub fn line(&mut self, src: &str) -> Option<String> {
         let (file, line) = split(src)?;
         if !self.files.contains_key(file) {
             self.files.insert(file.to_owned(), self.file(file));
@@ -72,7 +72,7 @@ impl Excerpts {
     }
 
     /// The lines of `file` that are at most `distance` from `line`, with their numbers and indentation.
-    pub(crate) fn around(&mut self, file: &str, line: usize, distance: usize) -> Vec<(usize, String)> {
+    pub fn around(&mut self, file: &str, line: usize, distance: usize) -> Vec<(usize, String)> {
         let text = self.file(file).unwrap_or_default();
         let near = (1..).zip(text.lines()).filter(|(number, _)| line.abs_diff(*number) <= distance);
         near.map(|(number, text)| (number, super::escape::clip(text, MAX_LINE).into_owned())).collect()
@@ -80,7 +80,7 @@ impl Excerpts {
 }
 
 /// Returns the file and line that `src` ("file:line") names, if the file may be quoted.
-pub(crate) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
+pub fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     let (file, line) = split(src)?;
     let whole = fs::canonicalize(root).ok()?;
     let found = find(&whole, file)?;
@@ -90,11 +90,12 @@ pub(crate) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
 }
 
 /// Strips the directories from `path/file:line`.
-pub(crate) fn file_name(src: &str) -> &str {
+pub fn file_name(src: &str) -> &str {
     src.rsplit(['/', '\\']).next().unwrap_or(src)
 }
 
-pub(crate) fn split(src: &str) -> Option<(&str, usize)> {
+/// Splits `file:line`.
+pub fn split(src: &str) -> Option<(&str, usize)> {
     let (file, line) = src.rsplit_once(':')?;
     Some((file, line.parse().ok()?))
 }

@@ -65,7 +65,7 @@ impl FindingNote {
     }
 
     /// The witness at the responsible source line.
-    pub(crate) fn responsible(&self) -> Option<&WitnessNote> {
+    pub fn responsible(&self) -> Option<&WitnessNote> {
         self.witnesses.iter().rfind(|witness| witness.is_responsible).or(self.witnesses.last())
     }
 }

@@ -4,7 +4,7 @@
 //! It shows an event as it was recorded, by its kind and fields, so that a reader sees what a filter or a rule can name.
 //! `words` has the same event in English.
 
-pub(crate) mod fields;
+pub mod fields;
 mod json;
 pub(crate) mod line;
 pub(crate) mod primitive;

@@ -28,7 +28,7 @@ impl Style {
 
 /// The role of a piece of text, which determines its color.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ink {
+pub enum Ink {
     /// Ordinary text.
     Plain,
     /// A heading, or what a line is about.
@@ -69,17 +69,19 @@ impl Ink {
 
 /// Writes pieces of text. It writes line ends itself and escapes those inside a piece, so that a string from a trace
 /// cannot forge a line of the report.
-pub(crate) struct Pen<'o> {
+pub struct Pen<'o> {
     out: &'o mut dyn Write,
     style: Style,
 }
 
 impl<'o> Pen<'o> {
-    pub(crate) fn new(out: &'o mut dyn Write, style: Style) -> Self {
+    /// A pen that writes to `out`.
+    pub fn new(out: &'o mut dyn Write, style: Style) -> Self {
         Pen { out, style }
     }
 
-    pub(crate) fn put(&mut self, ink: Ink, piece: impl Display) -> io::Result<()> {
+    /// Writes `piece`, escaped for a terminal.
+    pub fn put(&mut self, ink: Ink, piece: impl Display) -> io::Result<()> {
         if self.style == Style::Plain || ink == Ink::Plain {
             return write!(self.out, "{}", Escaped(piece));
         }
@@ -87,26 +89,29 @@ impl<'o> Pen<'o> {
         write!(self.out, "{style}{}{style:#}", Escaped(piece))
     }
 
-    pub(crate) fn plain(&mut self, piece: impl Display) -> io::Result<()> {
+    /// Writes `piece` without color.
+    pub fn plain(&mut self, piece: impl Display) -> io::Result<()> {
         self.put(Ink::Plain, piece)
     }
 
     /// Copies lines that another pen has written.
-    pub(crate) fn copy(&mut self, lines: &str) -> io::Result<()> {
+    pub fn copy(&mut self, lines: &str) -> io::Result<()> {
         self.out.write_all(lines.as_bytes())
     }
 
-    pub(crate) fn end(&mut self) -> io::Result<()> {
+    /// Ends the line.
+    pub fn end(&mut self) -> io::Result<()> {
         self.out.write_all(b"\n")
     }
 
-    pub(crate) fn line(&mut self, ink: Ink, piece: impl Display) -> io::Result<()> {
+    /// Writes `piece`, and ends the line.
+    pub fn line(&mut self, ink: Ink, piece: impl Display) -> io::Result<()> {
         self.put(ink, piece)?;
         self.end()
     }
 
     /// Writes `text` wrapped at `width` characters. Continuation lines are indented by four more spaces.
-    pub(crate) fn hanging(&mut self, ink: Ink, indent: usize, width: usize, text: &str) -> io::Result<()> {
+    pub fn hanging(&mut self, ink: Ink, indent: usize, width: usize, text: &str) -> io::Result<()> {
         let lines = wrap(text, width.saturating_sub(indent));
         let Some((first, rest)) = lines.split_first() else { return Ok(()) };
         self.plain(format_args!("{:indent$}", ""))?;
@@ -115,7 +120,7 @@ impl<'o> Pen<'o> {
     }
 
     /// Writes `text` in lines of at most `width` characters, all indented by `indent` blanks.
-    pub(crate) fn paragraph(&mut self, ink: Ink, indent: usize, width: usize, text: &str) -> io::Result<()> {
+    pub fn paragraph(&mut self, ink: Ink, indent: usize, width: usize, text: &str) -> io::Result<()> {
         for line in wrap(text, width.saturating_sub(indent)) {
             self.plain(format_args!("{:indent$}", ""))?;
             self.line(ink, line)?;

@@ -16,7 +16,7 @@ use peerscope_detect::facts::Facts;
 use peerscope_trace::model::{Event, EventId};
 
 use self::condition::{Condition, Key};
-pub(crate) use self::expressions::Fields;
+pub use self::expressions::Fields;
 pub use self::hints::hints;
 pub use self::matcher::Matcher;
 pub use self::texts::Texts;
@@ -47,17 +47,17 @@ impl Query {
     }
 
     /// Parses a filter whose comparisons may name these expressions of a program, and have spaces.
-    pub(crate) fn parse_with_expressions(text: &str, fields: &Fields) -> Result<Query, String> {
+    pub fn parse_with_expressions(text: &str, fields: &Fields) -> Result<Query, String> {
         Ok(Query { words: expressions::words(text, fields)? })
     }
 
     /// Whether a comparison reads the field `name`.
-    pub(crate) fn compares(&self, name: &str) -> bool {
+    pub fn compares(&self, name: &str) -> bool {
         self.words.iter().any(|word| matches!(&word.condition, Condition::Field(it) if it.reads(name)))
     }
 
     /// Whether it selects by the term of an event.
-    pub(crate) fn has_term(&self) -> bool {
+    pub fn has_term(&self) -> bool {
         self.words.iter().any(|word| matches!(word.condition, Condition::Term(_)))
     }
 

@@ -1,6 +1,6 @@
 // The -values pass, which prepares a program for a detailed replay. It inserts a call of the runtime before each
 // statement, and writes a table of the statements: what guards each, what it computes and what it can change.
-// The inserted calls must not change the order of evaluation. analyzer/report/DESIGN.md describes the design.
+// The inserted calls must not change the order of evaluation. analyzer/replay/DESIGN.md describes the design.
 
 package main
 

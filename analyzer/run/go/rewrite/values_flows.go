@@ -24,7 +24,7 @@ type operand struct {
 	class       *valueClass
 }
 
-// flow says where the value of an expression comes from. analyzer/report/src/report/values/program.rs describes the kinds.
+// flow says where the value of an expression comes from. analyzer/replay/src/values/program.rs describes the kinds.
 type flow struct {
 	Kind    string   `json:"kind"`
 	Operand int      `json:"operand,omitempty"`

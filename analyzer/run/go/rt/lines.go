@@ -1,5 +1,5 @@
 // Counts the statements of a replay over its whole length, for `peerscope lines`. The log of values keeps only the end
-// of a long run. analyzer/report/DESIGN.md describes the records.
+// of a long run. analyzer/replay/DESIGN.md describes the records.
 
 package rt
 

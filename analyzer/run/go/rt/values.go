@@ -1,5 +1,5 @@
 // The log of a detailed replay: each statement that runs, and the values that it reads and writes.
-// analyzer/report/DESIGN.md describes the records. Only simulated programs have this, so one goroutine runs at a time.
+// analyzer/replay/DESIGN.md describes the records. Only simulated programs have this, so one goroutine runs at a time.
 
 package rt
 

@@ -15,10 +15,10 @@ use peerscope_detect::diagnose::request;
 use peerscope_detect::facts::Facts;
 use peerscope_detect::nodes;
 use peerscope_format::vocabulary::Kind;
-use peerscope_report::executions::files;
+use peerscope_replay::executions::files;
+use peerscope_replay::values::{self, Question, Replay};
 use peerscope_report::report::escape::{Escaped, clip, quoted};
-use peerscope_report::report::provenance::{PLACES, Provenance, diagram};
-use peerscope_report::report::values::{self, Question, Replay};
+use peerscope_report::report::provenance::{PLACES, Provenance, diagram, failed_request, is_symptom, start_of_failure};
 use peerscope_report::report::verdicts::Verdict;
 use peerscope_report::report::{self, FindingNote, Report, Style};
 use peerscope_trace::model::EventId;
@@ -101,7 +101,7 @@ impl Detailed {
     /// The loops in the events of the first failed test whose cause no rule proves.
     pub(super) fn of_loops(outcome: &Outcome, options: &report::Options) -> Option<Detailed> {
         let mut failed = outcome.failed_tests(options).map(|test| (test, outcome.report_of(test)));
-        let (test, report) = failed.find(|(_, report)| first_finding(report).is_some_and(values::is_symptom))?;
+        let (test, report) = failed.find(|(_, report)| first_finding(report).is_some_and(is_symptom))?;
         let files = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
         let (trace, problems) = read::read(&files).ok()?;
         let provenance = Provenance::of_loops(&Facts::new(&trace, &problems), &report, options.source_root.as_deref());
@@ -218,7 +218,7 @@ fn healthy_raft(files: &[PathBuf], report: &Report) -> Option<String> {
     let (trace, problems) = read::read(files).ok().filter(|(trace, _)| trace.len() > MAX_EVENTS_WITH_RAFT)?;
     let facts = Facts::new(&trace, &problems);
     let request = match first_finding(report).filter(|finding| finding.severity == Severity::Error) {
-        Some(_) => values::failed_request(&facts, report),
+        Some(_) => failed_request(&facts, report),
         None => request::at(&facts, trace.events().next_back()?.id()),
     };
     Some(trace.event(request?.followed?.entry?.delivery?).src()?.to_owned())
@@ -332,7 +332,7 @@ impl CommandTarget {
             let (trace, problems) = read::read(&[file]).map_err(|error| error.to_string())?;
             let (replay, facts) = (Replay::open(directory)?, Facts::new(&trace, &problems));
             let report = report::check_facts(&facts, &settings.options);
-            let Some((event, _)) = values::start_of_failure(&facts, &report) else { return Ok(Provenance::default()) };
+            let Some((event, _)) = start_of_failure(&facts, &report) else { return Ok(Provenance::default()) };
             // The log keeps only its last records. Further replays end at the failure, and then leave packages out.
             // Each replay of a test that does not end stops at another event.
             if !is_endless && extent.last.replace(event).is_none() && !replay.covers(event) {

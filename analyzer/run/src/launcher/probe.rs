@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, slice};
 
-pub use peerscope_report::executions::files::Probe;
-use peerscope_report::executions::files::{Extent, Table};
-use peerscope_report::executions::{Sources, split};
+pub use peerscope_replay::executions::files::Probe;
+use peerscope_replay::executions::files::{Extent, Table};
+use peerscope_replay::executions::{Sources, split};
 use peerscope_trace::model::Trace;
 use peerscope_trace::read;
 

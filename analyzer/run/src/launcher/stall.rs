@@ -7,11 +7,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use peerscope_detect::facts::Facts;
-use peerscope_report::executions::{Recording, Sources, split};
+use peerscope_replay::executions::{Recording, Sources, split};
+use peerscope_replay::values::obvious::Tester;
+use peerscope_replay::values::obvious::stall::{self, Input};
 use peerscope_report::report::provenance::Provenance;
 use peerscope_report::report::provenance::{Period, Stall};
-use peerscope_report::report::values::obvious::Tester;
-use peerscope_report::report::values::obvious::stall::{self, Input};
 use peerscope_trace::model::Trace;
 use peerscope_trace::read;
 

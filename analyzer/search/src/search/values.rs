@@ -1,7 +1,7 @@
 //! Chooses the runs of a search that are repeated with their values recorded.
 
 use peerscope_detect::nodes;
-use peerscope_report::report::values::obvious;
+use peerscope_replay::values::obvious;
 use peerscope_run::launcher::Launcher;
 use peerscope_run::launcher::detailed::When;
 

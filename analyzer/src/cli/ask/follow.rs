@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use peerscope_detect::facts::Facts;
-use peerscope_report::executions;
-use peerscope_report::executions::files::Probe;
-use peerscope_report::forwards::output::{Answer, Limit};
-use peerscope_report::forwards::{self, History, Question, Recording, Sought};
+use peerscope_replay::executions;
+use peerscope_replay::executions::files::Probe;
+use peerscope_replay::forwards::output::{Answer, Limit};
+use peerscope_replay::forwards::{self, History, Question, Recording, Sought};
+use peerscope_replay::values::Replay;
 use peerscope_report::report::duration;
-use peerscope_report::report::values::Replay;
 use peerscope_run::launcher::detailed;
 use peerscope_run::place;
 use peerscope_search::results::Exit;

@@ -6,8 +6,8 @@ use std::io::{self, Write};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-use peerscope_report::executions::files::{Site, Steps};
-use peerscope_report::executions::{Column, Counts, Recording, split};
+use peerscope_replay::executions::files::{Site, Steps};
+use peerscope_replay::executions::{Column, Counts, Recording, split};
 use peerscope_report::report::escape::Escaped;
 use peerscope_report::report::{self, duration};
 use peerscope_report::words::names;

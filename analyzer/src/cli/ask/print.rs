@@ -5,10 +5,10 @@ use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use peerscope_report::answers::{Answers, TOPIC};
-use peerscope_report::executions::{Execution, Executions, Numbering, Recording, Who, split};
+use peerscope_replay::answers::{Answers, TOPIC};
+use peerscope_replay::executions::{Execution, Executions, Numbering, Recording, Who, split};
+use peerscope_replay::values::Replay;
 use peerscope_report::report::escape::{Escaped, quoted};
-use peerscope_report::report::values::Replay;
 use peerscope_report::report::{self, duration};
 use peerscope_report::words::names;
 use peerscope_run::launcher::probe::Probe;

@@ -5,9 +5,9 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use peerscope_report::executions::Recording;
-use peerscope_report::executions::files::Extent;
-use peerscope_report::report::values::Replay;
+use peerscope_replay::executions::Recording;
+use peerscope_replay::executions::files::Extent;
+use peerscope_replay::values::Replay;
 use peerscope_report::words::names;
 use peerscope_run::launcher::probe::{Original, Probe};
 use peerscope_run::{cache, os, place, private, target};

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use peerscope_report::executions::files::Site;
-use peerscope_report::executions::{Recording, Sources, split};
+use peerscope_replay::executions::files::Site;
+use peerscope_replay::executions::{Recording, Sources, split};
 use peerscope_report::report::escape::quoted;
 use peerscope_report::report::twin;
 use peerscope_report::words::names;

@@ -7,10 +7,10 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use peerscope_detect::facts::Facts;
+use peerscope_replay::values::{Question, Replay};
 use peerscope_report::report;
 use peerscope_report::report::provenance::PLACES;
 use peerscope_report::report::provenance::Provenance;
-use peerscope_report::report::values::{Question, Replay};
 use peerscope_run::go::map_reduce;
 use peerscope_run::launcher::detailed::DIRECTORY;
 use peerscope_run::place;

@@ -2,9 +2,9 @@
 
 use std::io::{self, Write};
 
+use crate::tables::{Cell, Column, Projection, Sink, Type};
 use peerscope_report::report::escape::{Escaped, is_unsafe};
 use peerscope_report::report::write_json;
-use peerscope_report::tables::{Cell, Column, Projection, Sink, Type};
 
 #[derive(Clone, Copy, Default, PartialEq, clap::ValueEnum)]
 pub(super) enum Format {

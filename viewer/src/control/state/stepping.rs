@@ -2,8 +2,8 @@
 //!
 //! A detailed replay is a rerun of a failed simulated test that records each executed statement and its values.
 
+use peerscope_replay::values::Replay;
 use peerscope_report::report::provenance::StepId;
-use peerscope_report::report::values::Replay;
 use peerscope_trace::model::{Dense, EventId};
 
 use super::navigation::Step;

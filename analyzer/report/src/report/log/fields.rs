@@ -9,14 +9,16 @@ use peerscope_format::shape::Slot;
 use peerscope_format::value::{FieldType, ValueRef};
 
 /// The fields of one event, or of both ends of a message.
-pub(crate) struct Fields<'t> {
+pub struct Fields<'t> {
     /// The second event adds the fields that the first lacks.
-    pub(crate) events: [Option<Event<'t>>; 2],
-    pub(crate) except: &'static [&'static str],
+    pub events: [Option<Event<'t>>; 2],
+    /// The names of the fields that are left out.
+    pub except: &'static [&'static str],
 }
 
 impl<'t> Fields<'t> {
-    pub(crate) fn of(event: Event<'t>) -> Self {
+    /// All fields of one event.
+    pub fn of(event: Event<'t>) -> Self {
         Fields { events: [Some(event), None], except: &[] }
     }
 }
@@ -45,10 +47,11 @@ fn recorded(event: Event<'_>) -> impl Iterator<Item = (&str, Field<'_>)> {
 }
 
 /// A value with its declared type.
-pub(crate) struct Field<'t>(ValueRef<'t>, FieldType);
+pub struct Field<'t>(ValueRef<'t>, FieldType);
 
 impl<'t> Field<'t> {
-    pub(crate) fn untyped(value: ValueRef<'t>) -> Self {
+    /// A value that may have any type.
+    pub fn untyped(value: ValueRef<'t>) -> Self {
         Field(value, FieldType::Any)
     }
 }

@@ -9,7 +9,7 @@ use super::{Word, parse, typed};
 use crate::words::field::is_name;
 
 /// The name of the field that holds each expression, by the text of that expression.
-pub(crate) type Fields = BTreeMap<String, String>;
+pub type Fields = BTreeMap<String, String>;
 
 pub(super) fn words(text: &str, fields: &Fields) -> Result<Vec<Word>, String> {
     let mut words = Vec::new();

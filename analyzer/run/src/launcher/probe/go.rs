@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use peerscope_report::executions::files::{self, MAX_STEPS, Site, Table};
-use peerscope_report::executions::{Sources, split};
-use peerscope_report::report::values;
+use peerscope_replay::executions::files::{self, MAX_STEPS, Site, Table};
+use peerscope_replay::executions::{Sources, split};
+use peerscope_replay::values;
 use serde_json::json;
 
 use super::{Probe, keep_trace_of};

@@ -5,9 +5,9 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use peerscope_detect::detect::finding::Severity;
+use peerscope_replay::values::obvious::next::{self, Failure};
 use peerscope_report::report::Report;
 use peerscope_report::report::escape::quoted;
-use peerscope_report::report::values::obvious::next::{self, Failure};
 use peerscope_run::shell;
 
 use super::RunResults;

@@ -10,9 +10,9 @@ use eframe::egui::{
     Align, Align2, Button, FontId, Id, Label, Layout, Rect, Response, RichText, ScrollArea, Sense, TextFormat,
     TextWrapMode, Ui, Vec2, WidgetInfo, accesskit::Role, vec2,
 };
+use peerscope_replay::values::Step;
 use peerscope_report::report::FindingNote;
 use peerscope_report::report::provenance::{StepId, Value};
-use peerscope_report::report::values::Step;
 use peerscope_trace::model::EventId;
 
 use super::counts;

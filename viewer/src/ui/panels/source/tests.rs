@@ -140,7 +140,7 @@ fn the_heading_explains_a_line_that_cannot_be_shown() {
 
 /// The analyzer's recorded replay, just after `Buy` has received its second reply.
 fn shop() -> Pane {
-    let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("../analyzer/report/tests/replay");
+    let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("../analyzer/replay/tests/replay");
     let paths = vec![project.join("values/shop.jsonl")];
     let (trace, problems) = peerscope_trace::read::read(&paths).expect("it is a trace");
     let run = Run::new(trace, problems);

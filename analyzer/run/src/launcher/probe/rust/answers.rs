@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use peerscope_report::executions::files::{self, Moment, Printed, Step, Writer};
+use peerscope_replay::executions::files::{self, Moment, Printed, Step, Writer};
 use peerscope_trace::model::Trace;
 use peerscope_trace::parallel::lock;
 use peerscope_trace::read;

@@ -1,7 +1,7 @@
 //! Places the moments at which lines ran among the events of the trace.
 
 use peerscope_format::wire::Context;
-use peerscope_report::executions::files::Moment;
+use peerscope_replay::executions::files::Moment;
 use peerscope_trace::model::{ClusterId, EventId, PeerId, Trace};
 use rustc_hash::FxHashMap;
 
