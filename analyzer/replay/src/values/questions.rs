@@ -5,6 +5,7 @@
 
 use peerscope_detect::course::{self};
 use peerscope_detect::detect::finding::TEST_FAILED;
+use peerscope_detect::detect::registry;
 use peerscope_detect::diagnose::request::{FailedRequest, Trouble};
 use peerscope_detect::facts::Facts;
 use peerscope_detect::facts::trace::failures::is_failed_assertion;
