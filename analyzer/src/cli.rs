@@ -18,6 +18,7 @@ mod log;
 mod output;
 mod progress;
 mod run;
+mod runs;
 mod search;
 mod soak;
 mod state;
@@ -93,7 +94,7 @@ Examples:
   peerscope test --log --columns -- go test -run 3C
   peerscope run -o traces -- cargo run
   peerscope check traces
-  peerscope view traces
+  peerscope view
   peerscope search -- go test ./...
   peerscope confirm -- go test ./...
 

@@ -161,27 +161,3 @@ fn directory_in_cache() -> Result<PathBuf, Error> {
     *parallel::lock(&IN_USE) = fs::File::open(&own).ok().filter(|it| os::try_lock(it).is_ok());
     Ok(own)
 }
-
-/// Notes the directory of the latest search in this project, or that it has found nothing. Errors are ignored, because
-/// the report names that directory too.
-pub fn set_latest_search(source_root: &Path, runs: Option<&Path>) {
-    let Some((file, here)) = latest_search_file().zip(env::current_dir().ok()) else { return };
-    let _ = match runs.and_then(|runs| serde_json::to_vec(&(here.join(source_root), here.join(runs))).ok()) {
-        Some(paths) => fs::write(file, paths),
-        None => fs::remove_file(file),
-    };
-}
-
-/// Returns the source root of the latest search of this project, and the directory of its runs.
-pub fn latest_search() -> Option<(PathBuf, PathBuf)> {
-    let (root, runs): (PathBuf, PathBuf) = serde_json::from_slice(&fs::read(latest_search_file()?).ok()?).ok()?;
-    runs.is_dir().then_some((root, runs))
-}
-
-/// The project is the repository of the working directory, or else its module or crate.
-fn latest_search_file() -> Option<PathBuf> {
-    let here = env::current_dir().ok()?;
-    let with = |marker: &&str| here.ancestors().find(|folder| folder.join(marker).exists());
-    let project = [".git", "go.mod", "Cargo.toml"].iter().find_map(with).unwrap_or(&here);
-    Some(directory("latest-searches").ok()?.join(key(project)))
-}

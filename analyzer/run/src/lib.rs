@@ -12,6 +12,7 @@ pub mod captured;
 mod error;
 #[path = "../go/driver/mod.rs"]
 pub mod go;
+pub mod latest;
 pub mod launcher;
 pub mod live;
 mod observer;

@@ -21,7 +21,7 @@ use peerscope_run::launcher::Launcher;
 use peerscope_run::launcher::detailed::When;
 use peerscope_run::session::{self, Session};
 use peerscope_run::target::{Target, TestId};
-use peerscope_run::{Error, Observer, Silent, cache, wrapper};
+use peerscope_run::{Error, Observer, Silent, cache, latest, wrapper};
 
 use self::gate::Gate;
 use self::selection::Selection;
@@ -57,7 +57,7 @@ pub struct Request<'a> {
     pub pause: Duration,
     pub faults: Vec<Fault>,
     pub seed: u64,
-    /// Whether it continues earlier searches. With a given seed, the result must not depend on them.
+    /// Whether it continues earlier searches. With a given seed, its runs must not depend on them.
     pub uses_history: bool,
     pub date: Date,
     pub go: Instrument,
@@ -216,21 +216,18 @@ pub fn publish(
     is_for_terminal: bool,
 ) -> Result<(), Error> {
     let Request { directory, observer, .. } = request;
-    // The numbers of the list depend on earlier searches. With a seed, a stored report must not, so only a terminal gets them.
-    let uses_numbers = request.uses_history || is_for_terminal;
     let circumstances = bugs::circumstances(&go::without_reports(&request.command, &Silent));
-    let listed = open::update(summary, revision, &request.key_of_faults(), &circumstances, uses_numbers, *observer);
+    let listed = open::update(summary, revision, &request.key_of_faults(), &circumstances, *observer);
     if let Err(error) = &listed {
         observer.note(&format!("the list of bugs was not updated: {error}"));
     }
 
     let index = results::index(summary);
+    latest::set(Some(summary.root()), directory, index.causes.first().map(|cause| &*cause.folder));
     if index.causes.is_empty() {
-        cache::set_latest_search(summary.root(), None);
         return Ok(());
     }
     index.write(directory).map_err(Error::at(directory))?;
-    cache::set_latest_search(summary.root(), Some(directory));
 
     // The short report refers to the list for its other bugs.
     if is_for_terminal && listed.is_ok() {

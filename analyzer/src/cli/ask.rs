@@ -19,15 +19,21 @@ use peerscope_run::simulation::recipe::Recipe;
 /// The arguments that all of them have.
 #[derive(clap::Args)]
 struct Common {
-    /// The folder of a simulated run, or the number of an open bug
+    /// The folder of a simulated run, or the number of a bug [default: the latest run]
     #[arg(value_name = "RUN")]
-    run: PathBuf,
+    run: Option<PathBuf>,
     /// Ask about this test of the run [default: the first one that failed]
     #[arg(long, value_name = "NAME")]
     test: Option<String>,
     /// Answer only from what is already recorded, and never replay the run
     #[arg(long)]
     recorded: bool,
+}
+
+/// The parser puts the first argument into `run`. This takes it out again if it `is_question`, because the run may be left out.
+fn take_question(run: &mut Option<PathBuf>, is_question: impl Fn(&str) -> bool) -> Option<String> {
+    let first = run.take_if(|first| first.to_str().is_some_and(is_question))?;
+    first.into_os_string().into_string().ok()
 }
 
 /// A range of simulated time, in nanoseconds.

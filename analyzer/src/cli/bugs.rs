@@ -1,15 +1,13 @@
 //! `peerscope bugs`: lists the open bugs of a project, prints one, or closes some.
 
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
 
 use peerscope_report::report::escape::{Escaped, clip};
-use peerscope_run::cache;
 use peerscope_search::bugs::{Bug, List};
 use peerscope_search::results::Exit;
 use peerscope_search::results::search::headline::plural;
 
-use crate::cli::{Failure, output, progress};
+use crate::cli::{Failure, output, progress, runs};
 
 const HELP: &str = "\
 A search adds the bugs that it finds to this list, and tries them first the next time. `peerscope confirm` closes those that \
@@ -32,47 +30,10 @@ pub(in crate::cli) struct Args {
     close: bool,
 }
 
-/// Returns the project's list, and the directory for which it was found.
-fn load() -> Result<(List, PathBuf), Failure> {
-    let list = List::load(Path::new("."), progress::STDERR)?;
-    // A search may have tested a module below this directory.
-    if list.bugs.is_empty()
-        && let Some((searched, _)) = cache::latest_search()
-    {
-        return Ok((List::load(&searched, progress::STDERR)?, searched));
-    }
-    Ok((list, ".".into()))
-}
-
-fn unknown(number: u32) -> Failure {
-    Failure::Input(format!("this project has no bug {number}; `peerscope bugs` lists the open ones"))
-}
-
-/// Returns the folder with the run of an open bug.
-pub(super) fn folder_of(number: u32) -> Result<PathBuf, Failure> {
-    let (mut list, root) = load()?;
-    let folder = List::runs(&root)?.folder(number);
-    if list.get(number).ok_or_else(|| unknown(number))?.is_closed {
-        Err(Failure::Input(format!("bug {number} is closed, so its run is gone")))
-    } else if !folder.is_dir() {
-        Err(Failure::Input(format!("bug {number} has no run; `peerscope search` keeps one when it sees it again")))
-    } else {
-        Ok(folder)
-    }
-}
-
-/// Returns the run of the bug whose number `path` is. Any other path, and one that exists, is returned as it is.
-pub(super) fn resolve(path: &Path) -> Result<PathBuf, Failure> {
-    match path.to_str().and_then(|text| text.parse().ok()) {
-        Some(number) if !path.exists() => folder_of(number),
-        _ => Ok(path.into()),
-    }
-}
-
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
-    let (mut list, root) = load()?;
+    let (mut list, root) = runs::list_of_bugs()?;
     if let Some(number) = args.numbers.iter().find(|number| list.get(**number).is_none()) {
-        return Err(unknown(*number));
+        return Err(runs::unknown_bug(*number));
     }
     if args.close {
         List::update(&root, progress::STDERR, |list| list.close(&args.numbers))?;

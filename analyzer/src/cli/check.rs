@@ -20,7 +20,7 @@ use peerscope_trace::read::{self, Meant, ProblemKind, Reading};
 
 use super::args::selection::{self, Selection};
 use super::ask::why;
-use super::{Failure, input, output, progress};
+use super::{Failure, input, output, progress, runs};
 
 const HELP: &str = "\
 Examples:
@@ -39,9 +39,9 @@ Exit status:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// Traces, logs, directories of traces, or `-` for stdin; the files of one run are merged. A NAME.findings.json file adds the
-    /// findings of custom invariants
-    #[arg(value_name = "TRACE", required = true)]
+    /// Traces, logs, directories of traces, `-` for stdin, or the number of a bug; the files of one run are merged. A
+    /// NAME.findings.json file adds the findings of custom invariants [default: the latest run]
+    #[arg(value_name = "RUN")]
     traces: Vec<PathBuf>,
     /// Check each file as a separate run. If one is unreadable, report on the others and exit with status 2
     #[arg(long)]
@@ -74,7 +74,8 @@ fn formats() -> PossibleValuesParser {
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let (findings, traces): (Vec<_>, Vec<_>) = args.traces.into_iter().partition(|path| custom::is_findings_file(path));
+    let (findings, traces): (Vec<_>, Vec<_>) =
+        runs::all(&args.traces)?.into_iter().partition(|path| custom::is_findings_file(path));
     let mut settings = if findings.is_empty() { args.selection.settings()? } else { args.selection.unvalidated()? };
     settings.options.simulated = args.sim;
     settings.options.source_root = Some(args.source_root.into());

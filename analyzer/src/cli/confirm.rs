@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use peerscope_explore::schedule::Date;
 use peerscope_explore::tuning::confirm as tuning;
-use peerscope_run::{cache, go};
+use peerscope_run::{cache, go, latest};
 use peerscope_search::compare::Comparison;
 use peerscope_search::confirm;
 use peerscope_search::results::{Exit, Format, Results};
@@ -151,6 +151,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         observer: progress::STDERR,
     };
     let answer = confirm::run(&setup, &comparison, versions, given)?;
+    latest::set(None, answer.failed_run().unwrap_or(&directory), answer.failed_run());
     let is_for_terminal = args.format == ReportFormat::Text && io::stdout().is_terminal();
     let format = if is_for_terminal { Format::ShortText(output::style()) } else { args.format.into() };
     output::report(Results::Confirm(&answer), format)

@@ -12,8 +12,8 @@ use peerscope_search::results::Exit;
 use peerscope_trace::read;
 
 use self::export::Exporter;
-use super::Failure;
 use super::output::{self, backup};
+use super::{Failure, runs};
 
 const HELP: &str = "\
 Unreadable parts of IN are reported on stderr and recorded in OUT as `lost` events, or in a .pftrace file as coverage gaps.
@@ -25,21 +25,26 @@ Examples:
 
 /// Convert a trace to .pscope, .jsonl or Perfetto's .pftrace
 #[derive(clap::Args)]
-#[command(after_help = HELP)]
+#[command(after_help = HELP, override_usage = "peerscope convert [OPTIONS] [IN]... <OUT>")]
 pub(super) struct Args {
-    /// A trace, a log, or `-` for stdin. Several need a directory as OUT, or are merged into one .pftrace file
-    #[arg(value_name = "IN", required = true)]
-    from: Vec<PathBuf>,
-    /// A file, an existing directory, or `-` for stdout. A previous file is kept as OUT.N.bak
-    #[arg(value_name = "OUT")]
-    to: PathBuf,
+    /// IN is a trace, a log, `-` for stdin, or the number of a bug [default: the latest run]. Several need a directory as OUT, or
+    /// are merged into one .pftrace file. OUT is a file, an existing directory, or `-` for stdout. A previous file is kept as
+    /// OUT.N.bak
+    #[arg(value_name = "IN|OUT", required = true)]
+    paths: Vec<PathBuf>,
     /// Select the output format [default: OUT's extension; jsonl for stdout or a directory]
     #[arg(long = "to", value_name = "FORMAT", value_parser = export::names())]
     format: Option<String>,
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let Args { from, to, format } = &args;
+    let Args { paths: mut from, format } = args;
+    let to = &from.pop().unwrap_or_default();
+    // A single trace is more likely an input whose output was forgotten.
+    if from.is_empty() && to.is_file() {
+        return Err(Failure::Usage(format!("{} exists; name both <IN> and <OUT>", to.display())));
+    }
+    let from = &runs::all(&from)?;
     let is_stdout = to.as_os_str() == "-";
     let exporter = match format {
         Some(format) => export::by_extension(&Path::new("OUT").with_extension(format)),

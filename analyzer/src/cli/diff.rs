@@ -9,7 +9,7 @@ use peerscope_search::soak::kept_runs;
 use peerscope_trace::read;
 
 use super::args::Format;
-use super::{Failure, input, output, progress};
+use super::{Failure, input, output, progress, runs};
 
 const HELP: &str = "\
 Compares the source lines reached, state transitions and RPC outcomes, test by test. \
@@ -28,9 +28,9 @@ Exit status:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// A passing run or a directory of them; without BAD, the output directory of `soak`
-    good: PathBuf,
-    /// A failing run or a directory of them
+    /// A passing run or a directory of them; without BAD, the output directory of `soak` [default: the latest soak]
+    good: Option<PathBuf>,
+    /// A failing run, a directory of them, or the number of a bug
     bad: Option<PathBuf>,
     /// List every difference, including those that could be chance
     #[arg(long)]
@@ -51,9 +51,11 @@ type Runs = Vec<Vec<PathBuf>>;
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let settings = input::read_settings(args.settings)?;
-    let name = args.good.display();
-    let (good, good_failed) = list(&args.good, false)?;
-    let (bad, bad_failed) = list(args.bad.as_ref().unwrap_or(&args.good), true)?;
+    let good_path = args.good.as_deref().map_or_else(runs::latest_output, |good| runs::one(Some(good)))?;
+    let bad_path = runs::one(Some(args.bad.as_ref().unwrap_or(&good_path)))?;
+    let name = good_path.display();
+    let (good, good_failed) = list(&good_path, false)?;
+    let (bad, bad_failed) = list(&bad_path, true)?;
     let known_to_fail = bad_failed && !good_failed && good != bad;
     if args.bad.is_none() && !known_to_fail {
         let expected = "a soak with traces of both passing and failing runs";

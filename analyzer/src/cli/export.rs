@@ -14,7 +14,7 @@ use peerscope_trace::read::{self, Reading};
 
 use self::rows::{Format, Writer};
 use super::args::{self, Names};
-use super::{Failure, input, output};
+use super::{Failure, input, output, runs};
 
 const HELP: &str = "\
 With several traces or a directory, the first column is `run`. If a run is unreadable, the others are exported and the exit \
@@ -29,8 +29,8 @@ Examples:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// A .pscope file, a .jsonl file, or a directory with one or many runs
-    #[arg(value_name = "TRACE", required = true)]
+    /// A trace, a directory with one or many runs, or the number of a bug [default: the latest run]
+    #[arg(value_name = "RUN")]
     traces: Vec<PathBuf>,
     /// Select the table
     #[arg(long, default_value = "events", value_parser = table())]
@@ -54,7 +54,7 @@ fn table() -> impl TypedValueParser<Value = &'static Table> {
 }
 
 /// Each run's name and files. With several arguments, names are whole paths, which keeps them distinct.
-fn runs(args: &Args) -> Vec<Result<(String, Vec<PathBuf>), Failure>> {
+fn named_runs(args: &Args) -> Vec<Result<(String, Vec<PathBuf>), Failure>> {
     if args.merge {
         return vec![Ok((args.traces[0].display().to_string(), args.traces.clone()))];
     }
@@ -73,7 +73,8 @@ fn runs(args: &Args) -> Vec<Result<(String, Vec<PathBuf>), Failure>> {
     runs
 }
 
-pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
+    args.traces = runs::all(&args.traces)?;
     let (mut names, mut seen) = (args.columns.concat(), HashSet::new());
     names.retain(|name| seen.insert(name.clone()) && name != "run");
     let has_run = seen.contains("run") || (!args.merge && (args.traces.len() > 1 || args.traces[0].is_dir()));
@@ -84,7 +85,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let mut writer = Writer::new(&mut out, args.format, &projection);
     // Without `--merge`, the listing has already decided which files belong to a run.
     let open = if args.merge { input::open_with } else { input::open_files };
-    for run in runs(&args) {
+    for run in named_runs(&args) {
         let (name, Reading { mut trace, problems, .. }) =
             match run.and_then(|(name, files)| Ok((name, open(&files, &settings)?))) {
                 Ok(run) => run,

@@ -1,12 +1,11 @@
 //! `peerscope info`: prints a summary of a trace's contents.
 
-use std::path::PathBuf;
-
 use peerscope_report::report::info::Info;
 use peerscope_search::results::Exit;
 use peerscope_trace::read::Reading;
 
 use super::args::Format;
+use super::runs::Traces;
 use super::{Failure, input, output};
 
 const HELP: &str = "\
@@ -17,16 +16,16 @@ Examples:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// Traces, logs, directories of traces, or `-` for stdin; several are merged into one run
-    #[arg(value_name = "TRACE", required = true)]
-    traces: Vec<PathBuf>,
+    #[command(flatten)]
+    traces: Traces,
     /// Select the output format
     #[arg(long, value_enum, default_value_t)]
     format: Format,
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let Reading { trace, problems, notes } = input::open_meant(&args.traces, &input::project_settings())?.reading;
+    let Reading { trace, problems, notes } =
+        input::open_meant(&args.traces.paths()?, &input::project_settings())?.reading;
     input::say(&notes);
     let info = Info::new(&trace, &problems, notes);
     output::print(Exit::Clean, |out| match args.format {

@@ -3,8 +3,6 @@
 mod page;
 mod seen;
 
-use std::path::PathBuf;
-
 use peerscope_detect::facts::Facts;
 use peerscope_report::plumbing::Plumbing;
 use peerscope_report::report::log;
@@ -18,6 +16,7 @@ use self::seen::Seen;
 use super::args::lines::Lines;
 use super::args::{self, Format, Names};
 use super::live::follow;
+use super::runs::Traces;
 use super::{Failure, input};
 
 const HELP: &str = "\
@@ -28,7 +27,8 @@ With --follow, events are not numbered. They are buffered for 50 ms to sort them
 Text from a pipe is printed while it arrives.
 
 Examples:
-  peerscope log run.pscope --prints --columns
+  peerscope log --prints --columns
+  peerscope log 1 --peer 2
   go test -run 3A | peerscope log - --prints --columns
   peerscope log run.pscope --columns --term 3 --topic vote,role
   peerscope log run.pscope --where 'kind:lock.wait peer:2 >5ms'
@@ -39,9 +39,8 @@ Examples:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// Traces, logs, directories of traces, or `-` for stdin; several are merged into one run
-    #[arg(value_name = "TRACE", required = true)]
-    traces: Vec<PathBuf>,
+    #[command(flatten)]
+    traces: Traces,
     /// Print what `test --log` prints: the program's own lines, roles, restarts and panics, in a short form
     #[arg(long, conflicts_with_all = ["around", "all", "format"])]
     prints: bool,
@@ -67,16 +66,6 @@ pub(super) struct Args {
     format: Format,
 }
 
-impl Args {
-    fn reads_pipe(&self) -> bool {
-        matches!(&self.traces[..], [path] if path.as_os_str() == "-")
-    }
-
-    fn follows_files(&self) -> bool {
-        self.follow && !self.reads_pipe()
-    }
-}
-
 fn event_number(text: &str) -> Result<u32, &'static str> {
     let number = text.trim_start_matches("event:").trim_start_matches('#');
     number.parse().map_err(|_| "expected an event number, such as 12, #12 or event:12")
@@ -91,10 +80,14 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     if args.follow && needs_later_events {
         return Err(Failure::Usage("--follow cannot filter by duration; remove `>` and `<` from --where".into()));
     }
-    let mut page = Page::new(selection, &args);
-    if args.follows_files() {
+    let paths = args.traces.paths()?;
+    let reads_pipe = matches!(&paths[..], [path] if path.as_os_str() == "-");
+    let follows_files = args.follow && !reads_pipe;
+    // The parts of a run that is being recorded each count their events from 0.
+    let mut page = Page::new(selection, &args, !follows_files);
+    if follows_files {
         let mut print = |part: &Trace| page.print(&Facts::new(part, &[]), &|_| true).map(drop);
-        return follow::log(input::followed(&args.traces)?, &mut print);
+        return follow::log(input::followed(&paths)?, &mut print);
     }
 
     let settings = input::project_settings();
@@ -102,7 +95,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let can_print_early = args.format == Format::Text && args.around.is_none() && !needs_later_events;
     let mut seen = None;
     let mut has_printed = false;
-    if args.reads_pipe() && (args.follow || can_print_early) {
+    if reads_pipe && (args.follow || can_print_early) {
         read::watch_stdin(settings.rules(), &mut |so_far| {
             let news = seen.get_or_insert_with(Seen::default).news(so_far);
             has_printed |= page.print(&Facts::new(so_far, &[]), &|event| news[event.id().0 as usize])?;
@@ -110,7 +103,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         })?;
     }
 
-    let Reading { trace, problems, .. } = input::open_with(&args.traces, &settings)?;
+    let Reading { trace, problems, .. } = input::open_with(&paths, &settings)?;
     if let Some(around) = args.around.filter(|around| *around as usize >= trace.len()) {
         let count = trace.len();
         return Err(Failure::Usage(format!("no event {around}: the trace has {count} events, numbered from 0")));

@@ -1,7 +1,5 @@
 //! `peerscope state`: each peer's Raft state and log at one moment.
 
-use std::path::PathBuf;
-
 use peerscope_detect::facts::Facts;
 use peerscope_detect::facts::cluster::ClusterState;
 use peerscope_report::report::moment::{Moment, Position};
@@ -11,6 +9,7 @@ use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::read::Reading;
 
 use super::args::Format;
+use super::runs::Traces;
 use super::{Failure, input, output};
 
 const HELP: &str = "\
@@ -25,9 +24,8 @@ const NO_STATE: &str =
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// Traces, logs, directories of traces, or `-` for stdin; several are merged into one run
-    #[arg(value_name = "TRACE", required = true)]
-    traces: Vec<PathBuf>,
+    #[command(flatten)]
+    traces: Traces,
     /// Show the state at `finding:ID`, just after `event:N`, or at `time:T` since the start of the trace: 12500 (ns), 12.5us,
     /// 3ms, 1.5s [default: the end]
     #[arg(long, value_name = "POSITION")]
@@ -44,7 +42,8 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
-    let (findings, traces): (Vec<_>, Vec<_>) = args.traces.into_iter().partition(|path| custom::is_findings_file(path));
+    let (findings, traces): (Vec<_>, Vec<_>) =
+        args.traces.paths()?.into_iter().partition(|path| custom::is_findings_file(path));
     if traces.is_empty() {
         return Err(Failure::Usage("a findings file belongs to one run; pass that run's traces too".into()));
     }

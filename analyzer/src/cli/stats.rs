@@ -1,7 +1,5 @@
 //! `peerscope stats`: latency percentiles, lock contention and event counts.
 
-use std::path::PathBuf;
-
 use peerscope_detect::facts::Facts;
 use peerscope_report::report;
 use peerscope_report::statistics::{Clock, Summary};
@@ -9,6 +7,7 @@ use peerscope_search::results::Exit;
 use peerscope_trace::read::Reading;
 
 use super::args::{Format, Where};
+use super::runs::Traces;
 use super::{Failure, input, output};
 
 const HELP: &str = "\
@@ -23,9 +22,8 @@ Examples:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// A .pscope file, a .jsonl file, or a directory of them; several are merged into one run
-    #[arg(value_name = "TRACE", required = true)]
-    traces: Vec<PathBuf>,
+    #[command(flatten)]
+    traces: Traces,
     #[command(flatten)]
     filter: Where,
     /// Measure simulated time instead of real time
@@ -38,7 +36,7 @@ pub(super) struct Args {
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let query = args.filter.query()?;
-    let Reading { trace, problems, .. } = input::open(&args.traces)?;
+    let Reading { trace, problems, .. } = input::open(&args.traces.paths()?)?;
     if args.sim && !trace.is_simulated() {
         return Err(Failure::Input("the trace has no simulated time; remove --sim".into()));
     }

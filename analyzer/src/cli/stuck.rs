@@ -1,7 +1,5 @@
 //! `peerscope stuck`: every unfinished task, and what it waits for.
 
-use std::path::PathBuf;
-
 use peerscope_report::report::moment::Moment;
 use peerscope_report::report::stuck::{self, StuckReport};
 use peerscope_search::results::Exit;
@@ -9,6 +7,7 @@ use peerscope_trace::read::Reading;
 
 use super::args::Format;
 use super::live::follow;
+use super::runs::Traces;
 use super::{Failure, input, output};
 
 const HELP: &str = "\
@@ -25,9 +24,8 @@ Exit status:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// Traces, logs, directories of traces, or `-` for stdin; several are merged into one run
-    #[arg(value_name = "TRACE", required = true)]
-    traces: Vec<PathBuf>,
+    #[command(flatten)]
+    traces: Traces,
     /// Show the state just after `event:N`, or at `time:T` since the start of the trace: 12500 (ns), 12.5us, 3ms, 1.5s
     /// [default: the end]
     #[arg(long, value_name = "MOMENT")]
@@ -42,9 +40,9 @@ pub(super) struct Args {
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     if args.follow {
-        return follow::stuck(input::followed(&args.traces)?, args.format);
+        return follow::stuck(input::followed(&args.traces.paths()?)?, args.format);
     }
-    let Reading { trace, problems, .. } = input::open(&args.traces)?;
+    let Reading { trace, problems, .. } = input::open(&args.traces.paths()?)?;
     let at = args.at.map(|at| at.event(&trace)).transpose().map_err(Failure::Usage)?;
     let report = StuckReport::at_time(&trace, &problems, at, args.at.and_then(Moment::time));
     let exit = if report.any_waits() { Exit::Found } else { Exit::Clean };

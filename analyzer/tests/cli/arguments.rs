@@ -9,7 +9,6 @@ fn unusable_arguments_are_reported_on_stderr_with_a_hint() {
     for (args, expected) in [
         (&[][..], "Usage: peerscope"),
         (&["frobnicate"], "subcommand 'frobnicate'"),
-        (&["check"], "<TRACE>"),
         (&["check", &trace, "--frobnicate"], "--frobnicate"),
         (&["check", &trace, "--format", "xml"], "possible values: text, json"),
         (&["check", &trace, "--only", "no-such"], "detector `no-such`"),

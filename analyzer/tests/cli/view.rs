@@ -80,7 +80,7 @@ fn without_a_viewer_it_gives_the_html_command_and_how_to_install() {
     assert_eq!((run.status, run.out.as_str()), (2, ""));
     assert!(run.err.contains("`peerscope check 'my run.pscope' b --format html >report.html`"), "{}", run.err);
     assert!(run.err.contains("`cargo install --locked --path viewer`"), "{}", run.err);
-    assert!(place.view(&[]).err.contains("check TRACE --format html"));
+    assert!(place.view(&[]).err.contains("check --format html"));
 }
 
 #[test]

@@ -184,7 +184,12 @@ fn the_commands_of_an_open_bug_outlive_its_search() {
     assert!(ask_as_typed(&project, &details).contains("last=4"), "{details}");
     let after = |label: &str| details.lines().find_map(|line| line.trim().strip_prefix(label)).unwrap();
     project.expect(after("replay: "), 1, "ticket 6 follows");
-    project.expect(&format!("test -d {}", after("next: peerscope view ")), 0, "");
+    assert_eq!(after("next: "), "peerscope view 1");
+    project.expect("peerscope check 1", 1, "ticket 6 follows");
+    for command in ["log", "stats", "info", "export", "lines"] {
+        project.expect(&format!("peerscope {command} 1 >/dev/null"), 0, "");
+    }
+    project.expect("peerscope convert 1 -", 0, "ticket 6 follows");
     project.expect("peerscope why 1", 0, "Number: last \\+ 2");
     project.expect("peerscope why 2", 2, "no bug 2");
 }
@@ -195,6 +200,17 @@ fn why_replays_a_bug_whose_values_were_not_recorded() {
     let project = Project::new(folder("changes"));
     project.expect("peerscope search --seed 1 -j 1 -n 1 --values never -- $TESTS", 1, "not values from a replay");
     project.expect("peerscope why 1", 0, "Number: last \\+ 2");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn without_a_run_a_command_takes_the_latest_one() {
+    let project = Project::new(folder("changes"));
+    project.expect("peerscope search --seed 1 -j 1 -n 1 -- $TESTS", 1, "next: peerscope view 1$");
+    project.expect("peerscope check", 1, "reading the latest run\nticket 6 follows");
+    project.expect("peerscope why", 0, "Number: last \\+ 2");
+    project.expect("peerscope follow 6", 0, "reading the latest run");
+    project.expect("echo 'a line of a log' >1 && peerscope log 1", 0, "a line of a log");
 }
 
 /// Each node runs its own copy of the initializer.

@@ -4,7 +4,7 @@ mod facts;
 pub(super) mod lines;
 pub(super) mod reasons;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use peerscope_explore::schedule::Schedule;
@@ -88,6 +88,11 @@ impl Answer {
             let Subject { cause, bug } = self.subject(failure);
             (failure.is_new(), bug.unwrap_or(u32::MAX), cause)
         })
+    }
+
+    /// Returns the run of the failure that the report begins with.
+    pub fn failed_run(&self) -> Option<&Path> {
+        self.failure().map(|failure| &*failure.folder)
     }
 
     /// Returns the failures of the old version that the runs show to be gone. An interrupted comparison shows none.

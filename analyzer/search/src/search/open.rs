@@ -50,8 +50,8 @@ fn runs_test_of(test: &TestId, saved: &Saved, name: &str, target: &dyn Target) -
     has_name && identity::is_in_package_of(saved.schedule.failure(), test, target)
 }
 
-/// Adds the bugs of a search of this `revision` to the list. If `uses_numbers` is set, the report also calls them by their
-/// numbers in that list. It does nothing if the search has no source root.
+/// Adds the bugs of a search of this `revision` to the list. The report then calls them by their numbers in that list.
+/// It does nothing if the search has no source root.
 ///
 /// `options` and `circumstances` are keys of how the search has run, which the list keeps with each failure.
 pub(super) fn update(
@@ -59,7 +59,6 @@ pub(super) fn update(
     revision: Option<&Revision>,
     options: &str,
     circumstances: &str,
-    uses_numbers: bool,
     observer: &dyn Observer,
 ) -> Result<(), Error> {
     let Some(root) = summary.source_root.clone() else { return Ok(()) };
@@ -86,9 +85,7 @@ pub(super) fn update(
         }
 
         // 3. Give the report those numbers.
-        if uses_numbers {
-            set_numbers(summary, &number_by_folder);
-        }
+        set_numbers(summary, &number_by_folder);
 
         // 4. Close the bugs that are now accepted, and note the open ones that the search has tried in vain.
         let known = recognize_known(summary, list, &numbers);

@@ -1,6 +1,6 @@
 //! `peerscope follow`: lists where a run stored, copied and lost one value.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use peerscope_detect::facts::Facts;
 use peerscope_replay::executions;
@@ -19,7 +19,7 @@ use super::lines::find_all_peers;
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::{self, Format};
-use crate::cli::{Failure, input, output};
+use crate::cli::{Failure, input, output, runs};
 
 /// How many events after the asked time a replay still records, so that a statement follows the last event that counts.
 const MARGIN: u32 = 100;
@@ -44,13 +44,13 @@ Exit status:
 
 /// List where a run stored, copied and lost a value, and who has it at the end
 #[derive(clap::Args)]
-#[command(after_help = HELP)]
+#[command(after_help = HELP, override_usage = "peerscope follow [OPTIONS] [RUN] <VALUE>")]
 pub(in crate::cli) struct Args {
     #[command(flatten)]
     common: Common,
     /// A string, or an integer. Digits in double quotes are only a string
-    #[arg(value_name = "VALUE", value_parser = Sought::parse, allow_negative_numbers = true)]
-    value: Sought,
+    #[arg(value_name = "VALUE", allow_negative_numbers = true)]
+    value: Option<String>,
     /// Show only this peer: an ID or a name, `CLUSTER/PEER`, or `CLUSTER/` for all of its peers
     #[arg(long, value_name = "PEER")]
     peer: Vec<String>,
@@ -87,13 +87,17 @@ impl Evidence {
     }
 }
 
-pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
+pub(in crate::cli) fn run(mut args: Args) -> Result<Exit, Failure> {
+    let value = args.value.or_else(|| super::take_question(&mut args.common.run, |_| true));
+    let value = value.ok_or_else(|| Failure::Usage("name the <VALUE> to follow".into()))?;
+    let sought = Sought::parse(&value).map_err(|why| Failure::Usage(format!("invalid value `{value}`: {why}")))?;
+    let path = runs::one(args.common.run.as_deref())?;
     let times = args.time.unwrap_or_default().range;
     let until = *times.end();
-    let (evidence, history) = match run::find(&args.common) {
-        Ok(run) => follow_in_run(&run, &args.value, until)?,
+    let (evidence, history) = match run::find(&path, &args.common) {
+        Ok(run) => follow_in_run(&run, &sought, until)?,
         // A run that cannot be replayed still has its events.
-        Err(Failure::Input(_)) if args.common.run.exists() => of_files(&args.common)?.follow(&args.value, until),
+        Err(Failure::Input(_)) if path.exists() => of_files(&path, &args.common)?.follow(&sought, until),
         Err(failure) => return Err(failure),
     };
     let trace = &evidence.trace;
@@ -101,7 +105,7 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let peers = find_all_peers(&args.peer, trace)?;
     let answer = Answer {
         trace,
-        sought: &args.value,
+        sought: &sought,
         history: &history,
         peers: &peers,
         from: *times.start(),
@@ -170,15 +174,15 @@ fn of_run(run: &Run) -> Result<Evidence, Failure> {
 }
 
 /// Reads a trace, a log or a folder of them. The folder may have a recording of values.
-fn of_files(args: &Common) -> Result<Evidence, Failure> {
-    let directories = [args.run.clone(), args.run.join(detailed::DIRECTORY)];
+fn of_files(path: &Path, args: &Common) -> Result<Evidence, Failure> {
+    let directories = [path.to_owned(), path.join(detailed::DIRECTORY)];
     let directory = directories.iter().find(|directory| Replay::is_in(directory));
     let recording = directory.map(|it| Recording::open(it)).transpose().map_err(Failure::Input)?;
-    let reading = input::open(&directory.map_or_else(|| vec![args.run.clone()], |it| place::traces(it)))?;
+    let reading = input::open(&directory.map_or_else(|| vec![path.to_owned()], |it| place::traces(it)))?;
     let all = reading.trace.tests();
     let tests = Vec::from_iter(all.ids().filter(|id| args.test.as_deref() == Some(&*all.name(*id))));
     if let (Some(name), []) = (&args.test, &tests[..]) {
-        return Err(Failure::Usage(format!("{} has no test `{name}`", args.run.display())));
+        return Err(Failure::Usage(format!("{} has no test `{name}`", path.display())));
     }
     let source_root = ".".into();
     Ok(Evidence { trace: reading.trace, problems: reading.problems, recording, tests, notes: Vec::new(), source_root })

@@ -19,7 +19,7 @@ use serde::Serialize;
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::Format;
-use crate::cli::{Failure, output};
+use crate::cli::{Failure, output, runs};
 
 const HELP: &str = "\
 The count of a line is how often the run reached its first statement. The rounds of a loop are therefore the count of its \
@@ -80,8 +80,11 @@ struct Function {
     counts: Vec<u64>,
 }
 
-pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
-    let run = run::find(&args.common)?;
+pub(in crate::cli) fn run(mut args: Args) -> Result<Exit, Failure> {
+    if args.place.is_none() {
+        args.place = super::take_question(&mut args.common.run, |word| !runs::is_run(word.as_ref()));
+    }
+    let run = run::find(&runs::one(args.common.run.as_deref())?, &args.common)?;
     let (file, function) = match &args.place {
         Some(place) => find_place(place, &run).map(|(file, function)| (Some(file), function))?,
         None => (None, None),

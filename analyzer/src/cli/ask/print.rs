@@ -21,7 +21,7 @@ use super::lines::find_all_peers;
 use super::run::{self, Run};
 use super::{Common, Times};
 use crate::cli::args::{self, Format, Where};
-use crate::cli::{Failure, input, output};
+use crate::cli::{Failure, input, output, runs};
 
 const HELP: &str = "\
 Without an expression, a line shows its operands, whether its condition held, and in Go what it assigns. An expression is \
@@ -34,7 +34,7 @@ trace, as events with the topic `print`.
 Examples:
   peerscope print 1 server.go:91                           every execution of that line in the run of bug 1
   peerscope print 1 server.go:91 --where 'shard==0 peer:2'
-  peerscope print run raft.go:212 args 'len(rf.log)' --last 5
+  peerscope print raft.go:212 args 'len(rf.log)' --last 5  in the latest run
   peerscope print run src/lib.rs:10 src/lib.rs:24 --time 2s..3s
 
 Exit status:
@@ -51,7 +51,7 @@ pub(in crate::cli) struct Args {
     #[command(flatten)]
     common: Common,
     /// One or more lines as FILE:LINE, and then any expressions to print there
-    #[arg(value_name = "FILE:LINE|EXPRESSION", required = true)]
+    #[arg(value_name = "FILE:LINE|EXPRESSION")]
     words: Vec<String>,
     #[command(flatten)]
     filter: Where,
@@ -87,8 +87,15 @@ struct Answer<'a> {
     hints: Vec<String>,
 }
 
-pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
-    let run = run::find(&args.common)?;
+pub(in crate::cli) fn run(mut args: Args) -> Result<Exit, Failure> {
+    if let Some(line) = super::take_question(&mut args.common.run, |word| split(word).is_some()) {
+        args.words.insert(0, line);
+    }
+    if args.words.is_empty() {
+        return Err(Failure::Usage("name a line as FILE:LINE, such as raft.go:212".into()));
+    }
+    let path = runs::one(args.common.run.as_deref())?;
+    let run = run::find(&path, &args.common)?;
     let mut probe = parse(&args.words, &run)?;
     let mut moves = Vec::new();
     // If a recording at hand has the statements, no replay is wasted on a line that has none.
@@ -142,7 +149,7 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
         Format::Text => output::print(Exit::Clean, |out| answer.write_text(out)),
         Format::Json => {
             // A viewer has opened the trace that it names, and that may be one of a replay.
-            let files = if args.common.run.is_file() { vec![args.common.run.clone()] } else { run.traces() };
+            let files = if path.is_file() { vec![path] } else { run.traces() };
             let numbering = Numbering::new(&opened.trace, &input::open(&files)?.trace, &|id| run.is_same_test(id));
             output::print(Exit::Clean, |out| report::write_json(out, &answer.to_json(&numbering)))
         }

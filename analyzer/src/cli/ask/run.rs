@@ -14,7 +14,7 @@ use peerscope_run::place;
 use peerscope_run::simulation::recipe::{Recipe, RecordedTest};
 
 use super::Common;
-use crate::cli::{Failure, bugs, input};
+use crate::cli::{Failure, input};
 
 /// The subdirectory of a run with one recording for each question.
 pub(super) const ASKED: &str = "asked";
@@ -29,21 +29,13 @@ pub(super) struct Run {
     pub(super) may_replay: bool,
 }
 
-pub(super) fn find(args: &Common) -> Result<Run, Failure> {
-    let number = args.run.to_str().and_then(|text| text.parse().ok());
-    let folder = match number {
-        Some(number) if !Recipe::is_in(&args.run) => folder_of_bug(number)?,
-        _ => folder_around_or_below(&args.run)?,
-    };
+/// `path` is what the run in `args` names.
+pub(super) fn find(path: &Path, args: &Common) -> Result<Run, Failure> {
+    let folder = folder_around_or_below(path)?;
     let recipe = Recipe::load(&folder)?;
-    let test = choose_test(&recipe, args)?;
+    let test = choose_test(&recipe, path, args)?;
     let root = if recipe.is_own() { &recipe.source_root } else { Path::new(".") };
     Ok(Run { sources: Sources::new(root), folder, test, recipe, may_replay: !args.recorded })
-}
-
-fn folder_of_bug(number: u32) -> Result<PathBuf, Failure> {
-    let folder = bugs::folder_of(number)?;
-    if Recipe::is_in(&folder) { Ok(folder) } else { Err(cannot_replay(&folder, &format!("bug {number}"))) }
 }
 
 /// `path` can also be a trace of the run or of one of its replays, or the folder of a whole search.
@@ -60,7 +52,7 @@ fn folder_around_or_below(path: &Path) -> Result<PathBuf, Failure> {
     collect_runs(path, MAX_DEPTH, &mut below);
     below.sort();
     match &below[..] {
-        [] => Err(cannot_replay(path, &path.display().to_string())),
+        [] => Err(cannot_replay(path)),
         [only] => Ok(only.clone()),
         several => {
             let listed = names::enumerate(&Vec::from_iter(several.iter().map(quoted)), 8);
@@ -80,7 +72,7 @@ fn collect_runs(folder: &Path, depth: usize, runs: &mut Vec<PathBuf>) {
     }
 }
 
-fn cannot_replay(path: &Path, name: &str) -> Failure {
+fn cannot_replay(path: &Path) -> Failure {
     let traces = if path.is_dir() { place::traces(path) } else { vec![path.to_owned()] };
     let first = traces.first().and_then(|trace| peerscope_trace::read::image(trace).ok());
     let problem = match first.map(|(image, _)| image.header.meta("simulated").is_some()) {
@@ -95,13 +87,12 @@ fn cannot_replay(path: &Path, name: &str) -> Failure {
             quoted(path)
         ),
     };
-    Failure::Input(format!("cannot replay {name}: {problem}"))
+    Failure::Input(format!("cannot replay {}: {problem}", path.display()))
 }
 
-fn choose_test(recipe: &Recipe, args: &Common) -> Result<RecordedTest, Failure> {
+fn choose_test(recipe: &Recipe, path: &Path, args: &Common) -> Result<RecordedTest, Failure> {
     let all = &recipe.tests;
-    let in_given_trace =
-        |test: &&RecordedTest| test.traces.iter().any(|it| Some(it.as_os_str()) == args.run.file_name());
+    let in_given_trace = |test: &&RecordedTest| test.traces.iter().any(|it| Some(it.as_os_str()) == path.file_name());
     let is_subtest =
         |test: &&RecordedTest| all.iter().any(|parent| test.name.starts_with(&format!("{}/", parent.name)));
     let whole = Vec::from_iter(all.iter().filter(|test| !is_subtest(test)));
@@ -119,7 +110,7 @@ fn choose_test(recipe: &Recipe, args: &Common) -> Result<RecordedTest, Failure> 
     };
     chosen.cloned().ok_or_else(|| {
         if all.is_empty() {
-            return Failure::Input(format!("{} has recorded no test", args.run.display()));
+            return Failure::Input(format!("{} has recorded no test", path.display()));
         }
         let listed = names::enumerate(&Vec::from_iter(whole.iter().map(|test| test.name.clone())), 12);
         Failure::Usage(format!("choose a test with --test; this run has {listed}"))

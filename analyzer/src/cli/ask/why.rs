@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use peerscope_detect::facts::Facts;
+use peerscope_replay::executions::split;
 use peerscope_replay::values::{Question, Replay};
 use peerscope_report::report;
 use peerscope_report::report::provenance::PLACES;
@@ -22,7 +23,7 @@ use peerscope_trace::read::Reading;
 use super::recordings::Opened;
 use super::{Common, run};
 use crate::cli::args::{self, Format};
-use crate::cli::{Failure, bugs, input, output};
+use crate::cli::{Failure, input, output, runs};
 
 const HELP: &str = "\
 A failed Go test is replayed if its values are not recorded yet. For a test that passes, add `--values always` to \
@@ -45,9 +46,9 @@ Exit status:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(in crate::cli) struct Args {
-    /// The directory of a simulated run or of its detailed replay, or the number of an open bug
-    #[arg(value_name = "DIR")]
-    directory: PathBuf,
+    /// The folder of a simulated run or of its detailed replay, or the number of a bug [default: the latest run]
+    #[arg(value_name = "RUN")]
+    run: Option<PathBuf>,
     /// Ask about this line [default: the failure]
     #[arg(value_name = "FILE:LINE")]
     line: Option<String>,
@@ -86,7 +87,10 @@ pub(in crate::cli) fn provenance(
     replay.story((&facts, &report), question, places, root).map_err(Failure::Input)
 }
 
-pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
+pub(in crate::cli) fn run(mut args: Args) -> Result<Exit, Failure> {
+    if args.line.is_none() {
+        args.line = super::take_question(&mut args.run, |word| split(word).is_some());
+    }
     let question = match (args.line, args.value, args.event) {
         (Some(line), value, _) => Question::Line(line, value),
         (None, Some(value), _) => Question::Variable(value),
@@ -94,7 +98,7 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     };
     let first = if args.continues { PLACES } else { 0 };
     let places = first..args.places.saturating_add(first);
-    let directory = bugs::resolve(&args.directory)?;
+    let directory = runs::one(args.run.as_deref())?;
     let recipe = directory.ancestors().take(2).find_map(|folder| Recipe::load(folder).ok()).filter(Recipe::is_own);
     let mut notes = Vec::from_iter(recipe.as_ref().and_then(super::note_on_quotes));
     let directory = match find(&directory) {
@@ -126,7 +130,7 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
 
 /// Records the values of the failed Go test in `directory`. Returns `None` if there is no such test to replay.
 fn replay_failure(directory: &Path) -> Result<Option<Opened>, Failure> {
-    let Ok(run) = run::find(&Common { run: directory.into(), test: None, recorded: false }) else { return Ok(None) };
+    let Ok(run) = run::find(directory, &Common { run: None, test: None, recorded: false }) else { return Ok(None) };
     if !run.test.has_failed {
         return Ok(None);
     }

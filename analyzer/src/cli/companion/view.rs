@@ -2,17 +2,17 @@
 
 use std::env;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use peerscope_report::report::escape::quoted;
 use peerscope_run::simulation::recipe::Recipe;
-use peerscope_run::{cache, os};
+use peerscope_run::{latest, os};
 use peerscope_search::results::Exit;
 
-use crate::cli::{Failure, bugs, input};
+use crate::cli::{Failure, input, runs};
 
 const HELP: &str = "\
-Without arguments, this opens the latest search of this project. A number opens the run of that open bug. All other arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \
+Without a trace, this opens the latest run or search of this project. A number opens the run of that bug. All other arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \
 The exit status is the viewer's. `peerscope-viewer --help` lists all its options, including:
   --at finding:ID  Select a finding by its ID in the report
   --at event:N     Select an event by its number
@@ -50,39 +50,47 @@ const VIEWER: &str = "peerscope-viewer";
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
     let Some(viewer) = super::find(VIEWER).and_then(|path| std::path::absolute(path).ok()) else {
-        // `check` takes no number of a bug.
-        let traces = args.args.iter().map(|arg| bugs::resolve(arg.as_ref()).map_or_else(|_| arg.clone(), Into::into));
-        input::say(&alternatives(&Vec::from_iter(traces)));
+        input::say(&alternatives(&args.args));
         return Ok(Exit::Unusable);
     };
     let mut arguments = args.verbatim();
-    if let Some(index) = first_trace(&arguments) {
-        let given = PathBuf::from(&arguments[index]);
-        let folder = bugs::resolve(&given)?;
-        let is_only_a_bug = folder != given && arguments.len() == 1;
-        if is_only_a_bug && let Ok(recipe) = Recipe::load(&folder) {
-            // The viewer quotes the sources below its working directory.
-            let _ = os::directory::enter(&recipe.source_root);
-        }
-        arguments[index] = folder.into();
-    } else if let Some((source_root, runs)) = cache::latest_search() {
-        // An option may have a path that is relative to our directory.
-        if arguments.is_empty() {
-            let _ = os::directory::enter(&source_root);
-        }
-        arguments.insert(0, runs.into());
+    let source_root = source_root(&arguments);
+    let traces = traces(&arguments);
+    for &index in &traces {
+        arguments[index] = runs::one(Some(arguments[index].as_ref()))?.into();
+    }
+    // Without a run, the viewer offers to open one.
+    if traces.is_empty()
+        && let Ok(output) = runs::latest_output()
+    {
+        arguments.insert(0, output.into());
+    }
+    // The viewer quotes the sources below its working directory.
+    if let Some(root) = source_root {
+        let _ = os::directory::enter(&root);
     }
     super::replace_process(&viewer, arguments)
 }
 
+/// The source root of the run, unless an argument may have a path that is relative to our directory.
+fn source_root(arguments: &[OsString]) -> Option<PathBuf> {
+    match arguments {
+        [] => Some(latest::get()?.source_root),
+        [only] if runs::bug_number(Path::new(only)).is_some() => {
+            Some(Recipe::load(&runs::one(Some(Path::new(only))).ok()?).ok()?.source_root)
+        }
+        _ => None,
+    }
+}
+
 /// What to do without the viewer. Someone who installed the Python package has neither it nor the source.
 fn alternatives(args: &[OsString]) -> [String; 3] {
-    let traces: Vec<_> = args.iter().take_while(|arg| !arg.as_encoded_bytes().starts_with(b"-")).map(quoted).collect();
-    let traces = if traces.is_empty() { "TRACE".to_owned() } else { traces.join(" ") };
+    let traces = args.iter().take_while(|arg| !arg.as_encoded_bytes().starts_with(b"-"));
+    let traces = String::from_iter(traces.map(|trace| quoted(trace) + " "));
     [
         format!("the viewer is not installed: it is a separate program, {VIEWER}, and not part of the Python package"),
         format!(
-            "for a report that opens in a browser, run `peerscope check {traces} --format html >report.html`, \
+            "for a report that opens in a browser, run `peerscope check {traces}--format html >report.html`, \
              or add `--report html=report.html` to a search"
         ),
         format!(
@@ -93,27 +101,31 @@ fn alternatives(args: &[OsString]) -> [String; 3] {
     ]
 }
 
-/// The index of the first argument that is neither an option of the viewer nor the value of one.
-fn first_trace(arguments: &[OsString]) -> Option<usize> {
+/// The indexes of the arguments that name runs, which includes the values of `--compare` and `--follow`.
+fn traces(arguments: &[OsString]) -> Vec<usize> {
     const WITH_VALUE: [&str; 8] =
         ["--at", "--axis", "--screenshot", "--settings", "--size", "--svg", "--view", "--where"];
     let mut words = arguments.iter().map(|word| word.to_string_lossy()).enumerate();
+    let mut indexes = Vec::new();
     while let Some((index, word)) = words.next() {
         if WITH_VALUE.contains(&&*word) {
             words.next();
-        } else if word == "--" || word == "--follow" || !word.starts_with("--") {
-            return Some(index);
+        } else if word == "--" {
+            indexes.extend(words.by_ref().map(|(index, _)| index));
+        } else if !word.starts_with("--") {
+            indexes.push(index);
         }
     }
-    None
+    indexes
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn the_value_of_an_option_is_no_trace() {
-        let first_trace = |line: &str| super::first_trace(&Vec::from_iter(line.split(' ').map(Into::into)));
-        assert_eq!(first_trace("--light --screenshot a.png --size=9x9"), None);
-        assert_eq!(["--screenshot a.png 1", "--light run", "-- --odd"].map(first_trace), [Some(2), Some(1), Some(0)]);
+        let traces = |line: &str| super::traces(&Vec::from_iter(line.split(' ').map(Into::into)));
+        assert!(traces("--light --screenshot a.png --size=9x9").is_empty());
+        assert_eq!(["--screenshot a.png 1", "--light run", "-- --odd"].map(traces), [[2], [1], [1]]);
+        assert_eq!(traces("--compare good 1"), [1, 2]);
     }
 }

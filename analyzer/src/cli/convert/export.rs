@@ -8,6 +8,8 @@ mod pscope;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use peerscope_run::place;
+
 use crate::cli::Failure;
 
 /// An output format.
@@ -38,12 +40,13 @@ pub(super) fn names() -> Vec<&'static str> {
 }
 
 /// The input of a format that holds one process per file.
-fn single(from: &[PathBuf]) -> Result<&Path, Failure> {
+fn single(from: &[PathBuf]) -> Result<PathBuf, Failure> {
     match from {
-        [path] if path.is_dir() => {
-            Err(Failure::Usage(format!("{}: is a directory; convert its files one by one", path.display())))
-        }
-        [path] => Ok(path),
+        [path] if path.is_dir() => match &place::traces(path)[..] {
+            [only] => Ok(only.clone()),
+            _ => Err(Failure::Usage(format!("{}: is a directory; convert its files one by one", path.display()))),
+        },
+        [path] => Ok(path.clone()),
         _ => Err(Failure::Usage("with several inputs, OUT must be an existing directory or a .pftrace file".into())),
     }
 }

@@ -27,9 +27,7 @@ enum Layout {
 }
 
 impl Page {
-    pub(super) fn new(selection: Selection, args: &super::Args) -> Page {
-        // The parts of a run that is being recorded each count their events from 0.
-        let is_numbered = !args.follows_files();
+    pub(super) fn new(selection: Selection, args: &super::Args, is_numbered: bool) -> Page {
         let layout = match args.format {
             Format::Json => Layout::Json { is_numbered },
             Format::Text if args.prints => Layout::Prints(Box::new(Prints::new(selection.clone(), output::style()))),

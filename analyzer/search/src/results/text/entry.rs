@@ -270,7 +270,7 @@ impl<'e> Entry<'e> {
         if let Some(replay) = &self.run.verdict.replay {
             replay.write(out, "  ")?;
         }
-        writeln!(out, "  next: peerscope view {}", quoted(&self.run.folder))?;
+        writeln!(out, "  next: peerscope view {}", self.name_of_run())?;
         if self.detail == Detail::Headline {
             return Ok(());
         }
@@ -296,16 +296,15 @@ impl<'e> Entry<'e> {
         if !self.run.is_simulated {
             return Next::default();
         }
-        let name_of_run = match self.listed_number() {
-            Some(number) => number.to_string(),
-            None => quoted(&self.run.folder),
-        };
-        self.found.results.next_for(&self.run.verdict, &name_of_run)
+        self.found.results.next_for(&self.run.verdict, &self.name_of_run())
     }
 
-    /// Returns the number of the bug, if it is the one in the project's list.
-    ///
-    /// A search with a seed numbers its bugs from 1, and the same number can mean another bug to other commands.
+    /// Returns the argument by which other commands find the failed run.
+    fn name_of_run(&self) -> String {
+        self.listed_number().map_or_else(|| quoted(&self.run.folder), |number| number.to_string())
+    }
+
+    /// Returns the number of the bug in the project's list. It has none if that list could not be updated.
     fn listed_number(&self) -> Option<u32> {
         match self.detail {
             Detail::Whole { number } => Some(number),

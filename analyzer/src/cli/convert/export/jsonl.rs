@@ -21,7 +21,7 @@ use crate::cli::input;
 pub(super) const EXPORTER: Exporter = Exporter { extension: "jsonl", write };
 
 fn write(from: &[PathBuf], out: &mut dyn Write) -> Result<(), Failure> {
-    super::single(from)?;
+    let from = &[super::single(from)?];
     let read::Reading { trace, problems, .. } = input::open_even_if_empty(from, &input::project_settings())?;
     let mut lines = LineWriter::new(out);
     for source in trace.sources() {

@@ -11,7 +11,7 @@ use crate::cli::input;
 pub(super) const EXPORTER: Exporter = Exporter { extension: "pscope", write };
 
 fn write(from: &[PathBuf], mut out: &mut dyn Write) -> Result<(), Failure> {
-    let from = super::single(from)?;
+    let from = &super::single(from)?;
     let (mut image, problems, notes) =
         read::image_with(from, input::project_settings().rules()).map_err(|error| Failure::Input(error.to_string()))?;
     input::say(read::others_of_its_run(from).as_slice());
