@@ -5,7 +5,7 @@ use std::{env, fs, io};
 
 fn main() -> io::Result<()> {
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("OUT_DIR is not set"))?);
-    for (name, root) in [("go", "go"), ("lab", "rust/lab/runtime"), ("scheduler", "rust/scheduler")] {
+    for (name, root) in [("go", "go"), ("lab", "rust/lab/runtime")] {
         println!("cargo::rerun-if-changed={root}");
         let mut entries = Vec::new();
         list(root, "", &mut entries)?;

@@ -16,9 +16,6 @@ mod nextest;
 mod output;
 pub mod probe;
 pub mod process;
-#[path = "scheduler/protocol.rs"]
-#[rustfmt::skip]
-mod protocol;
 mod rustflags;
 mod source;
 pub mod suite;
@@ -28,3 +25,5 @@ mod toolchain;
 mod unused;
 pub(super) mod value;
 mod workspace;
+
+use peerscope_scheduler::protocol;

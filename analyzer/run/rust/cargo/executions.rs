@@ -1,9 +1,5 @@
 //! Reads the file in which the scheduler has recorded the lines that ran.
 
-#[path = "../scheduler/probe/protocol.rs"]
-#[rustfmt::skip]
-mod protocol;
-
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Take, Write};
 use std::path::{Path, PathBuf};
@@ -12,10 +8,10 @@ use std::sync::{Mutex, OnceLock};
 use peerscope_format::wire::Context;
 use peerscope_trace::parallel::lock;
 
-pub(crate) use self::protocol::{Ending, MAX_COPIES, MAX_VALUE_BYTES, Moment, VARIABLE};
+pub(crate) use peerscope_scheduler::probe_protocol::{Ending, MAX_COPIES, MAX_VALUE_BYTES, Moment, VARIABLE};
 
-use self::protocol::{FILE_BYTES, HEADER_WORDS, Head, Header, Tag};
 use crate::private;
+use peerscope_scheduler::probe_protocol::{FILE_BYTES, HEADER_WORDS, Head, Header, Tag};
 
 /// The file of one process. It is removed with this value.
 pub struct Executions {

@@ -20,9 +20,6 @@ use super::suite::Suite;
 use crate::rust::probes::{Columns, Site, Wanted};
 use crate::{Error, cache};
 
-/// The source of the crate that the copies call.
-const RUNTIME: &str = include_str!("../scheduler/tools/probe.rs");
-
 /// A binary that was built from edited copies.
 pub struct Probed {
     /// By their numbers, each with its file as the trace spells it.
@@ -52,7 +49,7 @@ impl Probed {
         fs::create_dir_all(&directory).map_err(Error::at(&directory))?;
         let lock = cache::lock(&directory)?;
         remove_outputs(&directory);
-        let runtime = last.compile_runtime(RUNTIME, &directory)?;
+        let runtime = last.compile_runtime(peerscope_scheduler::PROBE_RUNTIME, &directory)?;
         let mut probed = Probed {
             sites: Vec::new(),
             notes: Vec::new(),

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
+use peerscope_scheduler::SOURCES;
+
 use super::gaps::Gap;
 use crate::{Error, Observer, cache, captured, private};
 
-/// The files of `analyzer/run/rust/scheduler`, by relative path.
-const SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/scheduler_sources.rs"));
-/// Those of `analyzer/run/rust/lab/runtime`.
+/// The files of `analyzer/run/rust/lab/runtime`, by relative path.
 const LAB_SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/lab_sources.rs"));
 const LIBRARY: &str = "libpeerscope_scheduler.so";
 

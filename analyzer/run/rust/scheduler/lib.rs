@@ -19,7 +19,7 @@
 //!
 //! # Tests
 //!
-//! The manifest is `analyzer/run/scheduler/Cargo.toml`. The unit tests are an ordinary program with `std`. Whatever would
+//! The unit tests are an ordinary program with `std`. Whatever would
 //! take that over, such as the allocator or a symbol of the C library, has its attribute only under `not(test)`.
 
 // Elsewhere the crate is empty, so that the workspace still builds.

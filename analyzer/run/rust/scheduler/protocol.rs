@@ -9,38 +9,38 @@
 
 /// Is set if the process is to be simulated. It has the command's process ID, and then its descriptors for the log, the
 /// questions and the answers. The numbers are padded with spaces, so that the size of the environment never changes.
-pub(crate) const VARIABLE: &str = "PEERSCOPE_SCHEDULER";
+pub const VARIABLE: &str = "PEERSCOPE_SCHEDULER";
 /// Is set instead to make the process a template, which forks for each run. It writes its process ID to its standard
 /// output, and then that of a copy for each request on its standard input. A request has a length in bytes, that many
 /// bytes of strings, and an answer with the addresses that are new to the template. The strings end with zeros, and are
 /// the path of the output file, the arguments and the environment.
-pub(crate) const TEMPLATE_VARIABLE: &str = "PEERSCOPE_TEMPLATE";
+pub const TEMPLATE_VARIABLE: &str = "PEERSCOPE_TEMPLATE";
 /// The scheduler's copies of the descriptors in [`VARIABLE`]. They are high, so that the program's own have their usual numbers.
-pub(crate) const LOG_DESCRIPTOR: i32 = 200;
-pub(crate) const QUESTION_DESCRIPTOR: i32 = 201;
-pub(crate) const ANSWER_DESCRIPTOR: i32 = 202;
+pub const LOG_DESCRIPTOR: i32 = 200;
+pub const QUESTION_DESCRIPTOR: i32 = 201;
+pub const ANSWER_DESCRIPTOR: i32 = 202;
 /// The exit status after a [`Kind::Stop`] or [`Kind::Refuse`].
-pub(crate) const STOPPED: i32 = 86;
+pub const STOPPED: i32 = 86;
 /// The exit status if the scheduler cannot work at all. It has printed why.
-pub(crate) const BROKEN: i32 = 87;
+pub const BROKEN: i32 = 87;
 /// Why it cannot work on a system where no test could be simulated.
-pub(crate) const NO_SECCOMP: &str = "this kernel, container or emulator does not allow seccomp filters";
+pub const NO_SECCOMP: &str = "this kernel, container or emulator does not allow seccomp filters";
 /// Is set in the number of an async task, which otherwise is like that of a thread.
-pub(crate) const TASK: u32 = 1 << 31;
+pub const TASK: u32 = 1 << 31;
 
 /// Locks and waits are recorded in this many records. The rest is for threads and injections.
-pub(crate) const DETAILED_RECORDS: usize = 200_000;
-pub(crate) const MAX_RECORDS: usize = 2_000_000;
+pub const DETAILED_RECORDS: usize = 200_000;
+pub const MAX_RECORDS: usize = 2_000_000;
 /// How many operations a watch rule records.
-pub(crate) const MAX_WATCHED: u64 = 100_000;
+pub const MAX_WATCHED: u64 = 100_000;
 /// The most tests that can share a process.
-pub(crate) const MAX_TESTS: usize = 1 << 15;
-pub(crate) const HEADER_WORDS: usize = 17;
-pub(crate) const RECORD_WORDS: usize = 8;
-pub(crate) const LOG_BYTES: usize = 8 * (HEADER_WORDS + MAX_RECORDS * RECORD_WORDS);
+pub const MAX_TESTS: usize = 1 << 15;
+pub const HEADER_WORDS: usize = 17;
+pub const RECORD_WORDS: usize = 8;
+pub const LOG_BYTES: usize = 8 * (HEADER_WORDS + MAX_RECORDS * RECORD_WORDS);
 
 /// The positions of the header's words.
-pub(crate) enum Header {
+pub enum Header {
     Seed,
     /// The number of tests, at least 1. The [`hash`] of each name follows the header, until records replace them. It is 0
     /// if the program is not a test.
@@ -79,7 +79,7 @@ pub(crate) enum Header {
 
 /// What a test can leave to the seed. Each is the number of a bit in [`Header::Choices`].
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Choice {
+pub enum Choice {
     /// There is a thread besides the harness's and the test's.
     Order,
     /// `std` has drawn the keys of a thread's hash maps.
@@ -91,17 +91,17 @@ pub(crate) enum Choice {
 }
 
 /// The name of each [`Choice`], by bit number. Go's traces use the same names.
-pub(crate) const CHOICES: [&str; 5] = ["order", "map-order", "random", "clock", "files"];
+pub const CHOICES: [&str; 5] = ["order", "map-order", "random", "clock", "files"];
 
 /// Declares an enum that is stored as a number.
 macro_rules! numbered {
     ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident,)* }) => {
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-        pub(crate) enum $name { #[default] $($(#[$variant_doc])* $variant,)* }
+        pub enum $name { #[default] $($(#[$variant_doc])* $variant,)* }
 
         impl $name {
-            pub(crate) fn from_number(number: u64) -> Option<$name> {
+            pub fn from_number(number: u64) -> Option<$name> {
                 const ALL: &[$name] = &[$($name::$variant),*];
                 ALL.get(number as usize).copied()
             }
@@ -151,24 +151,24 @@ numbered! {
 }
 
 /// The flags of a [`Kind::Access`].
-pub(crate) mod access {
-    pub(crate) const READS: u64 = 1;
-    pub(crate) const FAILED: u64 = 2;
-    pub(crate) const UNLOCKS: u64 = 4;
-    pub(crate) const FLAG_BITS: u32 = 3;
+pub mod access {
+    pub const READS: u64 = 1;
+    pub const FAILED: u64 = 2;
+    pub const UNLOCKS: u64 = 4;
+    pub const FLAG_BITS: u32 = 3;
 }
 
 /// The bits that an injection adds to the number of its point.
-pub(crate) mod hold {
-    pub(crate) const POINT: usize = 0xf;
+pub mod hold {
+    pub const POINT: usize = 0xf;
     /// It holds up an async task, and not its thread.
-    pub(crate) const TASK: usize = 0x10;
+    pub const TASK: usize = 0x10;
     /// Its rule applies to the test's own future as well.
-    pub(crate) const WITH_TEST: usize = 0x20;
+    pub const WITH_TEST: usize = 0x20;
     /// Only one thread can run the task.
-    pub(crate) const ONE_THREAD: usize = 0x40;
+    pub const ONE_THREAD: usize = 0x40;
     /// That is because it is in a `LocalSet`.
-    pub(crate) const LOCAL: usize = 0x80;
+    pub const LOCAL: usize = 0x80;
 }
 
 numbered! {
@@ -355,57 +355,57 @@ numbered! {
 }
 
 /// Separates the parts of a [`Kind::Event`]. UTF-8 never has this byte.
-pub(crate) const SEPARATOR: u8 = 0xff;
+pub const SEPARATOR: u8 = 0xff;
 
 /// In the text of a [`Kind::Event`], a return address between two of these stands for " at file:line".
-pub(crate) const AT_LINE: char = '\0';
+pub const AT_LINE: char = '\0';
 
 numbered! {
     Transport { Tcp, Udp, Grpc, }
 }
 
 /// The names of the points in a plan that the scheduler has, by their numbers in a record.
-pub(crate) const POINTS: [&str; 4] = ["lock", "channel", "sync", "start"];
+pub const POINTS: [&str; 4] = ["lock", "channel", "sync", "start"];
 /// The further places at which a thread can pause. Their numbers follow those of [`POINTS`].
-pub(crate) const PLACES: [&str; 3] = ["clock", "wake", "await"];
+pub const PLACES: [&str; 3] = ["clock", "wake", "await"];
 /// The faults of the network that the scheduler has.
-pub(crate) const FAULTS: [&str; 2] = ["late", "split"];
+pub const FAULTS: [&str; 2] = ["late", "split"];
 
 /// What debug information says about a return address, or about a stack up to the user's innermost frame.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Place {
+pub struct Place {
     /// The [`hash`] of the user's "file:line"; 0 if the code is not the user's.
-    pub(crate) line: u64,
-    pub(crate) column: u16,
+    pub line: u64,
+    pub column: u16,
     /// The outermost one inside the user's code that is not [`Operation::Plain`].
-    pub(crate) operation: Operation,
-    pub(crate) waker: WakerCall,
-    pub(crate) purpose: Purpose,
+    pub operation: Operation,
+    pub waker: WakerCall,
+    pub purpose: Purpose,
     /// Whether it is code for printing or bookkeeping, which must not affect the schedule.
-    pub(crate) is_quiet: bool,
+    pub is_quiet: bool,
     /// Whether it is a primitive of the `peerscope` crate, which records and delays itself.
-    pub(crate) is_tracked: bool,
+    pub is_tracked: bool,
     /// Whether tokio seeds its random numbers here.
-    pub(crate) is_tokio_seed: bool,
+    pub is_tokio_seed: bool,
     /// Whether the outermost frame is in the code of a test, or is inlined into that.
-    pub(crate) is_in_test: bool,
+    pub is_in_test: bool,
     /// Whether the outermost frame is at an `.await`, or in a macro that awaits.
-    pub(crate) is_await: bool,
+    pub is_await: bool,
     /// Whether a value is being dropped.
-    pub(crate) is_drop: bool,
+    pub is_drop: bool,
     /// Whether it handles an event of the `log` or `tracing` crate.
-    pub(crate) is_logging: bool,
+    pub is_logging: bool,
     /// Whether it is in `print!` or `eprint!`.
-    pub(crate) is_printing: bool,
+    pub is_printing: bool,
     /// Whether it is in a function of `std::env`.
-    pub(crate) is_in_std_env: bool,
+    pub is_in_std_env: bool,
     /// Whether the outermost frame is in tokio's scheduler, timers or I/O driver.
-    pub(crate) is_runtime: bool,
+    pub is_runtime: bool,
 }
 
 impl Place {
     /// Extends a stack with its next outer frame.
-    pub(crate) fn called_from(self, outer: Place) -> Place {
+    pub fn called_from(self, outer: Place) -> Place {
         Place {
             operation: if outer.operation == Operation::Plain { self.operation } else { outer.operation },
             waker: self.waker.max(outer.waker),
@@ -421,7 +421,7 @@ impl Place {
         }
     }
 
-    pub(crate) fn encode(self) -> [u64; 2] {
+    pub fn encode(self) -> [u64; 2] {
         let flags = u64::from(self.is_quiet) | u64::from(self.is_tracked) << 1 | (self.waker as u64) << 2;
         let flags =
             flags | (self.purpose as u64) << 4 | u64::from(self.is_tokio_seed) << 6 | u64::from(self.is_in_test) << 7;
@@ -431,7 +431,7 @@ impl Place {
         [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
     }
 
-    pub(crate) fn decode([line, rest]: [u64; 2]) -> Place {
+    pub fn decode([line, rest]: [u64; 2]) -> Place {
         let operation = Operation::from_number(rest >> 8 & 0xff).unwrap_or_default();
         let waker = WakerCall::from_number(rest >> 2 & 3).unwrap_or_default();
         Place {
@@ -456,43 +456,43 @@ impl Place {
 
 /// Where a thread is. Addresses are offsets in the executable, and 0 if there is no such frame.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Origin {
+pub struct Origin {
     /// The return address in the user's innermost frame.
-    pub(crate) caller: u32,
+    pub caller: u32,
     /// The one in the function that it called.
-    pub(crate) callee: u32,
-    pub(crate) operation: Operation,
-    pub(crate) is_tracked: bool,
+    pub callee: u32,
+    pub operation: Operation,
+    pub is_tracked: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Record {
+pub struct Record {
     /// The virtual time, raised if necessary so that it differs from all earlier records and events.
-    pub(crate) stamp: u64,
-    pub(crate) kind: Kind,
+    pub stamp: u64,
+    pub kind: Kind,
     /// Threads are numbered from 0 in the order of their creation.
-    pub(crate) thread: u32,
+    pub thread: u32,
     /// The spawned task of tokio that it concerns, or 0.
-    pub(crate) task: u32,
+    pub task: u32,
     /// The position of the thread's test among those of the process.
-    pub(crate) test: u16,
+    pub test: u16,
     /// The IDs that the recorder of the `peerscope` crate has for the thread, and for the task that it runs; or 0.
-    pub(crate) tasks: [u32; 2],
-    pub(crate) origin: Origin,
-    pub(crate) values: [u64; 3],
+    pub tasks: [u32; 2],
+    pub origin: Origin,
+    pub values: [u64; 3],
 }
 
 impl Record {
     /// The first value of an injection: the position of its rule, and the number of its point or [`Draw`].
-    pub(crate) fn rule(index: usize, detail: usize) -> u64 {
+    pub fn rule(index: usize, detail: usize) -> u64 {
         (index << 8 | detail) as u64
     }
 
-    pub(crate) fn split_rule(value: u64) -> (u64, usize) {
+    pub fn split_rule(value: u64) -> (u64, usize) {
         (value >> 8, value as u8 as usize)
     }
 
-    pub(crate) fn encode(&self) -> [u64; RECORD_WORDS] {
+    pub fn encode(&self) -> [u64; RECORD_WORDS] {
         let pair = |high: u32, low: u32| u64::from(high) << 32 | u64::from(low);
         let Record { stamp, kind, thread, task, test, tasks, origin, values: [a, b, c] } = *self;
         let tags =
@@ -501,7 +501,7 @@ impl Record {
     }
 
     #[inline]
-    pub(crate) fn decode([stamp, tags, tasks, addresses, a, b, c, task]: [u64; RECORD_WORDS]) -> Option<Record> {
+    pub fn decode([stamp, tags, tasks, addresses, a, b, c, task]: [u64; RECORD_WORDS]) -> Option<Record> {
         let halves = |word: u64| [(word >> 32) as u32, word as u32];
         let ([caller, callee], operation) = (halves(addresses), Operation::from_number(tags >> 8 & 0xff)?);
         let origin = Origin { caller, callee, operation, is_tracked: tags >> 16 & 1 != 0 };
@@ -512,7 +512,7 @@ impl Record {
 }
 
 /// Combines two numbers into one that looks random, with the finalizer of SplitMix64.
-pub(crate) fn mix(sum: u64, value: u64) -> u64 {
+pub fn mix(sum: u64, value: u64) -> u64 {
     let x = sum.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(value).wrapping_add(1);
     let x = (x ^ x >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let x = (x ^ x >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -520,6 +520,6 @@ pub(crate) fn mix(sum: u64, value: u64) -> u64 {
 }
 
 /// Never 0.
-pub(crate) fn hash(text: &str) -> u64 {
+pub fn hash(text: &str) -> u64 {
     text.bytes().fold(0, |sum, byte| mix(sum, byte.into())) | 1
 }

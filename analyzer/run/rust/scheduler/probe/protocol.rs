@@ -5,17 +5,17 @@
 #![allow(dead_code, reason = "each side uses its half")]
 
 /// Has the path of the file, if the program was edited to report its lines.
-pub(crate) const VARIABLE: &str = "PEERSCOPE_PROBE";
+pub const VARIABLE: &str = "PEERSCOPE_PROBE";
 
-pub(crate) const HEADER_WORDS: usize = 6;
-pub(crate) const FILE_BYTES: usize = 256 << 20;
+pub const HEADER_WORDS: usize = 6;
+pub const FILE_BYTES: usize = 256 << 20;
 /// The text of a value is cut at this length.
-pub(crate) const MAX_VALUE_BYTES: usize = 16 << 10;
+pub const MAX_VALUE_BYTES: usize = 16 << 10;
 /// How many values a run evaluates in copies of the process. Each takes about a millisecond.
-pub(crate) const MAX_COPIES: u64 = 50_000;
+pub const MAX_COPIES: u64 = 50_000;
 
 /// The positions of the header's words.
-pub(crate) enum Header {
+pub enum Header {
     /// The command sets it to 1 if even plain values are to be evaluated in copies of the process.
     CopiesAlways,
     /// The number of words that the entries fill.
@@ -30,7 +30,7 @@ pub(crate) enum Header {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Tag {
+pub enum Tag {
     /// The words of a [`Moment`] follow. It holds for all entries up to the next one.
     Moment,
     /// The subject is a site, and the amount says how often it ran.
@@ -44,19 +44,19 @@ pub(crate) enum Tag {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Head {
-    pub(crate) tag: Tag,
+pub struct Head {
+    pub tag: Tag,
     /// It has 28 bits.
-    pub(crate) subject: u32,
-    pub(crate) amount: u32,
+    pub subject: u32,
+    pub amount: u32,
 }
 
 impl Head {
-    pub(crate) fn encode(self) -> u64 {
+    pub fn encode(self) -> u64 {
         (self.tag as u64) << 60 | u64::from(self.subject) << 32 | u64::from(self.amount)
     }
 
-    pub(crate) fn decode(word: u64) -> Option<Head> {
+    pub fn decode(word: u64) -> Option<Head> {
         let tags = [Tag::Moment, Tag::Step, Tag::Question, Tag::Value, Tag::Outcome];
         let tag = *tags.get((word >> 60) as usize)?;
         Some(Head { tag, subject: (word << 4 >> 36) as u32, amount: word as u32 })
@@ -77,7 +77,7 @@ pub enum Ending {
 }
 
 impl Ending {
-    pub(crate) fn from_number(number: u64) -> Ending {
+    pub fn from_number(number: u64) -> Ending {
         use Ending::*;
         let all = [Crashed, Whole, Cut, WouldBlock, SystemCall, TooSlow, Skipped];
         all.get(number as usize).copied().unwrap_or(Crashed)
@@ -88,22 +88,22 @@ impl Ending {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Moment {
     /// The virtual time.
-    pub(crate) now: u64,
+    pub now: u64,
     /// That of the latest event before the line.
-    pub(crate) stamp: u64,
+    pub stamp: u64,
     /// These are as in a record of the scheduler's log.
-    pub(crate) thread: u32,
-    pub(crate) task: u32,
-    pub(crate) tasks: [u32; 2],
+    pub thread: u32,
+    pub task: u32,
+    pub tasks: [u32; 2],
 }
 
 impl Moment {
-    pub(crate) fn encode(self) -> [u64; 4] {
+    pub fn encode(self) -> [u64; 4] {
         let pair = |high: u32, low: u32| u64::from(high) << 32 | u64::from(low);
         [self.now, self.stamp, pair(self.thread, self.task), pair(self.tasks[0], self.tasks[1])]
     }
 
-    pub(crate) fn decode([now, stamp, actor, tasks]: [u64; 4]) -> Moment {
+    pub fn decode([now, stamp, actor, tasks]: [u64; 4]) -> Moment {
         let halves = |word: u64| [(word >> 32) as u32, word as u32];
         let [thread, task] = halves(actor);
         Moment { now, stamp, thread, task, tasks: halves(tasks) }
