@@ -15,10 +15,10 @@ use std::hint::black_box;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::read;
-use peerscope_analyzer::report::{self, Options};
-use peerscope_analyzer::testing::synthetic::{lab, recorded};
+use peerscope_detect::facts::Facts;
+use peerscope_report::report::{self, Options};
+use peerscope_trace::read;
+use peerscope_trace::testing::synthetic::{lab, recorded};
 
 use self::common::{forget_peak, resident, timed};
 

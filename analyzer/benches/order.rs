@@ -14,14 +14,14 @@ mod common;
 use std::hint::black_box;
 use std::time::Duration;
 
-use peerscope_analyzer::detect;
-use peerscope_analyzer::detect::registry::Thresholds;
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::order::Order;
-use peerscope_analyzer::read;
-use peerscope_analyzer::testing::synthetic::{owners, tasks};
-use peerscope_analyzer::testing::vector_clocks::VectorClocks;
+use peerscope_detect::detect;
+use peerscope_detect::detect::registry::Thresholds;
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::order::Order;
+use peerscope_trace::read;
+use peerscope_trace::testing::synthetic::{owners, tasks};
+use peerscope_trace::testing::vector_clocks::VectorClocks;
 
 use self::common::{forget_peak, resident};
 

@@ -29,14 +29,14 @@ use std::hint::black_box;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use peerscope_analyzer::detect::{self, registry::Detector, registry::Thresholds};
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::read;
-use peerscope_analyzer::report::{self, Options};
-use peerscope_analyzer::testing::synthetic::{lab, raft, short_tasks};
+use peerscope_detect::detect::{self, registry::Detector, registry::Thresholds};
+use peerscope_detect::facts::Facts;
 use peerscope_format::shape::Record;
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::Image;
+use peerscope_report::report::{self, Options};
+use peerscope_trace::read;
+use peerscope_trace::testing::synthetic::{lab, raft, short_tasks};
 
 const ROUNDS: usize = 5;
 
@@ -241,7 +241,7 @@ fn memory() {
     println!("peerscope check of a large file");
     for events in [10_000_000, 100_000_000] {
         let path = folder.path().join("large.pscope");
-        peerscope_analyzer::testing::synthetic::write(&path, events).expect("room for a trace");
+        peerscope_trace::testing::synthetic::write(&path, events).expect("room for a trace");
         let begin = Instant::now();
         let mut command = Command::new(env!("CARGO_BIN_EXE_peerscope"));
         let status = command.arg("check").arg(&path).stdout(Stdio::null()).stderr(Stdio::null()).status();

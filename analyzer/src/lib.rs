@@ -38,11 +38,12 @@
 //! | Check every run of a Rust test | `checked()` in [`testing`], with the `testing` feature |
 //! | Check trace files | [`read::read`], then [`report::check`] |
 //! | Report violations of your own rules | [`report::custom`] |
-//! | Iterate over events | [`model::Trace`]; [`vocabulary`] and [`value`] describe their fields |
-//! | Get a run as rows and columns | [`tables`] |
+//! | Iterate over events | [`model::Trace`] |
+//! | Get a run as rows and columns | [`tables`], which reads [`Facts`] |
 //! | Check a client history, with or without a trace | [`linearizability`] |
-//! | List the detectors and their thresholds | [`detect::registry`] |
-//! | Apply a project's `peerscope.toml` | [`settings`] |
+//!
+//! These modules belong to Peerscope's inner crates. What the manual and its examples show of them is stable. Any release may
+//! change the rest.
 //!
 //! # Terms
 //!
@@ -56,33 +57,16 @@
 //! - `cli` (default): the `peerscope` command, and `run_command`, which runs it inside another program. Disable it if you
 //!   need only the library.
 //! - `testing`: the `checked()` guard. It links the recorder.
-//! - `embedded-cli`: the same as `cli`.
 
 #[cfg(feature = "cli")]
 mod cli;
-mod facade;
 pub mod tables;
 pub mod testing;
 
-pub use self::facade::{detect, facts, linearizability, model, read, report, settings};
-#[doc(hidden)]
-pub use self::facade::{diff, explore, html, order, statistics, words};
-#[doc(hidden)]
-pub use self::facts::cluster;
-pub use self::report::values;
-#[doc(hidden)]
-pub use self::words::query;
-
-// Kinds of events, and a typed body of each ([`model::Event::body`]): part of what the model says.
-pub use peerscope_format::vocabulary;
-
-/// Field values, and untyped access to the fields of an event ([`model::Event::record`]).
-pub mod value {
-    pub use peerscope_format::shape::{Record, Slot};
-    pub use peerscope_format::value::{
-        Entries, Entry, FieldType, FromValue, Id, IdSets, Ids, ListRef, LogIndex, MapRef, Term, Value, ValueRef,
-    };
-}
+pub use peerscope_detect::facts::Facts;
+pub use peerscope_detect::linearizability;
+pub use peerscope_report::report;
+pub use peerscope_trace::{model, read};
 
 /// Runs the `peerscope` command line `args`, which starts with the program's name, and returns its exit status.
 ///

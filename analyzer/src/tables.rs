@@ -3,7 +3,7 @@
 //! Pick a [`Table`], select its columns, and scan the rows into a [`Sink`]. Only the selected columns are computed.
 //!
 //! ```
-//! use peerscope_analyzer::facts::Facts;
+//! use peerscope_analyzer::Facts;
 //! use peerscope_analyzer::tables::{self, Cell, Input, Sink};
 //!
 //! struct Total(i64);
@@ -125,7 +125,6 @@ impl Table {
 
 /// The declaration of a column. Every column can be null.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Column {
     /// The name, which needs no quotes in SQL.
     pub name: &'static str,
@@ -137,7 +136,6 @@ pub struct Column {
 
 /// The type and unit of a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Type {
     /// A [`Cell::Bool`].
     Bool,
@@ -155,7 +153,6 @@ pub enum Type {
 
 /// One value of a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cell<'a> {
     /// Not recorded, or not applicable.
     Null,

@@ -18,5 +18,3 @@ pub use peerscope_trace::testing::{trace_and_problems, trace_from_jsonl};
 
 #[cfg(feature = "testing")]
 pub use self::checked::{Checked, Checks, checked};
-#[doc(hidden)]
-pub use crate::facade::{synthetic, vector_clocks, verdict};

@@ -10,8 +10,8 @@ use std::{env, fs, process};
 
 use peerscope::sync::Mutex;
 use peerscope::{Current, dprintf, event};
-use peerscope_analyzer::read;
 use peerscope_analyzer::testing::checked;
+use peerscope_trace::read;
 use tempfile::TempDir;
 
 /// Set in a process that runs the program of a test; its value is passed to the program.

@@ -22,16 +22,13 @@
 //! - `kernels` (feature `kernels`): a regression suite of published concurrency bugs.
 //! - `asleep`: detects blocked threads, to force an interleaving or end a hang.
 
-#[doc(hidden)]
+#![allow(missing_docs, reason = "an item is public only for the command and its tests")]
+
 pub mod asleep;
 #[cfg(feature = "kernels")]
-#[doc(hidden)]
 pub mod kernels;
-#[doc(hidden)]
 pub mod lab;
-#[doc(hidden)]
 pub mod programs;
-#[doc(hidden)]
 pub mod registry;
 
 /// Runs the Rust examples of the documentation.

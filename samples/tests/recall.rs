@@ -9,16 +9,16 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use peerscope_analyzer::detect::finding::{Object, Severity};
-use peerscope_analyzer::detect::registry::Thresholds;
-use peerscope_analyzer::detect::{self, Verdict};
-use peerscope_analyzer::explore::plan::{self, Rule};
-use peerscope_analyzer::explore::steering::Steering;
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::TaskId;
-use peerscope_analyzer::read::read;
-use peerscope_analyzer::report::{Options, check};
+use peerscope_detect::detect::registry::Thresholds;
+use peerscope_detect::detect::{self, Verdict};
+use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::{Object, Severity};
+use peerscope_explore::plan::{self, Rule};
+use peerscope_explore::steering::Steering;
+use peerscope_report::report::{Options, check};
 use peerscope_samples::kernels::{KERNELS, Kernel, LUCK};
+use peerscope_trace::model::TaskId;
+use peerscope_trace::read::read;
 
 /// Runs a kernel, with the file `plan` in `folder` if there is one. Its process has ended or was killed when this returns.
 fn record(folder: &Path, kernel: &Kernel, variant: &str) -> PathBuf {
@@ -54,7 +54,7 @@ fn judge(path: &Path, thresholds: &Thresholds) -> Judged {
     let said = findings.iter().map(|it| title(it.finding.severity().name(), it.detector, &it.finding.title));
     Judged {
         hang: facts.waits().unfinished().map(|wait| wait.task).collect(),
-        named: matters().flat_map(|it| &it.finding.acts).filter_map(task).collect(),
+        named: matters().flat_map(|it| &it.finding.affects).filter_map(task).collect(),
         has_error: findings.iter().any(|it| it.finding.severity() == Severity::Error),
         roots: matters().filter(|it| it.caused_by.is_empty()).map(|it| it.detector).collect(),
         said: said.chain(gaps.iter().map(|(detector, gap)| title("gap", detector, &gap.why))).collect(),

@@ -22,10 +22,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::read::read;
-use peerscope_analyzer::report::{self, Options, Report, Style};
+use peerscope_detect::finding::Severity;
+use peerscope_report::report::{self, Options, Report, Style};
 use peerscope_samples::registry::{SAMPLES, Sample, Variant};
+use peerscope_trace::read::read;
 
 fn variants() -> impl Iterator<Item = (&'static Sample, &'static Variant)> {
     SAMPLES.iter().flat_map(|sample| sample.variants.iter().map(move |variant| (sample, variant)))

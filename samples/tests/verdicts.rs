@@ -7,10 +7,10 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::read::read;
-use peerscope_analyzer::report::{self, FindingNote, Options, Report};
+use peerscope_detect::finding::Severity;
+use peerscope_report::report::{self, FindingNote, Options, Report};
 use peerscope_samples::registry::SAMPLES;
+use peerscope_trace::read::read;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_peerscope-samples");
 

@@ -9,4 +9,3 @@ pub(crate) mod statements;
 pub mod waiting;
 
 pub use peerscope_report::statistics;
-pub use peerscope_report::words::query;

@@ -9,11 +9,11 @@ use clap::{ArgGroup, CommandFactory, Parser};
 use peerscope_report::report::escape::{clip, escape};
 use peerscope_report::report::moment::{Moment, Position};
 
-use crate::analysis::query::Query;
 use crate::control::command::{NAMED, sign};
 use crate::control::source::{SOURCE_COMMANDS, View};
 use crate::export::raster;
 use crate::time::axis::Axis;
+use peerscope_report::words::filter::Query;
 
 /// Where to go once the run is open.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,7 +80,6 @@ pub struct Wish {
 }
 
 /// The options that [`Wish`] lacks, because it was released as an exhaustive struct.
-#[doc(hidden, alias = "internal")]
 #[derive(Clone, Debug, Default)]
 pub struct Extras {
     pub(crate) view: Option<View>,
@@ -178,7 +177,6 @@ pub fn parse(args: impl IntoIterator<Item = OsString>) -> Result<Args, String> {
 }
 
 /// As [`parse`], with the remaining options.
-#[doc(hidden, alias = "internal")]
 pub fn parse_all(args: impl IntoIterator<Item = OsString>) -> Result<(Args, Extras), String> {
     let options = match Options::try_parse_from(args) {
         Ok(options) => options,

@@ -30,7 +30,6 @@
 //! | `ui` | The application: its timeline and panels, in a window or a screenshot |
 
 mod analysis;
-#[doc(hidden)]
 pub mod args;
 mod control;
 mod data;
@@ -42,9 +41,8 @@ mod test_support;
 mod time;
 mod ui;
 
-#[doc(hidden)]
 pub use self::{
-    analysis::{found, past, query, search, statistics, waiting},
+    analysis::{found, past, search, statistics, waiting},
     control::{bookmarks, command, recent, state},
     data::{fold, lane, lanes, run, scene, words},
     export::{raster, svg},

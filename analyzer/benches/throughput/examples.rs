@@ -1,7 +1,7 @@
 //! Benchmarks how the CPU time of `peerscope check` scales when a bug recurs. It repeats each detector's example trace,
 //! and compares that with ten times as many repetitions.
 
-use peerscope_analyzer::detect::registry::DETECTORS;
+use peerscope_detect::detect::registry::DETECTORS;
 use serde_json::{Map, Value};
 
 use super::growth::check_ms;

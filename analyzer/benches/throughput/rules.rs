@@ -1,6 +1,6 @@
 //! Benchmarks what ten rules add to the CPU time of `peerscope check`, at two sizes of a synthetic Raft lab.
 
-use peerscope_analyzer::testing::synthetic;
+use peerscope_trace::testing::synthetic;
 
 use crate::growth::check_with_ms;
 

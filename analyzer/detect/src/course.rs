@@ -19,7 +19,6 @@ pub use self::timing::{assumes_instant_kill, assumes_timing};
 /// The name under which a scenario runs, as if it were a test of the Raft's package.
 pub const SCENARIO_TEST: &str = "TestPeerscopeScenario";
 /// The same for a scenario of the Raft alone, in the package of a service.
-#[doc(hidden, alias = "internal")]
 pub const RAFT_SCENARIO_TEST: &str = "TestPeerscopeRaftScenario";
 
 /// Whether the test with this name executes scenarios. In Rust, the user declares it.

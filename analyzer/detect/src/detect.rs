@@ -7,12 +7,9 @@
 pub mod chains;
 pub mod custom;
 pub mod detector;
-#[doc(hidden)]
 pub mod detectors;
-pub mod finding;
 pub mod gaps;
 mod go_wording;
-#[doc(hidden)]
 pub mod linker;
 pub mod registry;
 mod shared_advice;
@@ -23,15 +20,15 @@ mod tests;
 use peerscope_trace::parallel;
 
 use self::detector::{Detector, Need, Thresholds};
-use self::finding::Gap;
 use self::gaps::{ambiguous, damaged, filtered, guessed, inferred, unpaired, unscoped};
 use self::linker::{Linked, Raised};
 use self::registry::DETECTORS;
 use self::suppress::Allowed;
 use crate::facts::Facts;
+pub use crate::finding;
+use crate::finding::Gap;
 
 /// The combined result of all detectors on one trace.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Verdict {
     /// The findings. A cause comes before its consequences.
@@ -51,7 +48,6 @@ pub struct Verdict {
 
 /// Runs the detectors that `selected` accepts, and links their findings by cause. The facts that they need are computed
 /// first.
-#[doc(hidden)]
 pub fn run(facts: &Facts<'_>, thresholds: &Thresholds, selected: impl Fn(&Detector) -> bool) -> Verdict {
     // The run is never stopped, so the result is always `Some`.
     run_unless(facts, thresholds, selected, &|| false).unwrap_or_default()
@@ -59,7 +55,6 @@ pub fn run(facts: &Facts<'_>, thresholds: &Thresholds, selected: impl Fn(&Detect
 
 /// Like [`run`], but returns `None` if `is_stopped` becomes true first. It is polled before each fact and each
 /// detector.
-#[doc(hidden)]
 pub fn run_unless(
     facts: &Facts<'_>,
     thresholds: &Thresholds,

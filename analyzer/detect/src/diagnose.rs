@@ -14,7 +14,6 @@
 mod explain;
 mod extent;
 mod failure;
-pub mod finding;
 mod hang;
 mod links;
 mod nodes;
@@ -33,8 +32,9 @@ use peerscope_trace::model::{ClusterId, EventId, PeerId, TestId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::extent::Extents;
-use crate::diagnose::finding::{Finding, Object, Severity, TASK_PANICKED, TEST_FAILED};
 use crate::facts::Facts;
+pub use crate::finding;
+use crate::finding::{Finding, Object, Severity, TASK_PANICKED, TEST_FAILED};
 
 /// Returns the family of a detector, such as `raft/election`.
 type Family = fn(&str) -> &'static str;
@@ -73,8 +73,8 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
         finding.peers.dedup();
     }
     // Findings are large: sort by a cached key first, which moves each only once.
-    raised.sort_by_cached_key(|raised| raised.finding.key_event());
-    for tied in raised.chunk_by_mut(|one, other| one.finding.key_event() == other.finding.key_event()) {
+    raised.sort_by_cached_key(|raised| raised.finding.key_event);
+    for tied in raised.chunk_by_mut(|one, other| one.finding.key_event == other.finding.key_event) {
         tied.sort_by(|one, other| key(one).cmp(&key(other)));
     }
     let extents = Extents::new(facts, raised.len());
@@ -100,7 +100,7 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>, guesses: impl Iterator<Ite
     let tests: FxHashSet<_> = tests.map(Object::Task).collect();
     let is_failure = |Linked { detector, finding, .. }: &Linked| {
         *detector == TEST_FAILED
-            || finding.severity() == Severity::Error && finding.affects().iter().any(|it| tests.contains(it))
+            || finding.severity() == Severity::Error && finding.affects.iter().any(|it| tests.contains(it))
     };
     let mut failures = scenario::violations(trace, &linked);
     failures.extend((0..linked.len()).filter(|place| is_failure(&linked[*place])));
@@ -124,7 +124,7 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>, guesses: impl Iterator<Ite
 }
 
 fn key(raised: &Raised) -> (EventId, &'static str, &str) {
-    (raised.finding.key_event(), raised.detector, &raised.finding.title)
+    (raised.finding.key_event, raised.detector, &raised.finding.title)
 }
 
 /// Sorts the findings topologically, causes first, by a depth-first search from each of `starts` in turn.
@@ -190,7 +190,7 @@ fn group(
         }
         let mut seen = FxHashSet::default();
         caused_by.retain(|cause| seen.insert(*cause));
-        let key_event = trace.event(finding.key_event());
+        let key_event = trace.event(finding.key_event);
         let group = Group {
             detector,
             test: key_event.test(),
@@ -240,7 +240,7 @@ mod tests {
     use peerscope_trace::model::{RpcId, TaskId};
 
     use super::*;
-    use crate::diagnose::finding::{Class, Nature};
+    use crate::finding::{Class, Nature};
     use crate::testing::trace_from_jsonl;
 
     const TRACE: &str = r#"
@@ -249,11 +249,11 @@ mod tests {
         {"ts":3,"task":1,"kind":"log","msg":"c","src":"a.rs:1"}
     "#;
 
-    fn raised(detector: &'static str, key_event: u32, acts: &[u32], suffers: &[u32]) -> Raised {
+    fn raised(detector: &'static str, key_event: u32, affects: &[u32], affected_by: &[u32]) -> Raised {
         let mut finding = Finding::new(Class::Happened, Nature::Violation, EventId(key_event), detector, "fix");
         finding.witness(EventId(key_event), "seen");
-        finding.acts = acts.iter().map(|rpc| Object::Rpc(RpcId(*rpc))).collect();
-        finding.suffers = suffers.iter().map(|task| (Object::Rpc(RpcId(*task)), EventId(key_event))).collect();
+        finding.affects = affects.iter().map(|rpc| Object::Rpc(RpcId(*rpc))).collect();
+        finding.affected_by = affected_by.iter().map(|task| (Object::Rpc(RpcId(*task)), EventId(key_event))).collect();
         Raised { detector, finding }
     }
 
@@ -278,8 +278,8 @@ mod tests {
     #[test]
     fn a_stuck_task_also_causes_earlier_findings() {
         let (mut before, mut stuck) = (raised("before", 0, &[], &[]), raised("stuck", 2, &[], &[]));
-        before.finding.suffers = vec![(Object::Task(TaskId(1)), EventId(0))];
-        stuck.finding.acts = vec![Object::Task(TaskId(1))];
+        before.finding.affected_by = vec![(Object::Task(TaskId(1)), EventId(0))];
+        stuck.finding.affects = vec![Object::Task(TaskId(1))];
         assert_eq!(linked(vec![before, stuck]), [row("stuck/1", 1, &[]), row("before/1", 1, &["stuck/1"])]);
     }
 

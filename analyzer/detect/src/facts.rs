@@ -4,7 +4,6 @@
 //! [`Facts`] computes each analysis on first use and caches it. A detector therefore never repeats another's work, and
 //! a check pays only for the analyses that it needs.
 
-#[doc(hidden)]
 pub mod cluster;
 pub(crate) mod raft;
 pub(crate) mod rpc;
@@ -20,51 +19,34 @@ use std::sync::OnceLock;
 
 use peerscope_format::value::Value;
 
-#[doc(hidden)]
 pub use self::raft::accounts::Accounts;
 use self::raft::advances::Advances;
-#[doc(hidden)]
 pub use self::raft::advances::{Advance, Mark, Step as Advanced};
-#[doc(hidden)]
 pub use self::raft::ballots::{Ballot, Ballots};
 pub(crate) use self::raft::ballots::{Voted, vote_term};
 use self::raft::changes::Changes;
-#[doc(hidden)]
 pub use self::raft::configs::{Config, Configs};
 use self::raft::histories::Commitments;
-#[doc(hidden)]
 pub use self::raft::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
-#[doc(hidden)]
 pub use self::raft::outages::{Outage, OutageKind, outages};
 pub use self::raft::roles::canonical_role;
-#[doc(hidden)]
 pub use self::raft::roles::{Claim, Role, Roles};
-#[doc(hidden)]
 pub use self::raft::rounds::is_plain_heartbeat;
 pub(crate) use self::raft::states::PeerState;
 pub use self::raft::states::{Link, PeerStates, STATE_KINDS, StateStep, steps_with_downtime};
-#[doc(hidden)]
 pub use self::rpc::guesses::{Guesses, Pair};
-#[doc(hidden)]
 pub use self::rpc::rpcs::{Rpc, Rpcs};
-#[doc(hidden)]
 pub use self::rpc::transfers::{Transfer, Transfers};
 use self::state::invariants;
-#[doc(hidden)]
 pub use self::store::list::{List, Store};
 use self::sync::conditions::Notified;
 use self::sync::groups;
-#[doc(hidden)]
 pub use self::sync::holders::{Holder, Holders};
-#[doc(hidden)]
 pub use self::sync::holds::{Hold, Holds, Mode, Policy};
 pub(crate) use self::sync::sockets::{Socket, Sockets};
-#[doc(hidden)]
 pub use self::sync::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
 pub(crate) use self::sync::wait_graph::{Cancelled, Misdirected, Unpolled, blocked_thread, doubts, queued_in, wanted};
-#[doc(hidden)]
 pub use self::sync::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
-#[doc(hidden)]
 pub use self::trace::coverage::{Coverage, PeerCoverage};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -126,7 +108,6 @@ struct Cache<'t> {
 ///
 /// The value is `term` for standard Raft. It is `term,peer` if a term may have several leaders by design. Each of those
 /// needs a quorum, and voters prefer the larger peer id.
-#[doc(hidden)]
 pub const LEADER_ID: &str = "leader-id";
 
 impl<'t> Facts<'t> {
@@ -136,7 +117,6 @@ impl<'t> Facts<'t> {
     }
 
     /// Computes the facts that the timeline viewer needs, on three threads. Happens-before is not among them.
-    #[doc(hidden)]
     pub fn compute_for_view(&self) {
         // The holds take about as long as the waits with their RPCs. Whichever thread finishes first computes the rest.
         let holds = || (self.holds(), self.coverage(), self.roles());
@@ -192,7 +172,6 @@ impl<'t> Facts<'t> {
     }
 
     /// The channels that are sockets, and the peers that are listeners.
-    #[doc(hidden, alias = "internal")]
     pub fn sockets(&self) -> &Sockets {
         self.cache.sockets.get_or_init(|| Sockets::new(self.trace))
     }
@@ -228,13 +207,11 @@ impl<'t> Facts<'t> {
     }
 
     /// The panics that ended a task.
-    #[doc(hidden, alias = "internal")]
     pub fn panics(&self) -> &[panics::Panic<'t>] {
         self.cache.panics.get_or_init(|| panics::panics(self))
     }
 
     /// The tests that failed.
-    #[doc(hidden, alias = "internal")]
     pub fn failures(&self) -> &[failures::Failure<'t>] {
         self.cache.failures.get_or_init(|| failures::failures(self.trace))
     }
@@ -245,38 +222,32 @@ impl<'t> Facts<'t> {
     }
 
     /// The happens-before order of the events.
-    #[doc(hidden)]
     pub fn order(&self) -> &Order<'t> {
         self.cache.order.get_or_init(|| Order::lazy(self.trace))
     }
 
     /// Which task held which lock and for how long, and the peer that each lock belongs to.
-    #[doc(hidden)]
     pub fn holds(&self) -> &Holds<'t> {
         self.cache.holds.get_or_init(|| Holds::new(self.trace, self.losses()))
     }
 
     /// Every wait of a task: what it waited for, and when the wait began and ended.
-    #[doc(hidden)]
     pub fn waits(&self) -> &Waits<'t> {
         self.cache.waits.get_or_init(|| Waits::new(self.trace, self.losses(), self.rpcs()))
     }
 
     /// The tasks that held the lock during `wait`, the longest first. Other waits than those for a lock have none.
-    #[doc(hidden, alias = "internal")]
     pub fn holders(&self, wait: &Wait) -> Holders {
         Holders::new(self.trace, self.holds(), wait, sync::holders::MAX_HOLDS, &|event| self.trace.event(event).ts())
     }
 
     /// As [`Facts::holders`], but examines all holds, so it is for a few waits only. `time` gives the time of an event in ns.
-    #[doc(hidden, alias = "internal")]
     pub fn holders_on_clock(&self, wait: &Wait, time: &dyn Fn(EventId) -> u64) -> Holders {
         Holders::new(self.trace, self.holds(), wait, usize::MAX, time)
     }
 
     /// How certain it is that `wait` really blocks its task. A wait in a deadlock cycle is certain, because its task
     /// can do nothing else, whatever other calls from the same source line did.
-    #[doc(hidden)]
     pub fn certainty(&self, wait: &Wait) -> Certainty {
         match self.waits().certainty(wait) {
             Certainty::Certain => Certainty::Certain,
@@ -286,13 +257,11 @@ impl<'t> Facts<'t> {
     }
 
     /// The wait-for graph at the end of the trace.
-    #[doc(hidden)]
     pub fn wait_graph(&self) -> &WaitGraph {
         self.cache.wait_graph.get_or_init(|| WaitGraph::at_end(self))
     }
 
     /// Each peer's roles over time, and the peers that claimed to lead each term.
-    #[doc(hidden)]
     pub fn roles(&self) -> &Roles {
         self.cache.roles.get_or_init(|| Roles::new(self.trace))
     }
@@ -303,19 +272,16 @@ impl<'t> Facts<'t> {
     }
 
     /// Each RPC with its outcome.
-    #[doc(hidden)]
     pub fn rpcs(&self) -> &Rpcs<'t> {
         self.cache.rpcs.get_or_init(|| Rpcs::new(self.trace))
     }
 
     /// The values that peers send each other through channels.
-    #[doc(hidden, alias = "internal")]
     pub fn transfers(&self) -> &Transfers {
         self.cache.transfers.get_or_init(|| Transfers::new(self.trace))
     }
 
     /// The messages without ids, paired by their content. They are for display; no detector may use them.
-    #[doc(hidden, alias = "internal")]
     pub fn guesses(&self) -> &Guesses {
         self.cache.guesses.get_or_init(|| Guesses::of(self))
     }
@@ -326,7 +292,6 @@ impl<'t> Facts<'t> {
     }
 
     /// The only peer for which `task` has recorded events.
-    #[doc(hidden, alias = "internal")]
     pub fn peer_of_task(&self, task: TaskId) -> Option<PeerId> {
         *self.cache.peers_of_tasks.get_or_init(|| owners::peers_of_tasks(self.trace)).get(&task)?
     }
@@ -337,31 +302,26 @@ impl<'t> Facts<'t> {
     }
 
     /// What the trace does not show.
-    #[doc(hidden)]
     pub fn coverage(&self) -> &Coverage {
         self.cache.coverage.get_or_init(|| Coverage::new(self.trace, self.problems))
     }
 
     /// For each peer, the first term from which the trace records everything that it did.
-    #[doc(hidden)]
     pub fn accounts(&self) -> &Accounts {
         self.cache.accounts.get_or_init(|| Accounts::new(self.trace, self.coverage()))
     }
 
     /// The cluster membership, as each peer saw it over time.
-    #[doc(hidden)]
     pub fn configs(&self) -> &Configs {
         self.cache.configs.get_or_init(|| Configs::new(self.trace, self.losses()))
     }
 
     /// The votes that the peers cast.
-    #[doc(hidden)]
     pub fn ballots(&self) -> &Ballots {
         self.cache.ballots.get_or_init(|| Ballots::new(self.trace))
     }
 
     /// The contents of each peer's log at any event.
-    #[doc(hidden)]
     pub fn logs(&self) -> &Logs {
         self.cache
             .logs
@@ -374,7 +334,6 @@ impl<'t> Facts<'t> {
     }
 
     /// The steps of commit and apply indexes and of snapshots, in the trace's order.
-    #[doc(hidden)]
     pub fn advances(&self) -> &[Advance] {
         self.steps().expanded()
     }
@@ -397,7 +356,6 @@ impl<'t> Facts<'t> {
 
     /// Whether `one` certainly came before `other`, either by happens-before or because one peer recorded them in an
     /// earlier and a later incarnation.
-    #[doc(hidden)]
     pub fn precedes(&self, one: EventId, other: EventId) -> bool {
         let [from, to] = [one, other].map(|event| self.trace.event(event));
         let restarted = from.incarnation() < to.incarnation() && from.peer().is_some() && from.peer() == to.peer();
@@ -405,7 +363,6 @@ impl<'t> Facts<'t> {
     }
 
     /// Whether a term may have several leaders by design, as the trace's [`LEADER_ID`] says.
-    #[doc(hidden)]
     pub fn has_many_leaders(&self) -> bool {
         let mut recorded = self.trace.sources().iter().filter_map(|source| source.header.meta(LEADER_ID));
         recorded.any(|recorded| matches!(recorded, Value::Text(text) if text.contains(',')))

@@ -1,12 +1,13 @@
 //! Derives facts from a Peerscope trace, detects bugs in them, and links each failure to its causes.
 //!
-//! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
+//! This crate is internal, and any release may change it. Use `peerscope-analyzer`.
 
 pub mod course;
 pub mod describe;
 pub mod detect;
 pub mod diagnose;
 pub mod facts;
+pub mod finding;
 pub mod linearizability;
 pub mod nodes;
 pub(crate) mod reorder;

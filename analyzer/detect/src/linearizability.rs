@@ -1,5 +1,24 @@
-//! Checks whether a client history is linearizable: each operation must appear to take effect atomically between its
-//! call and its return. This module does not depend on traces or detectors.
+//! Checks whether a client history is linearizable: each operation must appear to take effect atomically between
+//! its call and its return. This module does not depend on traces or detectors.
+//!
+//! ```
+//! use peerscope_detect::linearizability::models::{Register, RegisterOperation::*};
+//! use peerscope_detect::linearizability::{Budget, Call, Verdict, check, explain};
+//!
+//! let history = [
+//!     Call::new(Write { value: 1 }, 10, Some(20)),
+//!     Call::new(Write { value: 2 }, 30, Some(40)),
+//!     Call::new(Read { value: Some(1) }, 50, Some(60)), // 2 was written long before
+//! ];
+//! let (register, mut budget) = (Register { initial: 0 }, Budget::default());
+//! assert_eq!(check(&register, &history, &mut budget), Verdict::Impossible);
+//!
+//! let violation = explain(&register, &history, &mut budget).expect("there is one");
+//! assert_eq!((violation.operation, violation.core, violation.states), (2, vec![1, 2], vec![2]));
+//! ```
+//!
+//! Implement [`Model`] for your own data type; see [`models`] for examples. Check independent objects separately,
+//! which is much faster than checking them together.
 //!
 //! # Algorithm
 //!

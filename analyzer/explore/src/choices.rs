@@ -13,7 +13,6 @@ const TURNS: [u64; 3] = [MIDNIGHT_SALT, 0, 0];
 
 /// A kind of value that a simulation chooses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub enum Choice {
     /// The order of a map's entries. In Rust, the hash keys decide that.
     MapOrder,

@@ -109,7 +109,7 @@ pub(super) fn read(trace: &Trace) -> BTreeMap<Option<String>, Clocks> {
 /// The event that set each deadline of a Go context, with its outcome and the time of that, up to `end`.
 fn context_deadlines(trace: &Trace, end: u64) -> Vec<(Event<'_>, Outcome, u64)> {
     let mut deadlines = BTreeMap::new();
-    for event in trace.events_saying(&[Kind::Log], "deadline").filter(|event| event.topic() == Some("clock")) {
+    for event in trace.events_with_field(&[Kind::Log], "deadline").filter(|event| event.topic() == Some("clock")) {
         let id = (event.source(), event.field::<u64>("deadline"));
         if let Some(after) = event.field("after") {
             deadlines.insert(id, (event, Outcome::Expired, event.ts().saturating_add(after)));

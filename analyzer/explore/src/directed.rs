@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_detect::detect::finding::Class;
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::Class;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::FindingNote;
 use peerscope_trace::model::{Event, EventId, Trace};

@@ -369,7 +369,7 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
         Choice::Random => (CauseKind::Random, text, ""),
         Choice::Clock | Choice::Files => {
             let mut phases =
-                event.trace().events_saying(&[Kind::Log], "salt").filter(|it| it.field("choice") == Some("clock"));
+                event.trace().events_with_field(&[Kind::Log], "salt").filter(|it| it.field("choice") == Some("clock"));
             let is_at_midnight = phases.any(|phase| phase.field("salt").is_some_and(choices::is_at_midnight));
             let unit = if is_at_midnight { "a minute, an hour or a day" } else { "a second" };
             let text = format!("fails at certain times, such as when {unit} ends while the test is near {at}");

@@ -13,7 +13,7 @@
 //! To confirm a fix, [`aim`] directs the search at a stored failure in source that has a [`change`]. [`evidence`] compares
 //! how often the two versions fail.
 //!
-//! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
+//! This crate is internal, and any release may change it. Use `peerscope-analyzer`.
 
 #![allow(missing_docs, reason = "an item is public only for the crates above this one")]
 

@@ -93,7 +93,7 @@ pub fn is_routine_of_others(trace: &Trace, line: &str) -> bool {
 
 /// Rust records no comparison of times. A pause at the end of its window shows the reading of the clock that decides.
 fn delayed_reading(pause: Event<'_>) -> Option<Doubt> {
-    let readings = pause.trace().events_saying(&[Kind::Log], "read").filter(|it| it.topic() == Some("clock"));
+    let readings = pause.trace().events_with_field(&[Kind::Log], "read").filter(|it| it.topic() == Some("clock"));
     let next = readings.into_iter().find(|it| it.id() > pause.id() && it.task() == pause.task())?;
     let line = pause.src().filter(|line| next.src() == Some(line) && pause.field("place") == Some("clock"))?;
     Some(Doubt::Deadline(line.into()))

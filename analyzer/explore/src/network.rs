@@ -14,7 +14,6 @@ use super::steering::Random;
 
 /// What happens to one write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub enum Fault {
     /// It arrives after the rule's duration. Later datagrams overtake it; later bytes of a stream wait.
     Late,

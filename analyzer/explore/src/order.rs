@@ -138,7 +138,7 @@ fn runs_before(first: &str, second: &str) -> String {
 
 /// The operations of a Go dependency have no events. Only a note says which one came first.
 fn conflict_in_dependency(preemption: Event<'_>) -> Option<String> {
-    let (src, mut notes) = (preemption.src()?, preemption.trace().events_saying(&[Kind::Log], "preempted"));
+    let (src, mut notes) = (preemption.src()?, preemption.trace().events_with_field(&[Kind::Log], "preempted"));
     let early = notes.find(|it| it.id() > preemption.id() && it.field("preempted") == Some(src))?;
     let (first, second) = (early.field::<&str>("call")?, early.field::<&str>("preempted_call")?);
     Some(runs_before(&format!("`{first}` at {}", early.src()?), &format!("`{second}` at {src}")))

@@ -108,7 +108,6 @@ impl fmt::Display for Rule {
 
 /// What happens to the arrivals that a rule selects. Each effect numbers the arrivals for itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub enum Effect {
     /// The task sleeps for the rule's duration. In Go, this leaves out a test's own goroutine.
     Delay,
@@ -150,7 +149,6 @@ pub enum Effect {
 
 /// A rule with its effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Injection {
     /// Selects the arrivals. The duration of a preemption is 0.
     pub rule: Rule,
@@ -274,7 +272,6 @@ pub fn encode_all(seed: u64, injections: &[Injection]) -> String {
 
 /// An injection that took effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Fired {
     /// The position of its rule in the plan.
     pub rule: usize,
@@ -296,7 +293,7 @@ pub struct Delay {
 }
 
 pub(super) fn delay_events(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
-    trace.events_saying(&[Kind::Fault], "point")
+    trace.events_with_field(&[Kind::Fault], "point")
 }
 
 pub(super) fn test_name(event: Event<'_>) -> Option<String> {
@@ -341,7 +338,7 @@ fn fired_at(event: Event<'_>) -> Option<Fired> {
 
 /// The injections that `trace` records, in its order.
 pub fn fired(trace: &Trace) -> Vec<Fired> {
-    let events = trace.events_saying(&[Kind::Fault], "rule").chain(trace.events_saying(&[Kind::Log], "salt"));
+    let events = trace.events_with_field(&[Kind::Fault], "rule").chain(trace.events_with_field(&[Kind::Log], "salt"));
     let mut all = Vec::from_iter(events.filter_map(fired_at).chain(scenario::fired(trace)));
     all.sort_by_key(|it| it.event);
     all

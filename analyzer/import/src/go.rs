@@ -8,7 +8,6 @@ mod profile;
 mod race;
 mod stack;
 mod test_json;
-#[doc(hidden, alias = "internal")]
 pub mod test_output;
 #[cfg(test)]
 mod tests;

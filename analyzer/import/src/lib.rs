@@ -29,7 +29,6 @@
 
 mod clocks;
 mod format;
-#[doc(hidden)]
 pub mod go;
 mod jepsen;
 mod level;
@@ -44,20 +43,14 @@ mod server;
 mod test_support;
 mod time;
 
-#[doc(hidden, alias = "internal")]
 pub use clocks::ClockLogs;
 pub use format::Format;
-#[doc(hidden, alias = "internal")]
 pub use origin::Origin;
 pub use output::Summary;
-#[doc(hidden, alias = "internal")]
 pub use output::TIME_OF_DAY;
 pub use print::doubts::Guess;
-#[doc(hidden)]
 pub use print::rust_tests::parse_panic;
-#[doc(hidden, alias = "internal")]
 pub use print::structured::is_log_record;
-#[doc(hidden)]
 pub use reader::strip_escapes;
 pub use reader::{MAX_LINE, Reader};
 pub use rules::{Rule, RuleBudget, RuleError};
@@ -90,7 +83,6 @@ pub const FORMATS: &[Format] = &[
 const PLAIN: Format = with_go_reports(print::FORMAT);
 
 /// The name of the format whose files must be read together: see [`Origin::clock_logs`].
-#[doc(hidden, alias = "internal")]
 pub const VECTOR_CLOCKS: &str = clocks::FORMAT.name;
 
 /// A goroutine dump or a race report can follow any amount of logging.
@@ -110,7 +102,6 @@ pub fn detect(head: &[u8], rules: &[Rule]) -> Option<&'static Format> {
 
 /// The format of a file that is neither a trace nor recognized by [`detect`], if it is still a log: by its name, or
 /// because its lines begin with peers, levels or containers.
-#[doc(hidden, alias = "internal")]
 pub fn detect_bare_log(head: &[u8], origin: &Origin) -> Option<&'static Format> {
     let head = reader::lines_of(head);
     let text = head.trim_start();

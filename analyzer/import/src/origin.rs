@@ -9,7 +9,6 @@ use serde_json::Value;
 use crate::clocks::ClockLogs;
 
 /// Where a log comes from.
-#[doc(hidden, alias = "internal")]
 #[derive(Clone, Debug, Default)]
 pub struct Origin {
     /// The number in a name such as `node1.log`.

@@ -17,7 +17,6 @@ use crate::time::{self, Clock, DAY, Stamp};
 
 /// The `meta` key for the time of day at `ts` 0, in nanoseconds since midnight as the log prints it. An event has a
 /// field of this name if its line has another time than its `ts` gives, or null if the line has none.
-#[doc(hidden, alias = "internal")]
 pub const TIME_OF_DAY: &str = "time_of_day";
 
 /// Further distinct notes are dropped.
@@ -29,7 +28,6 @@ const MAX_HELD: usize = 8 << 20;
 
 /// The result of an import, besides its events.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Summary {
     /// The number of lines read.
     pub lines: u64,

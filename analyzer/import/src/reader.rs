@@ -39,7 +39,6 @@ impl<R: BufRead> Reader<R> {
     }
 
     /// Tells the parser where the file comes from.
-    #[doc(hidden, alias = "internal")]
     #[must_use]
     pub fn with_origin(mut self, origin: Origin) -> Self {
         self.output.origin = origin;

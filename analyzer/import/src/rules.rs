@@ -24,7 +24,6 @@ const MAX_SIZE: usize = 10 << 20;
 const MAX_TOTAL_SIZE: usize = 32 << 20;
 
 /// Limits the total size of a set of rules, which bounds their memory and the time per byte of a log.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct RuleBudget {
     pub(crate) remaining: usize,

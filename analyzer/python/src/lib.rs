@@ -9,7 +9,7 @@ use std::fmt::Display;
 use std::io::{self, Write};
 use std::panic;
 
-use peerscope_analyzer::report::escape::Escaped;
+use peerscope_report::report::escape::Escaped;
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
 

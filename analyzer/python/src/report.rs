@@ -3,8 +3,8 @@
 
 use std::path::PathBuf;
 
-use peerscope_analyzer::detect::registry;
-use peerscope_analyzer::report::{self, FORMATS, Invocation, Options, Report, Style, WARNING, custom};
+use peerscope_detect::detect::registry;
+use peerscope_report::report::{self, FORMATS, Invocation, Options, Report, Style, WARNING, custom};
 use pyo3::prelude::*;
 
 use crate::error;

@@ -7,11 +7,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::read::{self, Problem, ProblemKind, Reading};
-use peerscope_analyzer::report::escape::Escaped;
-use peerscope_analyzer::settings::Settings;
+use peerscope_detect::facts::Facts;
+use peerscope_report::report::escape::Escaped;
+use peerscope_report::settings::Settings;
+use peerscope_trace::model::EventId;
+use peerscope_trace::read::{self, Problem, ProblemKind, Reading};
 use pyo3::prelude::*;
 
 use crate::error;
@@ -64,7 +64,7 @@ impl Run {
         let reading = self.settings.open(&self.files)?;
         // These include how many lines each rule matched.
         for note in reading.notes.iter().filter(|_| !self.settings.rules().is_empty()) {
-            let _ = writeln!(io::stderr(), "peerscope: {}", peerscope_analyzer::report::escape::Escaped(note));
+            let _ = writeln!(io::stderr(), "peerscope: {}", peerscope_report::report::escape::Escaped(note));
         }
         Ok(Arc::new(Loaded::new(reading, |reading| Facts::new(&reading.trace, &reading.problems))))
     }

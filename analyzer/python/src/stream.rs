@@ -10,8 +10,8 @@ use arrow_array::ffi::FFI_ArrowSchema;
 use arrow_array::ffi_stream::FFI_ArrowArrayStream;
 use arrow_array::{ArrayRef, RecordBatch, RecordBatchIterator};
 use arrow_schema::{ArrowError, DataType, Field, Schema, SchemaRef};
-use peerscope_analyzer::report::escape::Escaped;
 use peerscope_analyzer::tables::{self, Cell, Input, Projection, Sink, Type};
+use peerscope_report::report::escape::Escaped;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
 

@@ -14,7 +14,6 @@ mod lines;
 pub(crate) mod links;
 pub(crate) mod log;
 mod loops;
-#[doc(hidden)]
 pub mod obvious;
 mod origins;
 pub(crate) mod program;
@@ -33,7 +32,6 @@ use std::path::{Path, PathBuf};
 
 use peerscope_trace::model::{EventId, Trace};
 
-#[doc(hidden)]
 pub use self::files::{collect, package_of, sites};
 use self::links::Links;
 use self::log::{Kind, Log, Number, Record};
@@ -54,7 +52,6 @@ pub struct Replay {
 
 /// One execution of a statement.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Step {
     /// Its `file:line`.
     pub src: String,

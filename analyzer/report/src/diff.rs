@@ -19,7 +19,6 @@ use crate::settings::Settings;
 
 /// How to compare.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// Match events by file instead of by line, to compare two versions of the source.
     pub ignore_lines: bool,
@@ -31,7 +30,6 @@ pub struct Options {
 
 /// The result of [`compare`].
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Comparison {
     /// Whether the runs differ by more than timing noise.
     pub differ: bool,
@@ -53,7 +51,6 @@ pub struct Comparison {
 
 /// A behavior that one side shows more than the other.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Difference {
     /// Its description.
     pub what: String,
@@ -75,7 +72,6 @@ pub struct Difference {
 
 /// How often one side shows a behavior.
 #[derive(Clone, Copy, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Frequency {
     /// The runs that show it.
     pub runs: usize,

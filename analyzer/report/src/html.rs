@@ -19,8 +19,8 @@ mod values;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::Event;
 
 use self::markup::Markup;

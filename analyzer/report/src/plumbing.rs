@@ -36,7 +36,6 @@ impl Plumbing {
     }
 
     /// Whether `event` is a line that the user's program has logged, or an event of the user's own kind.
-    #[doc(hidden, alias = "internal")]
     pub fn is_own_line(self, event: Event<'_>) -> bool {
         if event.kind() != Some(Kind::Log) {
             return event.kind().is_none();

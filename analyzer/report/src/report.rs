@@ -7,48 +7,35 @@
 mod build;
 pub mod ci;
 pub mod custom;
-#[doc(hidden)]
 pub mod escape;
 pub mod excerpt;
-#[doc(hidden)]
 pub mod explain;
 mod groups;
-#[doc(hidden)]
 pub mod info;
-#[doc(hidden)]
 pub mod instrumentation;
 mod json;
-#[doc(hidden)]
 pub mod log;
-#[doc(hidden)]
 pub mod markdown;
-#[doc(hidden)]
 pub mod moment;
 mod panics;
-#[doc(hidden)]
 pub mod perfetto;
 pub mod provenance;
-#[doc(hidden)]
 pub mod search;
-#[doc(hidden)]
 pub mod state;
-#[doc(hidden)]
 pub mod stuck;
 pub mod style;
-#[doc(hidden)]
 pub mod template;
 pub(crate) mod text;
 pub mod twin;
-#[doc(hidden)]
 mod unseen;
 pub mod verdicts;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use peerscope_detect::detect::finding::{Class, Severity};
 use peerscope_detect::detect::registry;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::{Class, Severity};
 use peerscope_trace::model::{Accuracy, Source, Trace};
 use peerscope_trace::read::{Problem, Progress};
 
@@ -58,10 +45,8 @@ pub use self::ci::Invocation;
 pub use self::groups::Group;
 pub use self::json::write as write_json;
 pub use self::style::Style;
-#[doc(hidden, alias = "internal")]
 pub use self::text::digest;
 pub use self::text::write_without_next_steps;
-#[doc(hidden)]
 pub use peerscope_trace::text::duration;
 
 /// Runs the detectors on `trace`. `problems` are those returned when it was read.
@@ -76,19 +61,16 @@ pub fn check_facts(facts: &Facts<'_>, options: &Options) -> Report {
 }
 
 /// As [`check_facts`], but returns `None` if `progress` is stopped before the check is done.
-#[doc(hidden)]
 pub fn check_facts_watched(facts: &Facts<'_>, options: &Options, progress: &Progress) -> Option<Report> {
     instrumentation::complete(facts.trace(), options, |options| build::report(facts, options, progress))
 }
 
 /// The text of the source line `src` ("file:line") without its indentation, if the file is under `root`.
-#[doc(hidden)]
 pub fn source_line(root: &Path, src: &str) -> Option<String> {
     excerpt::Excerpts::new(Some(root)).line(src)
 }
 
 /// The path and line number of `src` ("file:line"). As in [`source_line`], the file must be under `root`.
-#[doc(hidden)]
 pub fn source_place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     excerpt::place(root, src)
 }
@@ -172,7 +154,6 @@ pub struct ProblemNote {
 
 impl ProblemNote {
     /// Its kind and its description. A gap in a log is nothing unexpected, so that kind is left out.
-    #[doc(hidden, alias = "internal")]
     pub fn sentence(&self) -> String {
         let is_untitled = self.what == peerscope_trace::read::ProblemKind::Unexpected.name();
         if is_untitled { self.detail.clone() } else { format!("{}: {}", self.what, self.detail) }
@@ -221,15 +202,13 @@ pub struct FindingNote {
 // The fields of a finding are a released interface that cannot grow, so its `fix` also carries these two facts.
 impl FindingNote {
     /// Whether it shows a failure that nothing in the trace explains.
-    #[doc(hidden, alias = "internal")]
     pub fn is_cause_unknown(&self) -> bool {
-        self.fix.starts_with(peerscope_detect::diagnose::finding::CAUSE_UNKNOWN)
+        self.fix.starts_with(peerscope_detect::finding::CAUSE_UNKNOWN)
     }
 
     /// Whether it shows that a snapshot and an entry have reached a service out of order.
-    #[doc(hidden, alias = "internal")]
     pub fn is_misordered_delivery(&self) -> bool {
-        self.fix == peerscope_detect::diagnose::finding::DELIVER_IN_ORDER
+        self.fix == peerscope_detect::finding::DELIVER_IN_ORDER
     }
 }
 
@@ -263,7 +242,6 @@ pub struct WitnessNote {
     /// Whether this event is at the source line that is responsible for the finding.
     pub is_responsible: bool,
     /// The first file of its run, in a report of several runs.
-    #[doc(hidden, alias = "internal")]
     pub run: usize,
     /// The steps of the finding's story since the previous witness.
     pub(crate) lead_up: Vec<String>,
@@ -286,7 +264,6 @@ pub struct GapNote {
 
 /// How much of a report is written. The default is one finding per bug, and the coverage in brief.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Detail {
     /// List every occurrence as a finding of its own.
     pub all: bool,
@@ -307,14 +284,6 @@ pub const FORMATS: &[Format] =
     &[text::FORMAT, json::FORMAT, ci::check::SARIF, ci::check::JUNIT, ci::check::GITHUB, markdown::FORMAT];
 
 impl Format {
-    /// Writes `report` in this format, with that much detail.
-    ///
-    /// # Errors
-    /// If writing to `out` fails.
-    pub fn write_detailed(&self, report: &Report, out: &mut dyn Write, style: Style, detail: Detail) -> io::Result<()> {
-        self.write_for(report, out, style, &Invocation { detail, ..Invocation::default() })
-    }
-
     /// Writes `report` in this format, as the result of `invocation`.
     ///
     /// # Errors
@@ -364,20 +333,17 @@ impl Report {
     }
 
     /// As [`Report::write_story`], with the lines of `aside` next to the first finding.
-    #[doc(hidden)]
     pub fn write_story_with(&self, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
         text::without_coverage(self, aside, text::More::All, out, style)
     }
 
     /// The same, for a caller that offers the commands for the next questions itself.
-    #[doc(hidden, alias = "internal")]
     pub fn write_story_before_questions(&self, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
         text::without_coverage(self, aside, text::More::Explanations, out, style)
     }
 
     /// The lines of the program that [`Report::write_story_with`] shows before its aside, and those of the further
     /// errors that may have caused the failure just as well. The aside leaves room for both.
-    #[doc(hidden)]
     pub fn lines_before_aside(&self) -> std::collections::BTreeSet<&str> {
         let groups = self.groups();
         let first = groups.chunk_by(|_, next| next.depth > 0).next().unwrap_or_default();
@@ -425,7 +391,6 @@ impl Report {
     }
 
     /// Whether the input has no event that a detector could check.
-    #[doc(hidden)]
     pub fn checked_nothing(&self) -> bool {
         self.findings.is_empty() && !self.has_clean_detector() && self.unseen.contains(&unseen::CHECKABLE_EVENTS)
     }

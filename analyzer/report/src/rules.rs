@@ -18,8 +18,8 @@ mod values;
 mod whole;
 
 use peerscope_detect::detect::custom::{Custom, Timing};
-use peerscope_detect::detect::finding::Outcome;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::Outcome;
 use peerscope_trace::text::enumerate;
 
 use self::check::Check;

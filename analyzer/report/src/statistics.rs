@@ -16,8 +16,8 @@ use peerscope_trace::model::{EventId, LockId, PeerId};
 
 pub use self::summary::Summary;
 
+use crate::words::filter::Query;
 use crate::words::names;
-use crate::words::query::Query;
 
 /// The clock that times are measured on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,5 +1,5 @@
 //! Human-readable names and one-line descriptions of trace events, such as "votes for peer 1 in term 2". The viewer
-//! displays them, and [queries](crate::words::query) search them.
+//! displays them, and [queries](crate::words::filter) search them.
 
 mod event;
 pub mod field;

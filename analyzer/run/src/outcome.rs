@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use peerscope_detect::detect::custom::Timing;
-use peerscope_detect::detect::finding::{Class, Severity, TEST_FAILED};
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::{Class, Severity, TEST_FAILED};
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::custom::kept;
@@ -383,7 +383,7 @@ impl Checker {
             let end = trace.events().next_back().map(|last| last.ts()).max(source.stopped_ns());
             outcome.simulated_ns = outcome.simulated_ns.saturating_add(end.unwrap_or(0));
             outcome.has_nodes |= peerscope_detect::nodes::starts(&trace).next().is_some();
-            outcome.was_slowed |= trace.events_saying(&[Kind::Log], "slowed").next().is_some();
+            outcome.was_slowed |= trace.events_with_field(&[Kind::Log], "slowed").next().is_some();
         }
         outcome.unchecked.extend(unchecked::find(&trace));
         outcome.reports.push(report);

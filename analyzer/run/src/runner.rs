@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_detect::detect::finding::TEST_FAILED;
-use peerscope_detect::diagnose::finding::TASK_PANICKED;
+use peerscope_detect::finding::TASK_PANICKED;
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::Report;

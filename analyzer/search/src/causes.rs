@@ -5,8 +5,8 @@ pub mod independent;
 use std::fmt;
 use std::path::Path;
 
-use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_explore::fairness;
 use peerscope_report::report::twin::Unsynced;
 use peerscope_report::report::{FindingNote, Options, Report};

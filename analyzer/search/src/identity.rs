@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use peerscope_detect::detect::finding::TEST_FAILED;
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_explore::aim::Aim;
 use peerscope_explore::schedule::{Failure, Package};
 use peerscope_run::os::paths::relative;

@@ -8,7 +8,7 @@
 //! - The `ledger` keeps the clearest run of each failure, and `judge` decides what all runs have shown.
 //! - [`results`] writes that in each format.
 //!
-//! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
+//! This crate is internal, and any release may change it. Use `peerscope-analyzer`.
 
 #![allow(missing_docs, reason = "an item is public only for the crates above this one")]
 

@@ -12,8 +12,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use peerscope_detect::detect::detector::Thresholds;
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::Severity;
 use peerscope_format::vocabulary::Kind;
 use peerscope_test_support::{campaign_size, is_thorough};
 use peerscope_trace::read::{self, ProblemKind};

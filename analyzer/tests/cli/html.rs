@@ -3,8 +3,8 @@
 
 mod browser;
 
-use peerscope_analyzer::detect::registry::DETECTORS;
-use peerscope_analyzer::report::explain;
+use peerscope_detect::detect::registry::DETECTORS;
+use peerscope_report::report::explain;
 use roxmltree::{Document, Node};
 use serde_json::{Value, json};
 

@@ -4,8 +4,8 @@
 #[path = "../../examples/two_phase_commit/invariant.rs"]
 mod example;
 
-use peerscope_analyzer::read;
-use peerscope_analyzer::report::custom;
+use peerscope_report::report::custom;
+use peerscope_trace::read;
 use serde_json::{Value, json};
 
 use crate::common::{CLEAN, Folder, json, peerscope};

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use peerscope_analyzer::detect::registry::{DETECTORS, Detector, FAMILIES, Threshold};
 use peerscope_analyzer::tables::{self, Column};
+use peerscope_detect::detect::registry::{DETECTORS, Detector, FAMILIES, Threshold};
 use peerscope_format::value::FieldType;
 use peerscope_format::vocabulary::{Common, Kind};
 

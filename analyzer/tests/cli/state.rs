@@ -1,10 +1,10 @@
 //! Tests `peerscope state`, which shows the roles, terms and logs of a Raft cluster at one moment, and the library
 //! queries that it uses.
 
-use peerscope_analyzer::cluster::{Cell, ClusterState};
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_detect::facts::Facts;
+use peerscope_detect::facts::cluster::{Cell, ClusterState};
+use peerscope_trace::model::EventId;
+use peerscope_trace::testing::trace_from_jsonl;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};

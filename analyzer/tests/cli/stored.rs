@@ -8,8 +8,8 @@
 use std::fs;
 use std::path::Path;
 
-use peerscope_analyzer::detect::registry;
-use peerscope_analyzer::settings::Settings;
+use peerscope_detect::detect::registry;
+use peerscope_report::settings::Settings;
 use serde_json::json;
 
 use super::common::{Folder, json, peerscope_in};

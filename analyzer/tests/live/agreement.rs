@@ -1,8 +1,8 @@
 //! Tests that `peerscope check`, `stuck`, `run`, `soak` and the in-process watchdog agree on which of a set of sample
 //! programs hang.
 
-use peerscope_analyzer::read;
 use peerscope_format::header::StopReason;
+use peerscope_trace::read;
 
 use crate::common::{Running, Stage, code};
 use crate::programs::WATCHDOG;

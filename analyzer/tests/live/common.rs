@@ -10,7 +10,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use peerscope_analyzer::read;
+use peerscope_trace::read;
 use tempfile::TempDir;
 
 use crate::programs::PLAYS;
@@ -98,7 +98,7 @@ impl Stage {
         let folder = self.path(folder);
         eventually("the program waits", || {
             let (trace, problems) = read::read(std::slice::from_ref(&folder)).ok()?;
-            let facts = peerscope_analyzer::facts::Facts::new(&trace, &problems);
+            let facts = peerscope_detect::facts::Facts::new(&trace, &problems);
             (facts.waits().unfinished().count() == waits).then_some(())
         });
     }

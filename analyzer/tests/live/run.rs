@@ -6,8 +6,8 @@ use std::io::Read;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Stdio;
 
-use peerscope_analyzer::read;
 use peerscope_format::vocabulary::Kind;
+use peerscope_trace::read;
 
 use crate::common::{Running, Stage, code, eventually, lives, marked, process_of};
 use crate::programs::PLAYS;

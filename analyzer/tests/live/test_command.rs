@@ -420,7 +420,7 @@ fn a_go_timeout_fails_the_unfinished_test() {
 fn an_interrupt_stops_the_command() {
     let stage = Stage::new();
     let running = Running::start(stage.below("test", &["-o", "kept"], "ticks forever"));
-    eventually("an event", || peerscope_analyzer::read::read(&[stage.path("kept")]).ok().filter(|it| !it.0.is_empty()));
+    eventually("an event", || peerscope_trace::read::read(&[stage.path("kept")]).ok().filter(|it| !it.0.is_empty()));
     running.send(libc::SIGINT);
     assert_eq!(running.ends().0, 130);
     assert!(!lives(process_of(&stage.files("kept")[0])));

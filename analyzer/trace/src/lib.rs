@@ -1,9 +1,8 @@
 //! Reads Peerscope traces, stores their events, and answers happens-before queries.
 //!
-//! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
+//! This crate is internal, and any release may change it. Use `peerscope-analyzer`.
 
 pub mod model;
-#[doc(hidden)]
 pub mod order;
 pub mod parallel;
 pub mod read;

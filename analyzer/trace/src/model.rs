@@ -24,7 +24,6 @@ mod id;
 mod labels;
 mod lines;
 mod naming;
-#[doc(hidden)]
 pub mod packed;
 mod present;
 mod scopes;
@@ -116,7 +115,6 @@ struct SourceShape {
 }
 
 /// The context in which an event was recorded. Every part but the file may be unknown.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Scope {
     /// The file.
@@ -162,14 +160,12 @@ impl Trace {
 
     /// The same as `self.event(id).head()`, without reading the event's shape.
     #[inline(never)]
-    #[doc(hidden, alias = "internal")]
     pub fn head(&self, id: EventId) -> Scope {
         self.scopes.get(self.columns.scope(id))
     }
 
     /// The same as `self.event(id).ts()`, without reading the event's scope and shape unless its clock is corrected.
     #[inline]
-    #[doc(hidden, alias = "internal")]
     pub fn ts(&self, id: EventId) -> u64 {
         if self.is_corrected { self.event(id).ts() } else { self.columns.ts(id) }
     }
@@ -181,7 +177,6 @@ impl Trace {
     }
 
     /// Returns the timestamps of all events, in ns, in trace order.
-    #[doc(hidden)]
     pub fn times(&self) -> impl Iterator<Item = u64> {
         (0..self.len().div_ceil(BLOCK)).flat_map(|block| {
             let mut times = [0; BLOCK];
@@ -204,20 +199,17 @@ impl Trace {
     }
 
     /// The released name of [`Trace::events_with_field`].
-    #[doc(hidden)]
     pub fn events_saying(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
         self.events_with_field(kinds, field)
     }
 
     /// The events of these kinds whose layout has `field`. For example, only lock acquisitions that can fail have an
     /// `outcome`. Almost all other events are skipped without being read.
-    #[doc(hidden)]
     pub fn events_with_field(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
         self.events_by_field(kinds, field, true)
     }
 
     /// The events of these kinds that do not have `field`.
-    #[doc(hidden, alias = "internal")]
     pub fn events_without(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
         self.events_by_field(kinds, field, false)
     }
@@ -238,21 +230,13 @@ impl Trace {
         wanted.map(|(_, count)| *count as usize).sum()
     }
 
-    /// The released name of [`Trace::may_have_field`].
-    #[doc(hidden)]
-    pub fn can_say(&self, kind: Kind, field: &str) -> bool {
-        self.may_have_field(kind, field)
-    }
-
     /// Whether an event of this kind may have `field`, because its recorder supports the field.
-    #[doc(hidden)]
     pub fn may_have_field(&self, kind: Kind, field: &str) -> bool {
         let mut of_kind = self.shapes.iter().filter(|shape| shape.resolved.kind == Some(kind));
         of_kind.any(|shape| shape.resolved.shape.fields.iter().any(|one| &*one.name == field))
     }
 
     /// Sets the metadata `key` to `value` for every file that does not have that key.
-    #[doc(hidden)]
     pub fn assume(&mut self, key: &str, value: &Value) {
         for source in &mut self.sources {
             if source.header.meta(key).is_none() {
@@ -262,7 +246,6 @@ impl Trace {
     }
 
     /// Notes that the recorded processes were still running when this machine's monotonic clock showed `monotonic_ns`.
-    #[doc(hidden)]
     pub fn observe(&mut self, monotonic_ns: u64) {
         for Source { header, .. } in &mut self.sources {
             if let Some(at_ns) = header.elapsed_ns(monotonic_ns) {
@@ -317,14 +300,12 @@ impl Trace {
     }
 
     /// When a task began and ended, its parent and its peer.
-    #[doc(hidden)]
     #[inline]
     pub fn lifetime(&self, task: TaskId) -> Task {
         self.tasks.get_or_init(|| Tasks::new(self)).get(task)
     }
 
     /// As [`Trace::lifetime`], by reference. The first call builds a table with 68 bytes per task.
-    #[doc(hidden)]
     #[inline]
     pub fn task(&self, task: TaskId) -> &Task {
         &self.tasks.get_or_init(|| Tasks::new(self)).expanded()[task.index()]
@@ -337,13 +318,11 @@ impl Trace {
     }
 
     /// Returns the number of lines. A line is the sequence of one task's events in program order.
-    #[doc(hidden)]
     pub fn line_count(&self) -> usize {
         self.line_count
     }
 
     /// Returns the events of `line` in program order. The first call builds the index for all lines.
-    #[doc(hidden)]
     #[inline]
     pub fn line_events(&self, line: LineId) -> EventList<'_> {
         self.lines.get_or_init(|| lines::of_trace(self)).of(line.index())
@@ -362,13 +341,11 @@ impl Trace {
     }
 
     /// Like [`Trace::next_in_line`], but skips what a search has noted or injected.
-    #[doc(hidden, alias = "internal")]
     pub fn next_step(&self, event: EventId) -> Option<EventId> {
         self.step(event, Trace::next_in_line)
     }
 
     /// Like [`Trace::previous_in_line`], but skips what a search has noted or injected.
-    #[doc(hidden, alias = "internal")]
     pub fn previous_step(&self, event: EventId) -> Option<EventId> {
         self.step(event, Trace::previous_in_line)
     }
@@ -405,14 +382,12 @@ impl Trace {
 
     /// The happens-before edges between events of different lines.
     #[inline]
-    #[doc(hidden, alias = "internal")]
     pub fn edges(&self) -> &Edges {
         &self.edges
     }
 
     /// Returns the happens-before edges between lines as `(cause, effect)` pairs, sorted by effect. Only edges whose
     /// effect is `first` or a later event are included.
-    #[doc(hidden)]
     pub fn follows_from(&self, first: EventId) -> impl Iterator<Item = (EventId, EventId)> {
         self.edges.from(first).map(|edge| (edge.giver, edge.taker))
     }
@@ -421,7 +396,6 @@ impl Trace {
     ///
     /// Returns `None` if the last 10,000 events of the line have no such edge. Acquiring an uncontended lock explains
     /// little, so such an edge is returned only if no other is found.
-    #[doc(hidden)]
     pub fn learned_from(&self, event: EventId) -> Option<(EventId, EventId)> {
         let mut line = std::iter::successors(Some(event), |event| self.previous_in_line(*event)).take(10_000);
         let heard = |taker: EventId| {
@@ -438,7 +412,6 @@ impl Trace {
     /// `(own event, effect on another line)`.
     ///
     /// Returns `None` if the next 200,000 edges include no such edge. Locks are treated as in [`Trace::learned_from`].
-    #[doc(hidden)]
     pub fn told_to(&self, event: EventId) -> Option<(EventId, EventId)> {
         let line = self.event(event).line()?;
         let later = self.edges.from(event).take(200_000).filter(|edge| edge.giver >= event);
@@ -455,7 +428,6 @@ impl Trace {
     }
 
     /// The processes that ended while the run went on.
-    #[doc(hidden, alias = "internal")]
     #[inline]
     pub fn endings(&self) -> &Endings {
         self.endings.get_or_init(|| Endings::new(self))
@@ -485,20 +457,17 @@ impl Trace {
     }
 
     /// All scopes, by row.
-    #[doc(hidden, alias = "internal")]
     pub fn scopes(&self) -> impl ExactSizeIterator<Item = Scope> {
         self.scopes.iter()
     }
 
     /// The distinct scopes without their task and line, of which there are far fewer.
     #[inline]
-    #[doc(hidden, alias = "internal")]
     pub fn base_scopes(&self) -> &[Scope] {
         &self.scopes.bases
     }
 
     /// By base scope: a number for its peer's incarnation, or for all without a peer. Also returns how many numbers there are.
-    #[doc(hidden, alias = "internal")]
     pub fn lives(&self) -> (Vec<u32>, usize) {
         let mut numbers: FxHashMap<(Option<PeerId>, u64), u32> = FxHashMap::default();
         let lives = self.base_scopes().iter().map(|scope| {
@@ -525,14 +494,12 @@ impl Trace {
     }
 
     /// The base scopes that have events, each with a summary of them.
-    #[doc(hidden, alias = "internal")]
     pub fn seen(&self) -> impl Iterator<Item = (Scope, Seen)> {
         let seen = self.seen.get_or_init(|| seen::of_trace(self));
         self.base_scopes().iter().copied().zip(seen.iter().copied()).filter(|(_, seen)| seen.events > 0)
     }
 
     /// Each event's line, in trace order. Unlike [`Trace::events`], it does not read the kinds.
-    #[doc(hidden, alias = "internal")]
     pub fn event_lines(&self) -> impl Iterator<Item = Option<LineId>> {
         self.columns.scopes().map(|row| self.scopes.line(row))
     }

@@ -114,13 +114,11 @@ impl<'t> Order<'t> {
     }
 
     /// As [`Order::new`], but builds the index only if queries need it.
-    #[doc(hidden, alias = "internal")]
     pub fn lazy(trace: &'t Trace) -> Self {
         Self::by(trace, Cow::Borrowed(trace.edges()))
     }
 
     /// As [`Order::lazy`], with these edges instead of the trace's.
-    #[doc(hidden, alias = "internal")]
     pub fn by(trace: &'t Trace, edges: Cow<'t, Edges>) -> Self {
         let is_lean = matches!(trace.sources(), [only] if only.header.meta("lean_run").is_some());
         Order { trace, edges, index: OnceLock::new(), scanned: AtomicUsize::new(0), is_lean }
@@ -144,13 +142,11 @@ impl<'t> Order<'t> {
 
     /// Whether the trace is of a lean run, which lacks the edges of locks and channels. Each event then counts as before
     /// all later ones. That may raise a suspicion, which a search checks in a full run, but it must not excuse a finding.
-    #[doc(hidden, alias = "internal")]
     pub fn is_lean(&self) -> bool {
         self.is_lean
     }
 
     /// Whether any query has had to look at edges.
-    #[doc(hidden, alias = "internal")]
     pub fn has_scanned(&self) -> bool {
         self.scanned.load(Ordering::Relaxed) > 0
     }

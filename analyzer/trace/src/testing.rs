@@ -1,8 +1,6 @@
 //! Traces for tests and benchmarks: JSON Lines fixtures and synthetic runs.
 
-#[doc(hidden)]
 pub mod synthetic;
-#[doc(hidden)]
 pub mod vector_clocks;
 
 use peerscope_format::json;

@@ -3,9 +3,9 @@
 
 use std::process::Command;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::read::read;
-use peerscope_analyzer::report::{self, FindingNote, Options, Report};
+use peerscope_detect::finding::Severity;
+use peerscope_report::report::{self, FindingNote, Options, Report};
+use peerscope_trace::read::read;
 
 /// Runs a program, and analyzes its trace.
 fn judge(program: &str, mistake: Option<&str>) -> Report {

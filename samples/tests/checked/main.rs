@@ -108,7 +108,7 @@ fn an_explicitly_requested_trace_is_kept() {
     let own = stage.folder().join("own.pscope");
     let ended = stage.env("PEERSCOPE_TRACE", &own).run("passes::");
     assert!(ended.has_passed(), "{ended}");
-    let (trace, problems) = peerscope_analyzer::read::read(&[own]).expect("it is there");
+    let (trace, problems) = peerscope_trace::read::read(&[own]).expect("it is there");
     assert!(!trace.is_empty() && problems.is_empty(), "{problems:?}");
 }
 
@@ -138,7 +138,7 @@ fn the_kept_trace_and_the_whole_one_have_the_failure_message() {
         let whole = stage.folder().join("whole.pscope");
         let ended = stage.env("PEERSCOPE_TRACE", &whole).run(suite);
         assert!(ended.has_failed_in_order(), "{ended}");
-        for trace in [ended.read(&ended.files[0]), peerscope_analyzer::read::read(&[whole]).expect("a trace").0] {
+        for trace in [ended.read(&ended.files[0]), peerscope_trace::read::read(&[whole]).expect("a trace").0] {
             let ends = trace.events().filter(|event| event.kind_name() == "test.end");
             let ends = ends.filter(|event| event.src().is_some_and(|src| src.contains("suites.rs")));
             let ends: Vec<_> = ends.map(|event| format!("{:?}", event.body())).collect();

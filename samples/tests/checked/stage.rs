@@ -6,10 +6,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::Trace;
-use peerscope_analyzer::read::read;
-use peerscope_analyzer::report::{self, Options};
+use peerscope_detect::finding::Severity;
+use peerscope_report::report::{self, Options};
+use peerscope_trace::model::Trace;
+use peerscope_trace::read::read;
 use tempfile::TempDir;
 
 /// The environment variable that tells a child process to run the suites.

@@ -12,10 +12,10 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use peerscope::thread;
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::read::read;
-use peerscope_analyzer::report::{self, Options};
+use peerscope_detect::finding::Severity;
+use peerscope_report::report::{self, Options};
 use peerscope_samples::lab::random::Random;
+use peerscope_trace::read::read;
 
 const STARTED: &str = "workloads started";
 

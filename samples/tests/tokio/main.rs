@@ -13,12 +13,12 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::{Event, Trace};
-use peerscope_analyzer::read::{Problem, read};
-use peerscope_analyzer::report::stuck::StuckReport;
-use peerscope_analyzer::report::{self, FindingNote, Options, Report};
+use peerscope_detect::finding::Severity;
+use peerscope_report::report::stuck::StuckReport;
+use peerscope_report::report::{self, FindingNote, Options, Report};
 use peerscope_samples::asleep::all_asleep;
+use peerscope_trace::model::{Event, Trace};
+use peerscope_trace::read::{Problem, read};
 
 /// The environment variable that names the program for a child process to run.
 const PLAYS: &str = "PEERSCOPE_TEST_PLAYS";

@@ -159,13 +159,13 @@ impl<'a> Record<'a> {
     }
 
     /// Its layout.
-    #[doc(hidden, alias = "internal")]
+    #[doc(hidden)]
     pub fn shape(&self) -> &'a Shape {
         &self.shape.shape
     }
 
     /// Its fields as they are stored. They refer to the string table of its file.
-    #[doc(hidden, alias = "internal")]
+    #[doc(hidden)]
     pub fn encoded(&self) -> Result<&'a [u8], Corrupt> {
         let mut cursor = Cursor::new(self.payload);
         self.shape.skip(&mut cursor, self.strings)?;

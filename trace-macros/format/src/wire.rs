@@ -102,5 +102,5 @@ pub use record::{
     CONTEXT, FIRST_SHAPE, RawRecord, Records, SIMULATED, TASK, TERM, put_context, put_head, put_simulated, put_task,
     put_term,
 };
-#[doc(hidden, alias = "internal")]
+#[doc(hidden)]
 pub use siblings::siblings;

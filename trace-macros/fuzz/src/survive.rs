@@ -3,15 +3,15 @@
 
 use std::io::{self, Cursor};
 
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::read;
-use peerscope_analyzer::report::info::Info;
-use peerscope_analyzer::report::log;
-use peerscope_analyzer::report::stuck::{self, StuckReport};
-use peerscope_analyzer::report::{self, Options, Style};
 use peerscope_format::json::{self, LineWriter};
 use peerscope_format::shape::Record;
 use peerscope_format::wire::Image;
+use peerscope_report::report::info::Info;
+use peerscope_report::report::log;
+use peerscope_report::report::stuck::{self, StuckReport};
+use peerscope_report::report::{self, Options, Style};
+use peerscope_trace::model::EventId;
+use peerscope_trace::read;
 
 /// The outcome of reading a trace without a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

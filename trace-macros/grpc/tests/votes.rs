@@ -3,10 +3,10 @@
 
 use std::process::Command;
 
-use peerscope_analyzer::model::Trace;
-use peerscope_analyzer::read::read;
-use peerscope_analyzer::report::{self, Options, Report};
-use peerscope_analyzer::vocabulary::{Body, Kind};
+use peerscope_report::report::{self, Options, Report};
+use peerscope_trace::model::Trace;
+use peerscope_trace::read::read;
+use peerscope_trace::vocabulary::{Body, Kind};
 
 /// Runs the election with this bug, and returns its output, its trace and the analyzer's report.
 fn election(mistake: &str) -> (String, Trace, Report) {

@@ -40,8 +40,9 @@ use std::time::{Duration, Instant};
 
 use eframe::egui::epaint::Primitive;
 use eframe::egui::{ClippedPrimitive, Context, Pos2, RawInput, Rect, vec2};
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::{self, Options};
+use peerscope_report::words::filter::Query;
 use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::read::{self, Reading};
 use peerscope_trace::testing::{synthetic, trace_from_jsonl};
@@ -50,7 +51,6 @@ use peerscope_viewer::command::Command;
 use peerscope_viewer::layout::{Layout, Shown};
 use peerscope_viewer::memory;
 use peerscope_viewer::picture::{Emphasis, Kept, Picture, Viewport};
-use peerscope_viewer::query::Query;
 use peerscope_viewer::run::Run;
 use peerscope_viewer::scene::{Mark, Marks, Scene};
 use peerscope_viewer::search::Search;

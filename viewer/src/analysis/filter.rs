@@ -10,12 +10,12 @@ use peerscope_report::words::filter::hints;
 use peerscope_trace::model::{EventId, PeerId, TestId, Trace};
 
 use crate::analysis::found::Found;
-use crate::analysis::query::Query;
 use crate::analysis::search::Search;
 use crate::data::classes::Class;
 use crate::data::run::Run;
 use crate::data::scene::Matches;
 use crate::data::words::names;
+use peerscope_report::words::filter::Query;
 
 /// A row of toggles.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,8 +9,8 @@ use std::thread;
 use peerscope_report::words::filter::Matcher;
 
 use crate::analysis::found::Found;
-use crate::analysis::query::Query;
 use crate::data::run::Run;
+use peerscope_report::words::filter::Query;
 
 /// The number of events between two checks for cancellation.
 const PIECE: usize = 4_096;

@@ -18,7 +18,7 @@ mod walk;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 
 pub(crate) use self::estimate::Estimate;
 use self::leaf::Leaf;

@@ -11,7 +11,7 @@ mod tests;
 
 use std::iter;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{ChannelId, ClientId, EventId, LockId, PeerId, TaskId, TestId, Trace, VariableId};
 use peerscope_trace::value::Term;
 

@@ -28,8 +28,8 @@ use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::Report;
 use peerscope_trace::model::{EventId, LockId, MessageId, PeerId, RpcId, TestId, Trace};
 

@@ -17,8 +17,8 @@ use std::sync::LazyLock;
 
 use eframe::egui::Color32;
 use eframe::egui::ecolor::linear_f32_from_gamma_u8;
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::OutageKind;
+use peerscope_detect::finding::Severity;
 
 pub use self::style::install;
 use crate::data::lane::Look;

@@ -33,7 +33,7 @@ pub use self::kept::Kept;
 pub use self::past::Past;
 pub use self::shades::Shade;
 pub use self::way::Stop;
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{EventId, Trace};
 
 use crate::data::fold::Piece;

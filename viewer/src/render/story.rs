@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use eframe::egui::text::{LayoutJob, TextFormat};
 use eframe::egui::{Align2, Color32, FontId, Galley, Painter, Pos2, Rangef, Rect, Vec2, pos2, vec2};
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::words::story::{ArrowKind, Bar, BarKind, Step, StepKind, Story};
 
 use super::colors::Palette;

@@ -2,7 +2,7 @@
 
 use eframe::egui::epaint::ClippedShape;
 use eframe::egui::{Context, Id, LayerId, Order, Painter, Pos2, Rect, Vec2};
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::words::story::Story;
 
 use crate::render::colors::Palette;

@@ -37,7 +37,6 @@ pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
 }
 
 /// As [`take`], with the remaining options.
-#[doc(hidden, alias = "internal")]
 pub fn take_with(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(), String> {
     // Check the output paths first, so that a typo is reported without waiting for the load.
     let inputs = [&wish.traces[..], &extras.compare].concat();

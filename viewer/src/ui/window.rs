@@ -34,7 +34,6 @@ pub fn run(wish: Wish) -> Result<(), String> {
 }
 
 /// As [`run`], with the remaining options.
-#[doc(hidden, alias = "internal")]
 pub fn run_with(wish: Wish, extras: Extras) -> Result<(), String> {
     if !has_display() {
         return Err(no_display("neither DISPLAY nor WAYLAND_DISPLAY is set"));

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use peerscope_trace::model::{EventId, SourceId, TaskId};
 
-use super::finding::{Class, Finding, Object};
 use crate::describe::Words;
 pub(crate) use crate::facts::doubts::may_be_released_by_others;
+use crate::finding::{Class, Finding, Object};
 
 use crate::facts::{
     Blocker, Cancelled, Cycle, Facts, Misdirected, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts,
@@ -253,7 +253,7 @@ pub(crate) fn add_wait_witnesses(facts: &Facts<'_>, wait: &Wait, blocker: Option
 /// Sorts the witnesses of a finding, and fills in its peers and term.
 pub(crate) fn finish(facts: &Facts<'_>, finding: &mut Finding) {
     finding.order_witnesses();
-    finding.term = facts.trace().event(finding.key_event()).term();
+    finding.term = facts.trace().event(finding.key_event).term();
     finding.peers = finding.witnesses.iter().filter_map(|witness| facts.trace().event(witness.event).peer()).collect();
     finding.peers.sort();
     finding.peers.dedup();

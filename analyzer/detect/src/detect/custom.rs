@@ -3,8 +3,8 @@
 use std::fmt::Debug;
 use std::panic::RefUnwindSafe;
 
-use super::finding::Outcome;
 use crate::facts::Facts;
+use crate::finding::Outcome;
 
 /// A detector that is not built in. Its findings are suppressed, linked and reported like all others.
 pub trait Custom: Debug + Send + Sync + RefUnwindSafe {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use peerscope_format::vocabulary::Kind;
 
 use super::custom::Custom;
-use super::finding::Outcome;
 use crate::facts::Facts;
+use crate::finding::Outcome;
 
 /// A detector: a check for one kind of bug.
 pub struct Detector {
@@ -18,18 +18,14 @@ pub struct Detector {
     /// The full explanation.
     pub explain: Explain,
     /// The facts that it reads; they are computed before it runs.
-    #[doc(hidden)]
     pub needs: &'static [Need],
     /// The kinds of events that it depends on. If the recorder's filter left any out, it has a coverage gap.
-    #[doc(hidden)]
     pub judges_by: &'static [Kind],
     /// The detector's thresholds.
     pub thresholds: &'static [Threshold],
     /// If the detector is not applicable to a trace, returns the reason as a clause such as `no request is sent`.
-    #[doc(hidden)]
     pub idle: fn(&Facts<'_>) -> Option<&'static str>,
     /// Scans the facts.
-    #[doc(hidden)]
     pub run: fn(&Facts<'_>, &Thresholds) -> Outcome,
 }
 
@@ -49,7 +45,6 @@ pub struct Explain {
 
 /// A fact that detectors share. Each is computed once, in the order of these variants. The slowest come first and those
 /// that depend on others come last, so that no core waits for another.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Need {
     /// Which task held which lock, and for how long.
@@ -101,7 +96,6 @@ impl Thresholds {
     }
 
     /// Returns these thresholds with `--predict` switched on or off.
-    #[doc(hidden, alias = "internal")]
     pub fn with_predictions(mut self, is_predicting: bool) -> Self {
         self.is_predicting = is_predicting;
         self
@@ -114,7 +108,6 @@ impl Thresholds {
     }
 
     /// Returns these thresholds, overridden by the values that are set in `others`.
-    #[doc(hidden, alias = "internal")]
     pub fn under(mut self, others: &Thresholds) -> Self {
         self.overrides.retain(|(name, _)| others.overrides.iter().all(|(other, _)| other != name));
         self.overrides.extend_from_slice(&others.overrides);
@@ -124,19 +117,16 @@ impl Thresholds {
     }
 
     /// The project's own detectors.
-    #[doc(hidden, alias = "internal")]
     pub fn custom(&self) -> &[Arc<dyn Custom>] {
         &self.custom
     }
 
     /// The same, to add or remove some.
-    #[doc(hidden, alias = "internal")]
     pub fn custom_mut(&mut self) -> &mut Vec<Arc<dyn Custom>> {
         &mut self.custom
     }
 
     /// The project's own detector with this name.
-    #[doc(hidden, alias = "internal")]
     pub fn find_custom(&self, name: &str) -> Option<&dyn Custom> {
         self.custom.iter().map(Arc::as_ref).find(|detector| detector.name() == name)
     }

@@ -17,9 +17,9 @@ use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{EventId, PeerId, RpcId, Source};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::finding::Gap;
 use crate::describe::Words;
 use crate::facts::Facts;
+use crate::finding::Gap;
 
 /// The wording of the gap for a truncated trace.
 pub const CUT_OFF: &str = "the trace is truncated; later events are unknown";

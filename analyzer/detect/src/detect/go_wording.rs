@@ -5,7 +5,7 @@
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Source, Trace};
 
-use super::finding::Outcome;
+use crate::finding::Outcome;
 
 const FIELD_NAMES: &str = "name the fields of the RPC arguments and replies as in Figure 2";
 const MAPPING: &str = "run `peerscope test --print-mapping`, and name the missing fields under [go] in peerscope.toml";

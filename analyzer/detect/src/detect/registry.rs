@@ -147,7 +147,6 @@ impl Detector {
     }
 
     /// The names that select it.
-    #[doc(hidden, alias = "internal")]
     pub fn selectors(&self) -> [&'static str; 3] {
         let family = Some(self.family()).filter(|family| !family.is_empty()).unwrap_or(self.name);
         [self.name, family, family.split_once('/').map_or(family, |(parent, _)| parent)]

@@ -7,13 +7,13 @@ use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Event, Trace};
 use rustc_hash::FxHashSet;
 
-use super::finding::Finding;
+use crate::finding::Finding;
 
 /// The pairs of detector name and source line whose findings are suppressed.
-#[doc(hidden)]
 pub struct Allowed<'t>(FxHashSet<(&'t str, &'t str)>);
 
 impl<'t> Allowed<'t> {
+    /// Collects what the program allows.
     pub fn of(trace: &'t Trace) -> Self {
         let place = |asks: Event<'t>| match asks.body() {
             Body::Allow(body) => Some((body.detector?, next_place(asks)?)),

@@ -14,9 +14,9 @@ use super::links::ancestors;
 use super::path::{self, Suspect};
 use super::{Family, Raised, TASK_PANICKED, proof, steps};
 use crate::course::{self, Symptom};
-use crate::diagnose::finding::{ANSWER_BEFORE_PERSIST, Class, Object, Severity, TEST_FAILED};
 use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
+use crate::finding::{ANSWER_BEFORE_PERSIST, Class, Object, Severity, TEST_FAILED};
 
 /// How many failures of one run get the full analysis, which takes time linear in the trace for each.
 ///
@@ -45,7 +45,7 @@ pub(super) fn failed_tests(
     let (trace, mut guesses) = (facts.trace(), Vec::new());
     let failed = raised.iter().enumerate().filter(|(_, it)| it.detector == TEST_FAILED);
     let failed: FxHashMap<EventId, usize> =
-        failed.filter_map(|(place, it)| Some((it.finding.affected_by().first()?.1, place))).collect();
+        failed.filter_map(|(place, it)| Some((it.finding.affected_by.first()?.1, place))).collect();
     if failed.is_empty() {
         return guesses;
     }
@@ -56,22 +56,22 @@ pub(super) fn failed_tests(
     let is_harmless = harmless(facts);
     let mut suspects: FxHashMap<Option<TestId>, Vec<usize>> = FxHashMap::default();
     for (place, it) in raised.iter().enumerate().filter(|(_, it)| it.detector != TEST_FAILED && !is_harmless(it)) {
-        suspects.entry(key(trace.event(it.finding.key_event()).test())).or_default().push(place);
+        suspects.entry(key(trace.event(it.finding.key_event).test())).or_default().push(place);
     }
     let tasks: FxHashMap<_, _> =
         trace.events_of(&[Kind::TestBegin]).map(|begin| (begin.test(), begin.task())).collect();
     let (mut states, mut changes) = (PeerStates::new(trace), trace.events_of(STATE_KINDS).peekable());
     for (number, recorded) in facts.failures().iter().enumerate() {
         let Some(&place) = failed.get(&recorded.event) else { continue };
-        let test = trace.event(raised[place].finding.key_event()).test();
+        let test = trace.event(raised[place].finding.key_event).test();
         let suspects = suspects.get(&key(test)).map_or(&[][..], Vec::as_slice);
         let suspects = &suspects[if number < MAX_FOLLOWED { 0 } else { suspects.len().saturating_sub(MAX_SUSPECTS) }..];
         // If another task panicked first, that panic is the real failure, and the test only noticed it.
         let crash = suspects.iter().copied().find(|it| {
             let Raised { detector, finding } = &raised[*it];
-            *detector == TASK_PANICKED && finding.severity() == Severity::Error && finding.key_event() <= recorded.event
+            *detector == TASK_PANICKED && finding.severity() == Severity::Error && finding.key_event <= recorded.event
         });
-        let event = trace.event(crash.map_or(recorded.event, |crash| raised[crash].finding.key_event()));
+        let event = trace.event(crash.map_or(recorded.event, |crash| raised[crash].finding.key_event));
         while let Some(change) = changes.next_if(|change| change.id() < event.id()) {
             states.update(change);
         }
@@ -142,10 +142,10 @@ fn link(
     for &place in suspects.iter().filter(|place| **place != target) {
         let Raised { detector, finding } = &raised[place];
         // Peers keep running while the test unwinds, so the last witness may come after the failure.
-        if finding.witnesses.first().map_or(finding.key_event(), |first| first.event) > failure.event.id() {
+        if finding.witnesses.first().map_or(finding.key_event, |first| first.event) > failure.event.id() {
             continue;
         }
-        let (event, extent) = (trace.event(finding.key_event()), extents.of(place, finding));
+        let (event, extent) = (trace.event(finding.key_event), extents.of(place, finding));
         let suspect = Suspect { finding, family: family(detector), event, extent };
         if let Some(fit) = path::fit(failure, extents, &suspect) {
             fits.push((fit, place));
@@ -180,8 +180,7 @@ fn link(
     for &place in chosen.iter().filter(|_| is_proved) {
         // The failure confirms a suspected hang.
         let finding = &mut raised[place].finding;
-        if finding.class == Class::Suspected && finding.affects().iter().any(|object| matches!(object, Object::Task(_)))
-        {
+        if finding.class == Class::Suspected && finding.affects.iter().any(|object| matches!(object, Object::Task(_))) {
             finding.class = Class::Happened;
         }
     }
@@ -200,7 +199,7 @@ fn harmless(facts: &Facts<'_>) -> impl Fn(&Raised) -> bool {
         *last = scope.incarnation.max(*last);
     }
     move |Raised { detector, finding }| {
-        let reply = trace.event(finding.key_event());
+        let reply = trace.event(finding.key_event);
         let restarts = last_starts.get(&reply.peer()) > Some(&reply.id())
             || last_incarnations.get(&reply.peer()) > Some(&reply.incarnation());
         *detector == NEEDS_RESTART && !restarts

@@ -9,8 +9,8 @@ use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Event, EventId};
 use rustc_hash::FxHashMap;
 
-use crate::diagnose::finding::Finding;
 use crate::facts::Facts;
+use crate::finding::Finding;
 
 /// The first and last index of a run of entries.
 pub(super) type Indexes = (u64, u64);
@@ -43,7 +43,7 @@ impl<'f, 't> Extents<'f, 't> {
 
     pub(super) fn of(&self, place: usize, finding: &Finding) -> &Extent {
         self.known[place].get_or_init(|| {
-            let events = finding.witnesses.iter().map(|witness| witness.event).chain([finding.key_event()]);
+            let events = finding.witnesses.iter().map(|witness| witness.event).chain([finding.key_event]);
             let events = events.map(|event| self.facts.trace().event(event));
             let indexes = events.clone().filter_map(|event| self.indexes(event));
             let terms = events.filter_map(Event::term).chain(finding.term).map(|term| term.0);

@@ -10,8 +10,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use crate::describe::Words;
-use crate::diagnose::finding::{Class, Object, Witness};
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
+use crate::finding::{Class, Object, Witness};
 
 /// One second, in ns: a wait or a stall of this length is no longer ordinary contention. The other time thresholds of
 /// diagnosis are multiples or fractions of it.
@@ -189,7 +189,7 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
     // whether the workers are blocked in different places.
     const MAX_NAMED: usize = 4;
     let trace = facts.trace();
-    let blocked = raised.iter().flat_map(|it| &it.finding.acts);
+    let blocked = raised.iter().flat_map(|it| &it.finding.affects);
     let blocked: FxHashSet<_> = blocked.filter(|object| matches!(object, Object::Task(_))).copied().collect();
     let tests = trace.events_of(&[Kind::TestBegin]).filter_map(|begin| Some((begin.task()?, begin.test()?)));
     let tests: FxHashMap<TaskId, TestId> = tests.filter(|(task, _)| blocked.contains(&Object::Task(*task))).collect();
@@ -230,35 +230,35 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
         }
     }
     for Raised { finding, .. } in raised {
-        if let Some((wait, end)) = finding.affects().iter().find_map(|object| bystanders.get(object)) {
-            if finding.affects().contains(&Object::Task(end.task)) {
-                finding.suffers.retain(|(object, _)| !bystanders.contains_key(object));
-                finding.deed = end.begin;
-            } else if finding.affects().len() == 1 && finding.deed == wait.begin && is_receive(wait) {
+        if let Some((wait, end)) = finding.affects.iter().find_map(|object| bystanders.get(object)) {
+            if finding.affects.contains(&Object::Task(end.task)) {
+                finding.affected_by.retain(|(object, _)| !bystanders.contains_key(object));
+                finding.key_event = end.begin;
+            } else if finding.affects.len() == 1 && finding.key_event == wait.begin && is_receive(wait) {
                 // It may only be waiting for work, or for the test to stop it.
                 finding.class = Class::Suspected;
             }
         }
-        if let Some(end) = finding.affects().iter().find_map(|object| idle.get(object))
-            && finding.affects().contains(&Object::Task(end.task))
+        if let Some(end) = finding.affects.iter().find_map(|object| idle.get(object))
+            && finding.affects.contains(&Object::Task(end.task))
         {
-            finding.deed = end.begin;
+            finding.key_event = end.begin;
         }
         let of_test = |object: &Object| match object {
             Object::Task(task) => Some((*object, workers.get(tests.get(task)?)?)),
             _ => None,
         };
-        let Some((test, workers)) = finding.affects().iter().find_map(of_test) else { continue };
-        if finding.affects().contains(&Object::Task(workers[0].task)) {
+        let Some((test, workers)) = finding.affects.iter().find_map(of_test) else { continue };
+        if finding.affects.contains(&Object::Task(workers[0].task)) {
             let mut waits: Vec<_> = workers.iter().take(MAX_NAMED).map(|it| Words(trace).waiting(facts, it)).collect();
             waits
                 .extend((workers.len() > MAX_NAMED).then(|| format!("{} more are blocked", workers.len() - MAX_NAMED)));
             finding.title = format!("{}, and no recorded task can end the wait", enumerate(&waits));
-            finding.deed = workers[0].begin;
-            finding.suffers.retain(|(object, _)| *object != test);
-        } else if finding.affects().len() == 1 && finding.affected_by().is_empty() {
-            finding.acts.clear();
-            finding.suffers.push((Object::Task(workers[0].task), finding.key_event()));
+            finding.key_event = workers[0].begin;
+            finding.affected_by.retain(|(object, _)| *object != test);
+        } else if finding.affects.len() == 1 && finding.affected_by.is_empty() {
+            finding.affects.clear();
+            finding.affected_by.push((Object::Task(workers[0].task), finding.key_event));
         }
     }
 }

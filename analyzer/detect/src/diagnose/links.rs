@@ -13,8 +13,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use super::extent::Extents;
-use crate::diagnose::finding::{Finding, Object, Severity};
 use crate::facts::Facts;
+use crate::finding::{Finding, Object, Severity};
 
 /// How many findings of one detector count as causes through one object.
 ///
@@ -26,7 +26,7 @@ pub(super) const MAX_CAUSES: usize = 16;
 pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Raised]) -> Vec<Vec<usize>> {
     let mut actors: FxHashMap<Object, Vec<(&str, Vec<usize>)>> = FxHashMap::default();
     for (place, Raised { detector, finding }) in raised.iter().enumerate() {
-        for object in finding.affects() {
+        for object in &finding.affects {
             let by_detector = actors.entry(*object).or_default();
             match by_detector.iter_mut().find(|(name, _)| name == detector) {
                 Some((_, places)) => places.push(place),
@@ -38,16 +38,16 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
     let mut backward = Vec::new();
     for (place, effect) in raised.iter().enumerate() {
         let mut elections = Vec::new();
-        for &(object, at) in &effect.finding.suffers {
+        for &(object, at) in &effect.finding.affected_by {
             let is_broad = matches!(object, Object::History(_) | Object::Progress(_));
             for (_, places) in actors.get(&object).into_iter().flatten() {
                 // If a bug recurs, its latest occurrences are the most likely to concern the same entries.
-                let end = if is_broad { places.partition_point(|it| raised[*it].finding.key_event() <= at) } else { 0 };
+                let end = if is_broad { places.partition_point(|it| raised[*it].finding.key_event <= at) } else { 0 };
                 for &actor in places[end.saturating_sub(MAX_CAUSES)..].iter().take(MAX_CAUSES) {
                     let is_cause = actor != place
-                        && !is_finished_sleep(facts, object, raised[actor].finding.key_event(), &effect.finding)
+                        && !is_finished_sleep(facts, object, raised[actor].finding.key_event, &effect.finding)
                         && (!is_broad || share_entries(facts, extents, raised, object, actor, place))
-                        && comes_first(facts, object, raised[actor].finding.key_event(), at);
+                        && comes_first(facts, object, raised[actor].finding.key_event, at);
                     let is_vote = matches!(object, Object::Election(..) | Object::Term(..) | Object::Ballot(..));
                     if is_cause && (is_vote || is_election(facts, &raised[actor])) {
                         elections.push(actor);
@@ -62,8 +62,8 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
         }
         // If a step wrote the entry wrongly, that is the cause, and flaws in the leader's election are irrelevant.
         let is_write = |cause: &usize| {
-            let kind = facts.trace().event(raised[*cause].finding.key_event()).kind();
-            matches!(kind, Some(Kind::LogAppend | Kind::LogTruncate)) && raised[*cause].finding.affected_by().is_empty()
+            let kind = facts.trace().event(raised[*cause].finding.key_event).kind();
+            matches!(kind, Some(Kind::LogAppend | Kind::LogTruncate)) && raised[*cause].finding.affected_by.is_empty()
         };
         if causes[place].iter().any(is_write) {
             causes[place].retain(|cause| !elections.contains(cause));
@@ -92,7 +92,7 @@ fn share_entries(
 ) -> bool {
     let (finding, other) = (&raised[actor].finding, &raised[effect].finding);
     let (changed, path) = (extents.of(actor, finding), extents.of(effect, other));
-    let event = facts.trace().event(finding.key_event());
+    let event = facts.trace().event(finding.key_event);
     let term = finding.term.or(event.term());
     let shares_term = term.is_none_or(|term| path.terms.is_empty() || path.terms.contains(&term.0));
     match (changed.indexes, path.indexes) {
@@ -102,14 +102,14 @@ fn share_entries(
             path.overlaps((first.saturating_sub(1), last.saturating_add(1)))
         }
         _ if matches!(object, Object::Progress(_)) => {
-            event.incarnation() == facts.trace().event(other.key_event()).incarnation()
+            event.incarnation() == facts.trace().event(other.key_event).incarnation()
         }
         (Some(indexes), Some(_)) if !is_election(facts, &raised[actor]) => path.overlaps(indexes),
         // A warning may explain a stall of its term, but a wrong entry needs a wrong step.
         _ => {
             shares_term
                 && (finding.severity() == Severity::Error
-                    || other.affects().is_empty() && is_stall(facts, other.key_event()))
+                    || other.affects.is_empty() && is_stall(facts, other.key_event))
         }
     }
 }
@@ -125,7 +125,7 @@ fn is_finished_sleep(facts: &Facts<'_>, object: Object, event: EventId, effect: 
 }
 
 fn is_election(facts: &Facts<'_>, raised: &Raised) -> bool {
-    matches!(facts.trace().event(raised.finding.key_event()).kind(), Some(Kind::Vote | Kind::Role))
+    matches!(facts.trace().event(raised.finding.key_event).kind(), Some(Kind::Vote | Kind::Role))
 }
 
 fn is_stall(facts: &Facts<'_>, event: EventId) -> bool {

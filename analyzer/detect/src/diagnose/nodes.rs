@@ -8,14 +8,14 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId};
 
 use super::Raised;
-use super::finding::{
-    CAUSE_UNKNOWN, COMMIT_WITHOUT_QUORUM, Finding, LEADER_WITHOUT_MAJORITY, NOT_LINEARIZABLE, Severity, TEST_FAILED,
-    Witness,
-};
 use super::request::history::{Call, Fate, History, Read, server_of};
 use super::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use crate::describe::Words;
 use crate::facts::Facts;
+use crate::finding::{
+    CAUSE_UNKNOWN, COMMIT_WITHOUT_QUORUM, Finding, LEADER_WITHOUT_MAJORITY, NOT_LINEARIZABLE, Severity, TEST_FAILED,
+    Witness,
+};
 use crate::nodes;
 
 /// These count a majority of all nodes, which holds only while all are members.
@@ -28,20 +28,20 @@ const MOST_CHANGES: usize = 3;
 pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
     let trace = facts.trace();
     for start in nodes::starts(trace) {
-        let is_own = |it: &Raised| trace.event(it.finding.key_event()).test() == start.test();
+        let is_own = |it: &Raised| trace.event(it.finding.key_event).test() == start.test();
         let needs_members = |it: &Raised| is_own(it) && NEED_MEMBERS.contains(&it.detector);
         // A cluster that starts with one member, or whose members the test can change, has other majorities.
-        let is_early = |it: &Raised| needs_members(it) && it.finding.key_event() < first_fault(start);
+        let is_early = |it: &Raised| needs_members(it) && it.finding.key_event < first_fault(start);
         let admin = nodes::phases(start).find(|it| it.field("action").is_some_and(|it| OWN_ACTIONS.contains(&it)));
         let known_until = raised.iter().any(is_early).then_some(start).or(admin).map(|it| it.id());
-        raised.retain(|it| !needs_members(it) || known_until.is_none_or(|end| it.finding.key_event() < end));
+        raised.retain(|it| !needs_members(it) || known_until.is_none_or(|end| it.finding.key_event < end));
         // One bug usually spoils the history of several keys.
-        let wrong_read = |it: &Raised| (is_own(it) && it.detector == NOT_LINEARIZABLE).then(|| it.finding.key_event());
+        let wrong_read = |it: &Raised| (is_own(it) && it.detector == NOT_LINEARIZABLE).then(|| it.finding.key_event);
         let first_read = raised.iter().filter_map(wrong_read).min();
         raised.retain(|it| wrong_read(it) <= first_read);
         let is_error = |it: &Raised| it.finding.severity() == Severity::Error && it.detector != TEST_FAILED;
         for Raised { detector, finding } in raised.iter_mut().filter(|it| is_own(it) && is_error(it)) {
-            let key = trace.event(finding.key_event());
+            let key = trace.event(finding.key_event);
             if *detector == NOT_LINEARIZABLE {
                 show_read(key, finding);
             } else {
@@ -59,7 +59,7 @@ pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: 
     let Some(start) = nodes::starts(trace).find(|start| start.test() == failure.test()) else { return };
     if !trace.has_terms() {
         // These are the states of a Raft.
-        let kept = [failure.id(), finding.key_event()];
+        let kept = [failure.id(), finding.key_event];
         finding.witnesses.retain(|witness| kept.contains(&witness.event));
     }
     if message.starts_with(nodes::FAILS_WITHOUT_FAULTS) {
@@ -173,7 +173,7 @@ fn show_damage(end: Event<'_>, finding: &mut Finding, is_wanted: impl Fn(&Event<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::diagnose::finding::{Class, Nature};
+    use crate::finding::{Class, Nature};
 
     /// Returns the findings of `detector` at these events that remain.
     fn completed(events: &str, detector: &'static str, at: &[u32]) -> Vec<Finding> {
@@ -202,6 +202,6 @@ mod tests {
         let events = r#"{"ts":1,"kind":"op.return","client":0}
             {"ts":2,"kind":"op.return","client":0}"#;
         let kept = completed(events, NOT_LINEARIZABLE, &[2, 1]);
-        assert_eq!(Vec::from_iter(kept.iter().map(Finding::key_event)), [EventId(1)]);
+        assert_eq!(Vec::from_iter(kept.iter().map(|it| it.key_event)), [EventId(1)]);
     }
 }

@@ -10,8 +10,8 @@ use rustc_hash::FxHashSet;
 
 use super::{Family, Raised, TASK_PANICKED};
 use crate::course;
-use crate::diagnose::finding::{Object, Severity, TEST_FAILED};
 use crate::facts::{Facts, WaitOn};
+use crate::finding::{Object, Severity, TEST_FAILED};
 
 /// Drops findings about the course's code, a killed peer's cleanup, and what a crashed process left behind.
 pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family) {
@@ -43,13 +43,13 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
     // A state that the test has made up follows from no step of Raft. The runtime has recorded a gap there.
     let assignments: Vec<_> = trace.events_with_field(&[Kind::Log], "assigned_by_test").collect();
     raised.retain(|Raised { detector, finding }| {
-        let event = trace.event(finding.key_event());
+        let event = trace.event(finding.key_event);
         if *detector == TEST_FAILED || !trace.source(event.source()).is_rewritten() {
             return true;
         }
         if *detector == TASK_PANICKED {
             // The tester reports some failed checks with log.Fatal.
-            return !(event.field::<u64>("status").is_some() && is_course(finding.key_event()));
+            return !(event.field::<u64>("status").is_some() && is_course(finding.key_event));
         }
         if family(detector).starts_with("raft") {
             let is_killed = facts.stops().before(event).is_some_and(|stop| stop.by_force);
@@ -62,12 +62,12 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
         }
         let mut placed = finding.witnesses.iter().map(|it| it.event).filter(|it| trace.event(*it).src().is_some());
         let holds_course_lock =
-            finding.affects().iter().any(|it| matches!(it, Object::Hold(acquire) if is_course(*acquire)));
-        let is_about_course = holds_course_lock || is_course(finding.key_event()) && placed.all(is_course);
+            finding.affects.iter().any(|it| matches!(it, Object::Hold(acquire) if is_course(*acquire)));
+        let is_about_course = holds_course_lock || is_course(finding.key_event) && placed.all(is_course);
         // An error in the course's code is kept: it is a hang or a race in which the user's code takes part.
         let is_noise = is_about_course && finding.severity() != Severity::Error;
-        let mut objects = finding.affects().iter().chain(finding.affected_by().iter().map(|(object, _)| object));
-        !is_noise && !finding.affected_by().iter().any(is_abandoned) && !objects.any(is_held_by_failed_test)
+        let mut objects = finding.affects.iter().chain(finding.affected_by.iter().map(|(object, _)| object));
+        !is_noise && !finding.affected_by.iter().any(is_abandoned) && !objects.any(is_held_by_failed_test)
     });
 }
 

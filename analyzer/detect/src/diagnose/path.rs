@@ -16,7 +16,7 @@ use super::hang::{LONG_NS, elapsed};
 use super::proof;
 use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
-use crate::diagnose::finding::{Class, Finding, Object, Severity};
+use crate::finding::{Class, Finding, Object, Severity};
 
 /// How directly a finding explains a failure, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,11 +53,11 @@ impl Suspect<'_> {
     }
 
     fn acts_on(&self, test: impl Fn(Object) -> bool) -> bool {
-        self.finding.affects().iter().copied().any(test)
+        self.finding.affects.iter().copied().any(test)
     }
 
     fn suffers_from(&self, test: impl Fn(Object) -> bool) -> bool {
-        self.finding.affected_by().iter().any(|(object, _)| test(*object))
+        self.finding.affected_by.iter().any(|(object, _)| test(*object))
     }
 
     pub(super) fn blocks(&self) -> bool {

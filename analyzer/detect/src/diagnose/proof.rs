@@ -12,7 +12,7 @@ use super::hang::{LONG_NS, elapsed};
 use super::path::Suspect;
 use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
-use crate::diagnose::finding::Object;
+use crate::finding::Object;
 
 /// Whether `suspect` is a wrong result of `start`, and the test has just waited in vain for a command at such an index.
 pub(super) fn awaits_wrong_index(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
@@ -29,7 +29,7 @@ pub(super) fn awaits_wrong_index(failure: &Failure<'_, '_>, suspect: &Suspect<'_
 /// Whether `failure` depends on `suspect`, which is on its path.
 pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
     let (finding, event) = (suspect.finding, suspect.event);
-    if finding.affects().iter().any(|object| owner(failure, *object).is_some_and(|task| is_awaited(failure, task))) {
+    if finding.affects.iter().any(|object| owner(failure, *object).is_some_and(|task| is_awaited(failure, task))) {
         return true;
     }
     let witnesses = || finding.witnesses.iter().map(|witness| failure.facts.trace().event(witness.event));
@@ -55,7 +55,7 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
     if awaits_wrong_index(failure, suspect) {
         return true;
     }
-    let objects = || finding.affects().iter().copied().chain(finding.affected_by().iter().map(|(object, _)| *object));
+    let objects = || finding.affects.iter().copied().chain(finding.affected_by.iter().map(|(object, _)| *object));
     let is_named =
         |number: u64| course::numbers_after(failure.message, &["index", "got", "order"]).any(|it| it == number);
     match failure.symptom {
@@ -95,7 +95,7 @@ fn is_wrong_write(event: Event<'_>) -> bool {
 /// Whether the finding shows that the current leader gets no entries to a follower which the test waits for.
 fn stalls_replication(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
     let is_shown = |stall: &Stall| {
-        suspect.finding.affected_by().iter().any(|(object, at)| {
+        suspect.finding.affected_by.iter().any(|(object, at)| {
             let is_current = failure.facts.trace().event(*at).term().is_some_and(|term| term.0 == stall.term);
             is_current && matches!(object, Object::Progress(peer) if stall.peers.contains(peer))
         })

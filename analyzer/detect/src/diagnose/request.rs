@@ -26,13 +26,12 @@ use peerscope_trace::model::{EventId, PeerId};
 
 pub use self::attempt::{Attempt, Entry};
 pub use self::conflict::Conflict;
-#[doc(hidden, alias = "internal")]
 pub use self::history::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use self::operations::Operation;
 pub use self::value::disputed_value;
 use super::failure::Failure;
-use super::finding::Witness;
 pub use super::stall::Step as RaftStep;
+use crate::finding::Witness;
 
 use crate::course::Symptom;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};

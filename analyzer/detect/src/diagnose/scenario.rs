@@ -8,13 +8,13 @@ use peerscope_trace::model::{Event, EventId, Trace};
 
 use super::Linked;
 use super::explain::NEEDS_RESTART;
-use super::finding::{DELIVER_IN_ORDER, Severity, TASK_PANICKED, TEST_FAILED};
 use super::steps::STACK_TOPIC;
 use crate::course::{self, Check};
 use crate::facts::Facts;
+use crate::finding::{DELIVER_IN_ORDER, Severity, TASK_PANICKED, TEST_FAILED};
 
 fn is_in_scenario(trace: &Trace, linked: &Linked) -> bool {
-    course::is_in_scenario(trace.event(linked.finding.key_event()))
+    course::is_in_scenario(trace.event(linked.finding.key_event))
 }
 
 /// Most scenarios have some warning, so one proves nothing about a failed check.
@@ -29,7 +29,7 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
 pub(super) fn advise(facts: &Facts<'_>, all: &mut [Linked]) {
     let trace = facts.trace();
     for Linked { finding, .. } in all.iter_mut().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it)) {
-        let failed_at = finding.affected_by().first().map(|(_, event)| *event);
+        let failed_at = finding.affected_by.first().map(|(_, event)| *event);
         let failure = facts.failures().iter().find(|it| Some(it.event) == failed_at);
         let fix = match failure.and_then(|it| Check::of(it.message)) {
             Some(Check::ErasedSnapshot) => {
@@ -59,17 +59,17 @@ pub(super) fn name_callers(trace: &Trace, all: &mut [Linked]) {
 /// Returns the indexes of the violations that can have led to others, from the earliest.
 pub(super) fn violations(trace: &Trace, all: &[Linked]) -> Vec<usize> {
     let checks = all.iter().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it));
-    let failure = checks.map(|it| it.finding.key_event()).min();
+    let failure = checks.map(|it| it.finding.key_event).min();
     let mut violations = Vec::new();
     for (index, linked) in all.iter().enumerate() {
         if linked.finding.severity() == Severity::Error
             && ![TEST_FAILED, TASK_PANICKED].contains(&linked.detector)
             && is_in_scenario(trace, linked)
-            && failure.is_none_or(|failure| linked.finding.key_event() <= failure)
+            && failure.is_none_or(|failure| linked.finding.key_event <= failure)
             && let Some(since) = takes_effect(trace, linked)
         {
             // If one step proves several violations, the one that blames that step is the most direct.
-            violations.push((since, Reverse(linked.finding.key_event()), index));
+            violations.push((since, Reverse(linked.finding.key_event), index));
         }
     }
     violations.sort();
@@ -81,7 +81,7 @@ fn takes_effect(trace: &Trace, Linked { detector, finding, .. }: &Linked) -> Opt
     if *detector != NEEDS_RESTART {
         return finding.witnesses.iter().map(|witness| witness.event).max();
     }
-    let reply = trace.event(finding.key_event());
+    let reply = trace.event(finding.key_event);
     let mut starts = trace.events_of(&[Kind::PeerStart]);
     starts.find(|start| start.id() > reply.id() && start.peer() == reply.peer()).map(|start| start.id())
 }

@@ -19,8 +19,8 @@ use crate::course::{self, Symptom};
 use crate::describe::Words;
 use crate::describe::constants::message_fields;
 use crate::describe::verbs::verb;
-use crate::diagnose::finding::{Finding, Witness, cause_unknown};
 use crate::facts::Facts;
+use crate::finding::{Finding, Witness, cause_unknown};
 
 /// The topic of the log events that follow a panic, one for each caller.
 pub(super) const STACK_TOPIC: &str = "stack";
@@ -146,7 +146,7 @@ fn awaits_client(failure: &Failure<'_, '_>) -> bool {
 
 /// Shows the path of `request` in place of the states of the peers, whose Raft is not stalled.
 fn show_request(failure: &Failure<'_, '_>, request: FailedRequest, finding: &mut Finding) {
-    let (facts, key_event) = (failure.facts, finding.key_event());
+    let (facts, key_event) = (failure.facts, finding.key_event);
     finding.witnesses.retain(|known| known.event == key_event);
     if !awaits_client(failure) {
         add_waits(failure, finding);
@@ -320,7 +320,7 @@ fn fix_for_gob(message: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::diagnose::finding::TASK_PANICKED;
+    use crate::finding::TASK_PANICKED;
     use crate::test_support::fixture::detect_all;
     use crate::testing::trace_from_jsonl;
 

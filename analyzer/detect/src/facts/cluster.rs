@@ -27,13 +27,8 @@ impl ClusterState {
         Some(Self::of(facts, group, (event, facts.trace().event(event).ts()), focus, width))
     }
 
-    /// Like [`ClusterState::at`], for every Raft group of the test.
-    pub fn all_at(facts: &Facts<'_>, event: EventId, width: usize) -> Vec<ClusterState> {
-        Self::all_at_time(facts, event, 0, width)
-    }
-
-    /// Like [`ClusterState::all_at`], at the time `ns`, if that is later than `event`. A process may have ended between.
-    #[doc(hidden, alias = "internal")]
+    /// Like [`ClusterState::at`], for every Raft group of the test, at the time `ns` if that is later than `event`.
+    /// A process may have ended between the two.
     pub fn all_at_time(facts: &Facts<'_>, event: EventId, ns: u64, width: usize) -> Vec<ClusterState> {
         let timeline = facts.timeline();
         let test = timeline.group_at(event).map(|group| timeline.scope(group).test);

@@ -14,9 +14,9 @@ use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 
 use crate::detect::detector::Thresholds;
-use crate::detect::finding::{Class, Finding};
 use crate::detect::registry;
 use crate::facts::Facts;
+use crate::finding::{Class, Finding};
 use crate::test_support::campaign_size;
 use crate::test_support::program::{
     Program, Run, nesting_programs, run_by, run_scheduled, schedules, talking_programs,

@@ -111,7 +111,7 @@ fn findings(detector: &str, events: &[Value]) -> Vec<String> {
     let src = |event| trace.event(event).src().unwrap_or("?");
     let fix = |fix: &str| if fix.is_empty() { "no fix".to_owned() } else { fix.to_owned() };
     found
-        .map(|it| format!("{}: {}; {} at {}", it.severity().name(), it.title, fix(&it.fix), src(it.key_event())))
+        .map(|it| format!("{}: {}; {} at {}", it.severity().name(), it.title, fix(&it.fix), src(it.key_event)))
         .collect()
 }
 

@@ -6,12 +6,13 @@ use peerscope_trace::read::{Problem, ProblemKind};
 use super::trace_from_jsonl;
 use crate::detect;
 use crate::detect::detector::Thresholds;
-use crate::detect::finding::Severity;
 use crate::facts::Facts;
+use crate::finding::Severity;
 
 /// The process was alive 5 s after it started.
 pub const LATER: &str = r#""stopped_at":5000000000,"stopped_why":"observed""#;
 
+/// A task that keeps running, so that the program as a whole does not hang.
 pub const TICKER: &str = "99 sleep; 99 sleep; 99 sleep";
 
 /// Events are `TASK KIND FIELD=VALUE...`, separated by semicolons.

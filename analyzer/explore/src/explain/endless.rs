@@ -1,7 +1,7 @@
 //! Finds the wait that nothing can end in a test that has timed out. That needs no experiment.
 
-use peerscope_detect::detect::finding::TEST_FAILED;
 use peerscope_detect::facts::{Facts, WaitGraph};
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::Report;
 use peerscope_trace::model::{Event, EventId, Trace};

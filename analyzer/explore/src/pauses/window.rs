@@ -20,7 +20,7 @@ pub struct Arrival {
 
 /// Returns the arrivals that a census has recorded in `trace`, each with its event.
 pub(super) fn arrivals(trace: &Trace) -> impl Iterator<Item = (Arrival, Event<'_>)> {
-    let notes = trace.events_saying(&[Kind::Log], "nth").filter(|event| event.topic() == Some("arrival"));
+    let notes = trace.events_with_field(&[Kind::Log], "nth").filter(|event| event.topic() == Some("arrival"));
     notes.filter_map(|event| {
         let place = (event.src()?.to_owned(), event.field("async") == Some(true));
         Some((Arrival { place, nth: event.field("nth")? }, event))
@@ -37,7 +37,7 @@ pub struct Window {
 impl Window {
     /// `failing` must have all its arrivals.
     pub fn of(failing: &Trace) -> Option<Window> {
-        let hold = failing.events_saying(&[Kind::Fault], "rule").next()?;
+        let hold = failing.events_with_field(&[Kind::Fault], "rule").next()?;
         let end = match hold.field::<u64>("for") {
             Some(_) => fairness::end_of(hold),
             None => failing.next_in_line(hold.id()).map_or(u64::MAX, |next| failing.event(next).ts()),

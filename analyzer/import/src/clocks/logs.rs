@@ -9,7 +9,6 @@ use super::graph::Graph;
 use super::runs;
 
 /// The logs with vector clocks that are read together.
-#[doc(hidden, alias = "internal")]
 #[derive(Debug, Default)]
 pub struct ClockLogs {
     paths: Vec<PathBuf>,

@@ -109,7 +109,6 @@ fn has_shape_of_tracing(object: &Fields) -> bool {
 }
 
 /// Whether a line is the JSON record of a logger, even if it has a field `kind` as the events of a trace do.
-#[doc(hidden, alias = "internal")]
 pub fn is_log_record(line: &str) -> bool {
     object(prefix::strip(line.trim())).is_some_and(|object| has_level_and_message(&object) && !is_trace_event(&object))
 }

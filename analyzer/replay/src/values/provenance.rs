@@ -29,7 +29,6 @@ const MAX_LOG_LINES: usize = 3;
 
 /// What a provenance starts from.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Question {
     /// The first violated invariant of a report, or else its failed assertion, panic or hang.
     Failure,
@@ -130,7 +129,6 @@ impl Replay {
 
     /// The ranges of statements that another replay can leave out, so that its log reaches further back. They are in
     /// other packages than the tester and the first place in the user's code.
-    #[doc(hidden)]
     pub fn unrelated_to(&self, provenance: &Provenance) -> Vec<(u32, u32)> {
         let Some(first) = provenance.places.iter().find(|place| !course::is_tester_file(&place.src)) else {
             return Vec::new();

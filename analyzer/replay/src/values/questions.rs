@@ -4,11 +4,11 @@
 //! or the broken rule, and whatever the test was still waiting for.
 
 use peerscope_detect::course::{self};
-use peerscope_detect::detect::finding::TEST_FAILED;
 use peerscope_detect::detect::registry;
 use peerscope_detect::diagnose::request::{FailedRequest, Trouble};
 use peerscope_detect::facts::Facts;
 use peerscope_detect::facts::trace::failures::is_failed_assertion;
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, Trace};
 

@@ -7,8 +7,8 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt::{Arguments, Write};
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::Severity;
 use peerscope_format::shape::Slot;
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;

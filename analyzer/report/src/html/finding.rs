@@ -1,8 +1,8 @@
 //! Renders the findings in the HTML report: an index of links, and one section per finding with its title, fix and
 //! evidence.
 
-use peerscope_detect::detect::finding::{Class, Severity, TEST_FAILED};
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::{Class, Severity, TEST_FAILED};
 
 use super::markup::Markup;
 use super::{LIST_BYTES, Run, log, proof, state};

@@ -15,10 +15,13 @@ use crate::words::story::Stories;
 
 /// One cause, with what its section needs.
 pub struct Section<'a> {
+    /// The cause as the index lists it.
     pub entry: Entry,
     /// The report of its run, and the position of its finding there.
     pub finding: Option<(&'a Report, usize)>,
+    /// The deciding choice, if it is known.
     pub cause: Option<&'a Cause>,
+    /// The command that replays the failure.
     pub replay: Option<&'a str>,
 }
 

@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
+use peerscope_detect::finding::{Severity, TEST_FAILED};
 
 use super::markup::Markup;
 use super::timeline::Extent;

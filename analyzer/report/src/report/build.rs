@@ -5,12 +5,12 @@
 pub(super) mod options;
 
 use peerscope_detect::detect::detector::Detector;
-use peerscope_detect::detect::finding::Witness;
 use peerscope_detect::detect::linker::Linked;
 use peerscope_detect::detect::registry::DETECTORS;
 use peerscope_detect::detect::{self, Verdict};
 use peerscope_detect::facts::Facts;
 use peerscope_detect::facts::trace::stops::killed_processes;
+use peerscope_detect::finding::{TEST_FAILED, Witness};
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Dense, EventId, PeerId, Source, TestId, Trace};
 use peerscope_trace::read::{Problem, ProblemKind, Progress};
@@ -88,13 +88,13 @@ fn finding(
     linked: Linked,
 ) -> FindingNote {
     let Linked { id, detector, mut finding, count, caused_by } = linked;
-    let key_event = trace.event(finding.key_event());
+    let key_event = trace.event(finding.key_event);
     let severity = finding.severity();
-    let begun = phases.partition_point(|(begin, ..)| *begin <= finding.key_event());
+    let begun = phases.partition_point(|(begin, ..)| *begin <= finding.key_event);
     // A peer's own events may name no test where only one runs.
     let ours = |test: Option<TestId>| test.is_none() || key_event.test().is_none() || test == key_event.test();
     let phase = phases[..begun].iter().rev().find(|(_, test, _)| ours(*test)).map(|(.., name)| (*name).to_owned());
-    if detector == detect::finding::TEST_FAILED {
+    if detector == TEST_FAILED {
         add_sizes(trace, &mut finding.witnesses);
     }
     FindingNote {
@@ -150,7 +150,6 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible
 }
 
 /// Omits the missing end of each file that is complete without one.
-#[doc(hidden)]
 pub fn unexpected_problems<'p>(trace: &Trace, problems: &'p [Problem]) -> Vec<&'p Problem> {
     let killed = killed_processes(trace);
     let has_tests = trace.events_of(&[Kind::TestBegin, Kind::TestEnd]).next().is_some();

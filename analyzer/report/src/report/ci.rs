@@ -11,7 +11,7 @@ pub mod suite;
 use std::collections::BTreeSet;
 use std::io;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::Trace;
 use peerscope_trace::read::ProblemKind;
@@ -26,7 +26,6 @@ const MAX_NAMES: usize = 8;
 
 /// How a check was run. The CI formats need it to agree with the exit status and to locate source files.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Invocation {
     /// The options of the check.
     pub options: Options,

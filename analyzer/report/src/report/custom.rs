@@ -13,10 +13,10 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-use peerscope_detect::detect::finding::{Class, Finding, Nature, Severity, TEST_FAILED, Witness};
 use peerscope_detect::detect::linker::Linked;
 use peerscope_detect::detect::registry;
 use peerscope_detect::detect::suppress::Allowed;
+use peerscope_detect::finding::{Class, Finding, Nature, Severity, TEST_FAILED, Witness};
 use peerscope_trace::model::{Dense, EventId, Trace};
 use peerscope_trace::read::Problem;
 
@@ -30,7 +30,6 @@ const MAX_NAME: usize = 64;
 
 /// A rule that was checked on one run. Without violations it is reported as clean.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Invariant {
     /// Used in place of a detector name: up to 64 ASCII letters, digits, `-`, `_` and `.`.
     pub name: String,
@@ -51,7 +50,6 @@ impl Invariant {
 
 /// One violation of an [`Invariant`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Violation {
     /// The title of the finding.
     pub message: String,
@@ -116,7 +114,7 @@ impl Report {
             let findings = invariant.violations.iter().map(|violation| finding(trace, invariant, violation));
             let mut findings: Vec<_> = findings.filter(|it| !allowed.silences(trace, detector, it)).collect();
             self.suppressed += (invariant.violations.len() - findings.len()) as u64;
-            findings.sort_by(|one, other| (one.key_event(), &one.title).cmp(&(other.key_event(), &other.title)));
+            findings.sort_by(|one, other| (one.key_event, &one.title).cmp(&(other.key_event, &other.title)));
             for (number, finding) in (1..).zip(findings) {
                 linked.push(Linked {
                     id: format!("{detector}/{number}"),
@@ -127,7 +125,7 @@ impl Report {
                 });
             }
         }
-        linked.sort_by_key(|linked| linked.finding.key_event());
+        linked.sort_by_key(|linked| linked.finding.key_event);
         let count = linked.len();
         self.findings.splice(..0, build::findings(trace, options, linked));
         Ok(count)

@@ -6,15 +6,14 @@
 use std::collections::{HashMap, HashSet};
 
 use peerscope_detect::course;
-use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_format::vocabulary::Kind;
 
 use super::{FindingNote, Report, WitnessNote};
 
 /// The occurrences of one bug. Every index refers to [`Report::findings`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Group {
     /// The occurrence that represents the group: one that led to a failed test, else the most severe one, and if
     /// possible one that had consequences.

@@ -203,7 +203,6 @@ impl<'r> From<&'r GapNote> for GapDto<'r> {
 ///
 /// # Errors
 /// If writing to `out` fails.
-#[doc(hidden)]
 pub fn write(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
     let mut serializer = Serializer::with_formatter(&mut *out, Harmless(CompactFormatter));
     value.serialize(&mut serializer).map_err(io::Error::from)?;

@@ -39,7 +39,6 @@ impl FromStr for Moment {
 
 impl Moment {
     /// The time that it names, in ns. It can be later than [`Moment::event`].
-    #[doc(hidden, alias = "internal")]
     pub fn time(self) -> Option<u64> {
         if let Moment::Time(ns) = self { Some(ns) } else { None }
     }
@@ -64,7 +63,6 @@ impl Moment {
 
 /// A moment or a finding, as `--at` names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Position {
     /// `finding:ID`.
     Finding(String),

@@ -13,8 +13,8 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use peerscope_detect::describe::Words;
-use peerscope_detect::diagnose::finding::Witness;
 use peerscope_detect::diagnose::request::FailedRequest;
+use peerscope_detect::finding::Witness;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, Trace};
 use serde::Serialize;

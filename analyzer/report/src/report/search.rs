@@ -15,7 +15,6 @@ const MAX_BYTES: u64 = 16 << 20;
 
 /// The results of a search. Its strings are untrusted: escape them for output.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Index {
     peerscope_search: u32,
     /// The last line of the text report.
@@ -26,7 +25,6 @@ pub struct Index {
 
 /// One cause.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Entry {
     /// Its first line in the text report.
     pub headline: String,
@@ -43,7 +41,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    #[doc(hidden, alias = "internal")]
+    /// Creates the entry of a cause whose files are in `folder`.
     pub fn new(headline: String, tests: Vec<String>, folder: PathBuf, finding: Option<String>) -> Entry {
         Entry { headline, tests, folder, finding, number: None, group: None }
     }

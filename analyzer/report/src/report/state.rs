@@ -4,10 +4,10 @@
 
 use std::io::{self, Write};
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry;
 use peerscope_detect::facts::Facts;
 use peerscope_detect::facts::cluster::{Cell, ClusterState, Column, Row};
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::text::duration::timestamp;
 use serde::Serialize;
@@ -23,7 +23,6 @@ const MAX_FOCUS: usize = 3;
 
 impl FindingNote {
     /// Whether it concerns Raft logs, persistence or liveness, so that the cluster state helps to explain it.
-    #[doc(hidden)]
     pub fn is_about_logs(&self) -> bool {
         registry::find(self.detector).is_some_and(|detector| match detector.family() {
             "raft/election" => !self.log_indexes().is_empty(),
@@ -32,7 +31,6 @@ impl FindingNote {
     }
 
     /// The log indexes that its title names, as in `entry 4`, `index 4` or `commitIndex=4`.
-    #[doc(hidden)]
     pub fn log_indexes(&self) -> Vec<u64> {
         let mut indexes = Vec::new();
         let words: Vec<_> = self.title.split([' ', '=']).collect();
@@ -49,13 +47,11 @@ impl FindingNote {
     }
 
     /// The event after which the cluster state shows it: its last witness.
-    #[doc(hidden)]
     pub fn state_event(&self) -> Option<EventId> {
         self.witnesses.iter().map(|witness| EventId(witness.event)).max()
     }
 
     /// The cluster state at [`Self::state_event`], with [`Self::log_indexes`] in focus. `facts` are those of its run.
-    #[doc(hidden)]
     pub fn cluster_state(&self, facts: &Facts<'_>, width: usize) -> Option<ClusterState> {
         ClusterState::at(facts, self.state_event()?, &self.log_indexes(), width)
     }

@@ -176,7 +176,6 @@ impl StuckReport {
     }
 
     /// As [`StuckReport::new`], at the time `ns`, which is after `at` and before the next event.
-    #[doc(hidden, alias = "internal")]
     pub fn at_time(trace: &Trace, problems: &[Problem], at: Option<EventId>, ns: Option<u64>) -> StuckReport {
         let stopped: Vec<_> = trace.sources().iter().map(Source::stopped_ns).collect();
         Self::until(trace, problems, (at, ns), if at.is_none() { &stopped } else { &[] }, None)

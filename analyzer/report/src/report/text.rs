@@ -10,10 +10,10 @@ pub(crate) mod steps;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
 use peerscope_detect::detect::gaps::{CUT_OFF, LOG_ENDS, STOPPED};
 use peerscope_detect::detect::registry;
-use peerscope_detect::diagnose::finding::TASK_PANICKED;
+use peerscope_detect::finding::TASK_PANICKED;
+use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_trace::text::count;
 
 use super::escape::{clip, quoted};

@@ -13,14 +13,13 @@ mod unsynced;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::Trace;
 use peerscope_trace::read::{self, Error, ProblemKind, Reading};
 
 pub use self::cause::{Cause, CauseKind};
 pub use self::cause::{Operation, Order, Precision};
 pub use self::comparison::Comparison;
-#[doc(hidden, alias = "internal")]
 pub use self::unsynced::Unsynced;
 
 use super::escape::clip;
@@ -33,7 +32,6 @@ pub const PASSING: &str = "passing";
 
 /// A flaky failure that a search has explained.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Flaky {
     /// The directory of the failing run.
     pub dir: PathBuf,

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use peerscope_detect::describe::Words;
-use peerscope_detect::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use peerscope_detect::detect::gaps::missing_parts;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use peerscope_format::filter::FILTER_KEY;
 use peerscope_format::header::{UNSCOPED_ONE_TEST, UNSCOPED_PEERS};
 use peerscope_format::value::Value;

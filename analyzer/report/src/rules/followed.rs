@@ -3,7 +3,7 @@
 //! One response serves all earlier triggers. A trigger without one is a violation only if the trace shows that none
 //! could still have come in time.
 
-use peerscope_detect::detect::finding::Class;
+use peerscope_detect::finding::Class;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Accuracy, Event, EventId, TestId};
 use rustc_hash::{FxHashMap, FxHashSet};

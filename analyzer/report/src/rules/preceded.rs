@@ -5,7 +5,7 @@
 
 use std::cell::LazyCell;
 
-use peerscope_detect::detect::finding::Class;
+use peerscope_detect::finding::Class;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, PeerId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};

@@ -4,7 +4,7 @@
 
 use std::cmp::Ordering;
 
-use peerscope_detect::detect::finding::Class;
+use peerscope_detect::finding::Class;
 use peerscope_trace::model::{Event, EventId};
 
 use super::check::{Check, Match};

@@ -18,8 +18,8 @@ use super::leaderless::{self, Leaderless};
 use super::{Clock, Counter, MOST_HOLDERS, Wish};
 use crate::messages::messages;
 use crate::report::duration;
+use crate::words::filter::Query;
 use crate::words::names;
-use crate::words::query::Query;
 
 /// The text form lists this many rows per section.
 const MAX_ROWS: usize = 12;

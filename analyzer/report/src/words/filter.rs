@@ -73,7 +73,6 @@ impl Query {
     }
 
     /// Whether it searches the descriptions of events, which [`Texts`] makes faster.
-    #[doc(hidden, alias = "internal")]
     pub fn has_text(&self) -> bool {
         self.words.iter().any(|word| matches!(word.condition, Condition::Text(_)))
     }

@@ -70,7 +70,6 @@ pub fn task(trace: &Trace, task: TaskId) -> String {
 }
 
 /// `ticker (3) of peer 0`, or as [`task`] if the task does not belong to one peer.
-#[doc(hidden, alias = "internal")]
 pub fn task_with_peer(facts: &Facts<'_>, id: TaskId) -> String {
     let trace = facts.trace();
     match facts.peer_of_task(id) {
@@ -85,7 +84,6 @@ pub(crate) fn holders(trace: &Trace, holders: &Holders, most: usize) -> String {
 }
 
 /// The name of a channel, or `channel 3`.
-#[doc(hidden, alias = "internal")]
 pub fn channel(trace: &Trace, channel: ChannelId) -> String {
     object("channel", trace, channel)
 }
@@ -96,7 +94,6 @@ pub(crate) fn place_of_send(trace: &Trace, transfer: Transfer) -> Option<String>
 }
 
 /// The label of the arrow of a value in a channel.
-#[doc(hidden, alias = "internal")]
 pub fn transfer(trace: &Trace, transfer: Transfer) -> String {
     place_of_send(trace, transfer).unwrap_or_else(|| channel(trace, transfer.channel))
 }
@@ -157,14 +154,12 @@ fn with_id(trace: &Trace, lock: LockId, own: String) -> String {
 }
 
 /// The label of a lock, a channel or another primitive. Without one, this is as [`thing`].
-#[doc(hidden, alias = "internal")]
 pub fn object<I: Labeled>(sort: &str, trace: &Trace, id: I) -> String {
     trace.label_of(id).map_or_else(|| thing(sort, I::table(trace), id), name)
 }
 
 /// Replaces the labels in the `text` of `event` by the recorded names, which do not depend on the source files. Returns
 /// `None` if it has no label.
-#[doc(hidden, alias = "internal")]
 pub fn with_recorded_names(facts: &Facts<'_>, event: Event<'_>, text: &str) -> Option<String> {
     let mut replaced = None;
     // A wait on a condition variable names both that and a lock.

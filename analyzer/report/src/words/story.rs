@@ -37,7 +37,6 @@ const MIN_GAP_NS: u64 = 1_000_000;
 
 /// The diagram of a finding, or of the events that the user has asked for.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Story {
     /// The heading of each lane, and a second line that may be empty.
     pub headings: Vec<(String, String)>,
@@ -52,7 +51,6 @@ pub struct Story {
 
 /// One row.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Step {
     /// Its event. For an operation that has none, this is the next event of the trace.
     pub event: EventId,
@@ -76,7 +74,6 @@ pub struct Step {
 
 /// Why a step is in a story.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StepKind {
     /// It is the witness with this number, from 1.
     Witness(usize),
@@ -108,7 +105,6 @@ impl StepKind {
 
 /// A line between two places, each of them a row and a lane. It never leads upwards.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Arrow {
     /// Its tail.
     pub from: (usize, usize),
@@ -122,7 +118,6 @@ pub struct Arrow {
 
 /// What an arrow stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ArrowKind {
     /// A request or a one-way message.
     Message,
@@ -138,7 +133,6 @@ pub enum ArrowKind {
 
 /// A state that lasts for some steps.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Bar {
     /// An index into [`Story::headings`].
     pub lane: usize,
@@ -152,7 +146,6 @@ pub struct Bar {
 
 /// The state that a bar shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum BarKind {
     /// A peer is disconnected or partitioned.
     CutOff,
@@ -242,13 +235,11 @@ impl Story {
 
 impl Step {
     /// Returns the task of a statement or an operation, which has no event of its own.
-    #[doc(hidden, alias = "internal")]
     pub fn actor(&self) -> Option<TaskId> {
         self.actor
     }
 
     /// Returns the step of a statement in the replay with values.
-    #[doc(hidden, alias = "internal")]
     pub fn statement(&self) -> Option<StepId> {
         self.statement
     }

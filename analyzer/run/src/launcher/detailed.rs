@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, slice};
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry;
 use peerscope_detect::diagnose::request;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::Severity;
 use peerscope_detect::nodes;
 use peerscope_format::vocabulary::Kind;
 use peerscope_replay::executions::files;

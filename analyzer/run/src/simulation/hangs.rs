@@ -10,8 +10,8 @@ use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::WAITING_KINDS;
+use peerscope_detect::finding::Severity;
 use peerscope_format::header::{StopReason, Stopped};
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::Image;

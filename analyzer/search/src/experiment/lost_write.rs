@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_detect::nodes;
 use peerscope_explore::plan::Injection;
 use peerscope_explore::scenario::{LostWrite, keep_writes};

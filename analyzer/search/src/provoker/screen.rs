@@ -7,7 +7,7 @@ use std::fs;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use peerscope_detect::detect::finding::TEST_FAILED;
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_explore::plan::Injection;
 use peerscope_format::vocabulary::Kind;
 use peerscope_run::Error;
@@ -63,7 +63,7 @@ impl Screen<'_> {
         let mut lines = lock(self.long_waits);
         let count_before = lines.len();
         for (trace, _) in lean.traces() {
-            let waits = trace.events_saying(&[Kind::Log], "long_wait");
+            let waits = trace.events_with_field(&[Kind::Log], "long_wait");
             lines.extend(waits.filter_map(|wait| wait.src()).map(str::to_owned));
         }
         lines.len() > count_before

@@ -1,6 +1,6 @@
 //! Recognizes a Rust test that fails because it reaches a stub: `unimplemented!()` or `todo!()`.
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_explore::fairness;
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind};

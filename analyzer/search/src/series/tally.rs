@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_explore::aim::Aim;
 use peerscope_explore::evidence::Count;
 use peerscope_report::report::{FindingNote, verdicts};

@@ -9,8 +9,8 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use peerscope_detect::detect::custom::{Custom, Timing};
-use peerscope_detect::detect::finding::{Gap, Outcome};
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::{Gap, Outcome};
 use peerscope_report::report::custom::{self, Invariant};
 use peerscope_report::settings::Settings;
 use peerscope_report::words::story;

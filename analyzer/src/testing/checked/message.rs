@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::escape::quoted;
 use peerscope_report::report::stuck::{Evidence, StuckReport, WIDTH};
 use peerscope_report::report::{FindingNote, Style};

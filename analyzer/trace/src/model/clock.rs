@@ -5,7 +5,6 @@
 //! column of timestamps is stored.
 
 /// A linear map from a file's timestamps to the time of the run, with its error bound.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Correction {
     /// The time on the file's clock from which the drift is measured.
@@ -18,7 +17,6 @@ pub struct Correction {
 }
 
 /// The error bound of a file's corrected timestamps.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Accuracy {
     /// No error: this is the reference clock, to which all others are aligned.

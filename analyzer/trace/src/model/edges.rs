@@ -39,9 +39,10 @@ pub struct Edges {
 
 /// `giver` happens before `taker`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub struct Edge {
+    /// The later event.
     pub taker: EventId,
+    /// The earlier event.
     pub giver: EventId,
 }
 

@@ -18,7 +18,6 @@ const TOGETHER_NS: u64 = 250_000_000;
 
 /// The end of a process, after which the run went on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Ending {
     /// The last event of the process.
     pub last: EventId,
@@ -45,7 +44,6 @@ impl Ending {
 
 /// A time in which a peer was down, because its process had ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Downtime {
     /// The peer.
     pub peer: PeerId,

@@ -34,14 +34,12 @@ impl<'t> Event<'t> {
 
     /// The row of its scope in [`Trace::scopes`].
     #[inline(always)]
-    #[doc(hidden, alias = "internal")]
     pub fn scope_row(self) -> u32 {
         self.scope
     }
 
     /// The row of its shape in `Trace::shapes`.
     #[inline(always)]
-    #[doc(hidden, alias = "internal")]
     pub fn shape_row(self) -> u32 {
         self.shape
     }
@@ -78,14 +76,12 @@ impl<'t> Event<'t> {
     }
 
     /// Its file, test, peer, task and term. The first call builds a table of all scopes, at least one per task; [`Event::head`] does not.
-    #[doc(hidden)]
     #[inline]
     pub fn scope(self) -> &'t Scope {
         &self.trace.scopes.expanded()[self.scope_row() as usize]
     }
 
     /// As [`Event::scope`], by value.
-    #[doc(hidden)]
     #[inline]
     pub fn head(self) -> Scope {
         self.trace.scopes.get(self.scope_row())
@@ -93,7 +89,6 @@ impl<'t> Event<'t> {
 
     /// The index of its scope in [`Trace::base_scopes`].
     #[inline(always)]
-    #[doc(hidden, alias = "internal")]
     pub fn base_index(self) -> usize {
         self.trace.scopes.base_index(self.scope_row())
     }
@@ -146,7 +141,6 @@ impl<'t> Event<'t> {
     }
 
     /// The line (sequence of events in program order) that it belongs to.
-    #[doc(hidden)]
     #[inline(always)]
     pub fn line(self) -> Option<LineId> {
         self.trace.scopes.line(self.scope_row())
@@ -165,7 +159,6 @@ impl<'t> Event<'t> {
     }
 
     /// Whether its kind is the user's own: `topic.name`, outside the standard families such as `rpc.`.
-    #[doc(hidden, alias = "internal")]
     pub fn has_own_kind(self) -> bool {
         let name = self.kind_name();
         let Some(dot) = name.find('.') else { return false };
@@ -182,7 +175,6 @@ impl<'t> Event<'t> {
 
     /// Whether a simulator has logged this for the search: a choice, an arrival, an access, or the overtaking of a task.
     #[inline]
-    #[doc(hidden, alias = "internal")]
     pub fn is_search_note(self) -> bool {
         self.is_note(&["choice", "arrival", "overtake", "access"])
     }
@@ -196,7 +188,6 @@ impl<'t> Event<'t> {
 
     /// Whether only a run with a plan has this event: a note, an injection, or a use of the clock. A scenario
     /// also notes where a node handles each request.
-    #[doc(hidden, alias = "internal")]
     pub fn is_of_search(self) -> bool {
         match self.kind() {
             Some(Kind::Fault) => self.field::<u64>("rule").is_some(),
@@ -206,7 +197,6 @@ impl<'t> Event<'t> {
     }
 
     /// Whether a Go program printed this. The notes of the Go runtime have topics of their own.
-    #[doc(hidden, alias = "internal")]
     pub fn is_printed(self) -> bool {
         self.kind() == Some(Kind::Log) && matches!(self.record().common(Common::Topic), None | Some("test"))
     }
@@ -246,7 +236,6 @@ impl<'t> Event<'t> {
     }
 
     /// The lines in the setters and wrappers that [`Self::src`] called, outermost first.
-    #[doc(hidden, alias = "internal")]
     pub fn via(self) -> Vec<&'t str> {
         let Some(peerscope_format::value::ValueRef::List(lines)) = self.field("via") else { return Vec::new() };
         lines.iter().filter_map(FromValue::from_value).take(8).collect()

@@ -12,13 +12,11 @@ use super::{Event, EventId, SourceShape, Trace};
 
 impl Trace {
     /// The layouts of all events, by [`Event::shape_row`].
-    #[doc(hidden, alias = "internal")]
     pub fn shapes(&self) -> impl Iterator<Item = &ResolvedShape> {
         self.shapes.iter().map(|shape| &shape.resolved)
     }
 
     /// The events whose layout is wanted. `is_wanted` gets its row.
-    #[doc(hidden, alias = "internal")]
     pub fn events_of_shapes(&self, is_wanted: impl Fn(usize) -> bool) -> EventsOf<'_> {
         EventsOf::new(self, (0..self.shapes.len()).map(is_wanted).collect())
     }

@@ -5,7 +5,6 @@
 use std::ops::Range;
 
 /// Values in groups that are numbered from 0. Within a group, values keep their input order.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Grouped<T> {
     /// Where in `values` each group begins; one entry more than there are groups.
@@ -68,7 +67,6 @@ impl<T: Copy> Grouped<T> {
     }
 
     /// The values of all groups, one group after the other.
-    #[doc(hidden, alias = "internal")]
     pub fn into_values(self) -> Vec<T> {
         self.values
     }

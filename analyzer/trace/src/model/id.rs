@@ -15,7 +15,6 @@ pub trait Dense: Copy + Ord {
 
 /// An optional id in 4 bytes, half the size of an `Option`. `u32::MAX` means none; no table has such a row.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct OrNone<I>(u32, PhantomData<I>);
 
 impl<I> Clone for OrNone<I> {
@@ -40,6 +39,7 @@ impl<I: Dense> From<Option<I>> for OrNone<I> {
 }
 
 impl<I: Dense> OrNone<I> {
+    /// The id, if there is one.
     #[inline]
     pub fn get(self) -> Option<I> {
         (self.0 != u32::MAX).then(|| I::from_index(self.0 as usize))

@@ -69,19 +69,16 @@ pub(super) struct Labeling {
 
 impl Trace {
     /// Sets what chooses the labels.
-    #[doc(hidden, alias = "internal")]
     pub fn set_labeler(&mut self, labeler: Arc<dyn Labeler>) {
         self.labeling = Labeling { labeler: Some(labeler), ..Labeling::default() };
     }
 
     /// Chooses labels in the same way as `other`.
-    #[doc(hidden, alias = "internal")]
     pub fn label_like(&mut self, other: &Trace) {
         self.labeling = Labeling { labeler: other.labeling.labeler.clone(), ..Labeling::default() };
     }
 
     /// The label of an object, if it has one.
-    #[doc(hidden, alias = "internal")]
     pub fn label_of<I: Labeled>(&self, object: I) -> Option<&str> {
         let labeler = self.labeling.labeler.as_ref()?;
         let labels =
@@ -90,7 +87,6 @@ impl Trace {
     }
 
     /// The label of an object, or else its recorded name, or else its id.
-    #[doc(hidden, alias = "internal")]
     pub fn shown_name<I: Labeled>(&self, object: I) -> Cow<'_, str> {
         self.label_of(object).map_or_else(|| I::table(self).name(object), Cow::Borrowed)
     }

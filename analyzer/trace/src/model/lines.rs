@@ -5,7 +5,6 @@ use super::{Dense, EventId, Trace, for_each_group};
 
 /// Events in groups that are numbered from 0. Each group is in trace order.
 #[derive(Debug, Default)]
-#[doc(hidden)]
 pub struct EventLists {
     /// Where in `events` each group begins; one entry more than there are groups.
     starts: Vec<u32>,
@@ -26,6 +25,7 @@ impl EventLists {
         EventLists { starts, events: events.finish() }
     }
 
+    /// The events of a group.
     #[inline]
     pub fn of(&self, group: usize) -> EventList<'_> {
         let (begin, end) = (self.starts[group] as usize, self.starts[group + 1] as usize);

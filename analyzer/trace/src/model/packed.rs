@@ -148,14 +148,12 @@ impl<const N: usize> Packed<N> {
 
 impl<const N: usize> Packed<N> {
     /// These `columns` of all rows. Unlike [`Packed::rows`], it decodes a whole block at a time.
-    #[doc(hidden, alias = "internal")]
     pub fn scan<const M: usize>(&self, columns: [usize; M]) -> Scan<'_, N, M> {
         Scan { packed: self, columns, next: 0, block: [[0; BLOCK]; M] }
     }
 
     /// The first of `rows` whose `column` is at least `number`, or their end. The column must ascend within `rows`.
     #[inline]
-    #[doc(hidden, alias = "internal")]
     pub fn lower_bound(&self, rows: Range<usize>, column: usize, number: u64) -> usize {
         let Range { mut start, mut end } = rows;
         if end - start > BLOCK {

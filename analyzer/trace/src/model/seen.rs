@@ -8,14 +8,16 @@ use super::{EventId, Trace, present};
 
 /// The events that share a file, test, peer, incarnation and term.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct Seen {
     /// Bit n is set if there is an event of the nth kind of the vocabulary.
     pub kinds: u128,
     /// The same for the events that name no task.
     pub kinds_without_task: u128,
+    /// How many there are.
     pub events: u32,
+    /// The earliest of them.
     pub first: EventId,
+    /// The latest of them.
     pub last: EventId,
 }
 

@@ -19,7 +19,6 @@ pub struct Source {
     /// When recording began, in ns since the start of the earliest file from the same machine, whose clock it shares.
     pub begin_ns: u64,
     /// Converts timestamps from the clock of its machine to the common time of the run.
-    #[doc(hidden)]
     pub clock: Correction,
     /// The number of its events in the trace.
     pub events: u32,
@@ -32,44 +31,37 @@ pub struct Source {
 
 impl Source {
     /// The texts that the encoded fields of its events refer to.
-    #[doc(hidden, alias = "internal")]
     pub fn strings(&self) -> &Strings {
         &self.strings
     }
 
     /// Whether the Go runtime recorded it. All processes of a Go run are instrumented alike.
-    #[doc(hidden, alias = "internal")]
     pub fn is_go(&self) -> bool {
         matches!(self.header.meta("language"), Some(Value::Text(language)) if language == "go")
     }
 
     /// Whether it was converted from another format, such as a log.
-    #[doc(hidden, alias = "internal")]
     pub fn is_imported(&self) -> bool {
         self.header.meta("imported").is_some()
     }
 
     /// Whether it is a text in no known format.
-    #[doc(hidden, alias = "internal")]
     pub fn has_unknown_format(&self) -> bool {
         self.header.meta(UNKNOWN_FORMAT).is_some()
     }
 
     /// Whether it is marked as a lab of the course.
-    #[doc(hidden, alias = "internal")]
     pub fn is_lab(&self) -> bool {
         self.header.meta("lab") == Some(&true.into())
     }
 
     /// Whether its source was edited for it, as for Go and for Rust labs. Each write to Raft's state is then recorded
     /// before another task can see it.
-    #[doc(hidden, alias = "internal")]
     pub fn is_rewritten(&self) -> bool {
         self.is_go() || self.is_lab()
     }
 
     /// Whether the process has handed a callback to untracked code, which may run it at any time.
-    #[doc(hidden, alias = "internal")]
     pub fn expects_callbacks(&self) -> bool {
         self.header.meta("callbacks") == Some(&true.into())
     }

@@ -9,7 +9,6 @@ use rustc_hash::FxHashMap;
 
 /// Stacks whose rows expire. An empty stack is removed and a stack of one row does not allocate, so short tasks are cheap.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Stacks<K> {
     /// The top row and the rows below it.
     stacks: FxHashMap<K, (u32, Vec<u32>)>,
@@ -22,6 +21,7 @@ impl<K> Default for Stacks<K> {
 }
 
 impl<K: Eq + Hash> Stacks<K> {
+    /// Puts `row` on top of the stack of `key`.
     pub fn push(&mut self, key: K, row: u32) {
         let stack = self.stacks.entry(key);
         stack.and_modify(|(top, below)| below.push(std::mem::replace(top, row))).or_insert((row, Vec::new()));

@@ -157,7 +157,6 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
     }
 
     /// As [`Table::name`], without formatting a numeric id.
-    #[doc(hidden, alias = "internal")]
     pub fn label(&self, thing: I) -> Id<'_> {
         let name = self.names.get(thing.index()).and_then(|name| name.checked_sub(1));
         name.map_or_else(|| self.id(thing), |name| Id::Text(&self.texts.all[name as usize]))

@@ -51,7 +51,6 @@ pub struct Tables {
 }
 
 /// The lifetime of a task, as far as it was recorded.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Task {
     /// The line of its events; `None` if it recorded none.

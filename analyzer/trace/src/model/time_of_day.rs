@@ -8,7 +8,6 @@ use crate::text::time_of_day::DAY;
 
 impl Source {
     /// The time of day at the start of the file, if it is a log with a clock.
-    #[doc(hidden, alias = "internal")]
     pub fn time_of_day(&self) -> Option<u64> {
         match self.header.meta(TIME_OF_DAY)? {
             Value::U64(ns) => Some(ns % DAY),
@@ -19,7 +18,6 @@ impl Source {
 
 impl Trace {
     /// The time of day at the start of the run by the first log with a clock, if the run consists of logs.
-    #[doc(hidden, alias = "internal")]
     pub fn time_of_day(&self) -> Option<u64> {
         if !self.sources().iter().all(Source::is_imported) {
             return None;
@@ -31,7 +29,6 @@ impl Trace {
 
 impl Event<'_> {
     /// The time of day that its line shows, or the record that the line continues.
-    #[doc(hidden, alias = "internal")]
     pub fn time_of_day(self) -> Option<u64> {
         let at_start = self.trace().source(self.source()).time_of_day()?;
         match self.record().field(TIME_OF_DAY) {

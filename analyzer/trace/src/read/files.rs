@@ -104,14 +104,12 @@ pub(super) fn identity(path: &Path) -> Option<Identity> {
 }
 
 /// Whether both paths lead to the same file, also through links.
-#[doc(hidden)]
 pub fn is_same_file(one: &Path, other: &Path) -> bool {
     identity(one).is_some_and(|one| identity(other) == Some(one))
 }
 
 /// Returns whether a process is recording into the file. A recorder holds a lock on its file until it exits, for any
 /// reason.
-#[doc(hidden)]
 pub fn is_being_written(path: &Path) -> bool {
     File::open(path).is_ok_and(|file| is_locked(&file))
 }

@@ -17,7 +17,6 @@ use super::{Error, Unread, files};
 use crate::model::{Dense, Trace};
 
 /// Follows a `.pscope` file, or a folder of them. The path does not have to exist yet.
-#[doc(hidden)]
 pub struct Follow {
     path: PathBuf,
     /// The files in order of discovery, which is the order of the sources in the returned traces.
@@ -40,7 +39,6 @@ struct Followed {
 }
 
 /// The state of the processes that record a run.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Writers {
     /// No file exists yet.
@@ -82,7 +80,6 @@ impl Follow {
     ///
     /// # Errors
     /// As for [`Follow::next`].
-    #[doc(hidden, alias = "internal")]
     pub fn next_of(&mut self, files: Vec<PathBuf>, now: Option<u64>) -> Result<Trace, Error> {
         for path in files {
             self.begin(path)?;

@@ -19,7 +19,6 @@ use super::{files_at, is_being_written, may_restart};
 const UNUSED: u32 = 64;
 
 /// Polls the files of a run for growth, and remembers how much of each is already final.
-#[doc(hidden)]
 pub struct Growth {
     paths: Vec<PathBuf>,
     /// For each native file: its header, which identifies the run, and its final chunks.
@@ -29,7 +28,6 @@ pub struct Growth {
 }
 
 /// The result of one poll.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Grown {
     /// The committed bytes of events in all files. If this differs from the previous poll, there are new events.

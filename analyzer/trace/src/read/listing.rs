@@ -18,7 +18,6 @@ const MAX_DEPTH: usize = 3;
 
 /// The traces of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RunFiles {
     /// The run's file or subfolder, relative to the listed folder; the last component of the listed path if that is the run.
     pub name: String,

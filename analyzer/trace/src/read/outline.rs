@@ -23,7 +23,6 @@ use super::{ProblemKind, Reading, Unread};
 use crate::parallel;
 
 /// A preview of a long run.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Outline {
     /// The events about tests, losses, and the lifetimes, roles and terms of peers, plus a few per peer that show when

@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 
 /// The progress of a read. One thread reads, and others observe or cancel it. The fields are updated separately, so an
 /// observer may see values from slightly different moments.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Progress {
     stage: AtomicU8,
@@ -18,7 +17,6 @@ pub struct Progress {
 }
 
 /// A stage of reading a trace.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Stage {
     /// Loading the files and decoding their events.

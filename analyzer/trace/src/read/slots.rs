@@ -20,7 +20,6 @@ use super::{Error, ProblemKind, Reading, Unread, clocks};
 ///
 /// # Errors
 /// If a file cannot be read.
-#[doc(hidden)]
 pub fn slots(files: &[PathBuf]) -> Result<Option<Reading>, Error> {
     let (mut scan, progress) = (Scan::new(), Progress::new());
     let begins = clocks::begins(files.iter().map(PathBuf::as_path));

@@ -76,7 +76,7 @@ impl ImageBuilder {
     }
 
     /// Begins a trace with the string table of another, so that [`Self::push`] accepts the encoded values of that one.
-    #[doc(hidden, alias = "internal")]
+    #[doc(hidden)]
     pub fn with_strings(header: TraceHeader, strings: Strings) -> Self {
         let mut builder = ImageBuilder::new(header);
         builder.image.tables.strings = strings;

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 /// Returns the files beside `path` that are named like those of further processes, sorted by name.
-#[doc(hidden, alias = "internal")]
+#[doc(hidden)]
 pub fn siblings(path: &Path) -> Vec<PathBuf> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();

@@ -52,12 +52,12 @@ const _: () = assert!(SLOT == slot_offset::HOLDS + HOLDS * SHORT_PIN);
 pub const OWN_TASK: u32 = 1 << 31;
 
 /// The parts of a peer's state that a ring keeps, each in one pin.
-#[doc(hidden, alias = "internal")]
+#[doc(hidden)]
 pub const STATE_PINS: [Kind; 7] =
     [Kind::PeerStart, Kind::PeerStop, Kind::Role, Kind::TermChange, Kind::LogAppend, Kind::Snapshot, Kind::Commit];
 
 /// Returns which of [`STATE_PINS`] an event of this kind replaces.
-#[doc(hidden, alias = "internal")]
+#[doc(hidden)]
 pub const fn state_pin(kind: Kind) -> Option<Kind> {
     match kind {
         // Either says where the log ends.

@@ -86,7 +86,7 @@ impl Chains {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use peerscope_detect::detect::finding::{Class, Severity};
+    use peerscope_detect::finding::{Class, Severity};
     use peerscope_report::report::FindingNote;
 
     use super::*;

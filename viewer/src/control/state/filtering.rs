@@ -5,11 +5,11 @@ use peerscope_trace::model::EventId;
 use super::navigation::Step;
 use super::{Effect, Loaded, State};
 use crate::analysis::filter::{Facet, Filter, Filtered, Log, peer_name};
-use crate::analysis::query::Query;
 use crate::control::command::Command;
 use crate::control::source::{SourceCommand, View};
 use crate::control::tab::Tab;
 use crate::data::words::names;
+use peerscope_report::words::filter::Query;
 
 /// The number of rows that Page Up and Page Down move by.
 const PAGE: isize = 20;

@@ -1,6 +1,6 @@
 //! Chooses what fills the window when a run has been checked: a story, a comparison, the log or the timeline.
 
-use peerscope_detect::detect::finding::TEST_FAILED;
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_report::words::story::{StepKind, Story};
 use peerscope_trace::vocabulary::Kind;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::verdicts::{TestResult, Verdict};
 use peerscope_trace::model::{EventId, TestId};
 

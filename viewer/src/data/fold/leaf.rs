@@ -3,7 +3,7 @@
 //! Most nodes of the tree are leaves, so each packs a [`Node`] into 28 bytes. Times are stored as 32-bit offsets from
 //! the start of the leaf's first block.
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 
 use super::{LEAF, Node};
 

@@ -1,7 +1,7 @@
 //! Tests the level-of-detail tree that merges small timeline blocks. Its results are compared with a linear scan of all
 //! blocks, and its cost is measured by counting the nodes visited.
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use proptest::prelude::*;
 
 use super::walk::{VISITS, touches};

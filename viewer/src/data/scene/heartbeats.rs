@@ -7,8 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::{Facts, is_plain_heartbeat};
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{EventId, PeerId, Trace};
 use peerscope_trace::vocabulary::Body;
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::EventId;
 
 use super::Group;

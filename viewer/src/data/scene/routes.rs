@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::{Facts, Rpc};
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{Event, EventId, MessageId, PeerId, Trace};
 use peerscope_trace::vocabulary::{Body, Kind};
 

@@ -1,7 +1,7 @@
 //! Paints the story of a finding, with the fills, arrows and marks of the timeline.
 
 use eframe::egui::{Align2, FontId, Painter, Rect, Shape, Stroke, Vec2, pos2, vec2};
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::words::story::{ArrowKind, BarKind, StepKind, Story};
 
 use super::{Canvas, arrows, patterns};

@@ -3,8 +3,8 @@
 use std::cell::Cell;
 
 use eframe::egui::{Color32, Context, RawInput, Rect, Shape, pos2, vec2};
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::OutageKind;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::EventId;
 
 use super::*;

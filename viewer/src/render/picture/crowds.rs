@@ -46,7 +46,7 @@ fn may_join(arrow: &Arrow) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_detect::detect::finding::Severity;
+    use peerscope_detect::finding::Severity;
     use peerscope_trace::model::EventId;
 
     use super::*;

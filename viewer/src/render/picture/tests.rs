@@ -15,8 +15,8 @@ mod ties;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::{self, Options};
 use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::testing::trace_from_jsonl;

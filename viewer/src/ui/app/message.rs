@@ -2,7 +2,7 @@
 //! to try again.
 
 use eframe::egui::{RichText, Ui};
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::escape::{clip, escape};
 
 use crate::control::command::Command;

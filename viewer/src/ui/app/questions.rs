@@ -14,7 +14,6 @@ use crate::time::timescale::Span;
 
 impl App {
     /// Sets the `peerscope` command. Without one, the source pane has no counts and lists no executions.
-    #[doc(hidden, alias = "internal")]
     pub fn ask_with(&mut self, program: Option<PathBuf>) {
         self.peerscope = program;
     }

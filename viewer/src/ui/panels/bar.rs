@@ -5,7 +5,7 @@ use eframe::egui::containers::menu::MenuBar;
 use std::time::Duration;
 
 use eframe::egui::{Button, KeyboardShortcut, RichText, ScrollArea, Ui};
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::Report;
 use peerscope_report::report::escape::{clip, escape};
 use peerscope_trace::model::{EventId, Trace};

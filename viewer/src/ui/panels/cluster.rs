@@ -9,8 +9,8 @@ use eframe::egui::{
     Align, Align2, FontId, Galley, Id, Label, Layout, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo,
     accesskit::Role, pos2, vec2,
 };
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::cluster::{ClusterState, Row};
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::escape::{clip, escape};
 use peerscope_report::report::state::heading;
 

@@ -8,7 +8,7 @@ use eframe::egui::{
     Align, Button, Id, Label, Layout, Panel, Rect, RichText, ScrollArea, Sense, StrokeKind, Ui, UiBuilder, WidgetInfo,
     vec2,
 };
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::words::story::{StepKind, Story};
 use peerscope_trace::model::Trace;
 

@@ -12,7 +12,7 @@ use eframe::egui::{
     Align, Button, CollapsingHeader, ComboBox, FontId, Id, Layout, Rect, RichText, ScrollArea, TextFormat, Ui,
     UiBuilder, vec2,
 };
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::escape::{clip, escape};
 use peerscope_report::report::{FindingNote, GapNote, Group, Report};
 

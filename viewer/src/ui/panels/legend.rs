@@ -2,8 +2,8 @@
 //! code.
 
 use eframe::egui::{Context, Grid, Id, Modal, Rect, RichText, ScrollArea, Sense, Ui, vec2};
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::OutageKind;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{EventId, PeerId};
 
 use crate::control::command::Command;

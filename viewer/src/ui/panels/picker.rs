@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use eframe::egui::{ComboBox, RichText, TextWrapMode, Ui};
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::verdicts::{TestResult, Verdict};
 
 use crate::control::command::Command;

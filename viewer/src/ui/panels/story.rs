@@ -5,7 +5,7 @@ use eframe::egui::{
     Align, Align2, Button, FontId, Id, Label, Layout, Panel, Rect, RichText, ScrollArea, Sense, StrokeKind, Ui, Vec2,
     WidgetInfo, pos2, vec2,
 };
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_report::words::story::{BarKind, StepKind, Story, Subject};
 use peerscope_trace::model::EventId;
 

@@ -9,7 +9,7 @@ use eframe::egui::{
     Color32, CornerRadius, CursorIcon, FontId, Id, Painter, Pos2, Rect, RichText, ScrollArea, Sense, Stroke,
     StrokeKind, TextFormat, Ui, Vec2, WidgetInfo, accesskit::Role, pos2, vec2,
 };
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::EventId;
 
 use super::focus;

@@ -10,8 +10,8 @@ use rustc_hash::FxHashMap;
 
 use super::damaged::SELF_EVIDENT;
 use crate::detect::detector::Detector;
-use crate::detect::finding::{Gap, Outcome};
 use crate::facts::Facts;
+use crate::finding::{Gap, Outcome};
 
 /// Phrases of a reader's message, and of the detector's gap that it replaces. Native traces have only the latter.
 const REPLACES: &[(&str, &str)] = &[

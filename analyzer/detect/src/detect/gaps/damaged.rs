@@ -7,9 +7,9 @@
 mod tests;
 
 use crate::detect::detector::Detector;
-use crate::detect::finding::{Finding, Gap, Outcome};
 use crate::detect::registry;
 use crate::facts::Facts;
+use crate::finding::{Finding, Gap, Outcome};
 
 /// The wording of the gap for a damaged trace.
 pub(super) const UNREAD: &str = "part of the trace could not be read";
@@ -36,7 +36,7 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
     // The facts about a Raft peer start anew at each `lost` event, so its detectors know exactly what one can hide.
     let knows_places = detector.matches("raft");
     let spans_damage = |finding: &Finding| {
-        let events = finding.witnesses.iter().map(|witness| witness.event).chain([finding.key_event()]);
+        let events = finding.witnesses.iter().map(|witness| witness.event).chain([finding.key_event]);
         let events = Vec::from_iter(events);
         let (Some(&first), Some(&last)) = (events.iter().min(), events.iter().max()) else { return false };
         let mut damage = facts.losses().damage_near(facts.trace(), &events);

@@ -9,8 +9,8 @@ use peerscope_trace::model::{Dense, PeerId, SourceId, Trace};
 use peerscope_trace::text::enumerate;
 
 use crate::describe::Words;
-use crate::detect::finding::Gap;
 use crate::facts::Facts;
+use crate::finding::Gap;
 
 /// The gaps of a detector that depends on these event kinds.
 pub fn gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {

@@ -4,9 +4,9 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_import::Guess;
 use peerscope_trace::model::Event;
 
-use crate::detect::finding::{Finding, Outcome, Severity};
 use crate::detect::registry;
 use crate::facts::Facts;
+use crate::finding::{Finding, Outcome, Severity};
 
 /// The detectors of what a restart explains: it resets the commit index and the apply index.
 const RESET_BY_RESTART: &[&str] =

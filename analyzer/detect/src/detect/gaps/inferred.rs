@@ -14,12 +14,12 @@ use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Trace};
 
-use crate::detect::finding::{Class, Finding, Gap, Outcome, Severity};
 use crate::detect::registry;
+use crate::finding::{Class, Finding, Gap, Outcome, Severity};
 
-#[doc(hidden)]
+/// What is not checked if the waits are inferred.
 pub const WHY: &str = "the lock orders of async tasks, and other risky uses of locks and waits that did not hang";
-#[doc(hidden)]
+/// How to have it checked.
 pub const ADVICE: &str = "use the locks of the peerscope crate to check them";
 
 /// Replaces the findings that such events cannot support with a gap.

@@ -8,9 +8,9 @@ use peerscope_trace::model::PeerId;
 
 use super::{of_peers, verb};
 use crate::detect::detector::Detector;
-use crate::detect::finding::{Finding, Gap, Outcome};
 use crate::detect::registry;
 use crate::facts::Facts;
+use crate::finding::{Finding, Gap, Outcome};
 
 /// The detectors that need the request of a reply, or must know that a vote or a copy came too late to count.
 const NEED_PAIRS: &[&str] = &[
@@ -79,7 +79,7 @@ fn gap(facts: &Facts<'_>, receivers: Vec<PeerId>) -> Option<Gap> {
 /// Whether `race` is between peers, of which one is among `receivers`.
 fn may_be_ordered(facts: &Facts<'_>, race: &Finding, receivers: &[PeerId]) -> bool {
     let events = || race.witnesses.iter().map(|witness| facts.trace().event(witness.event));
-    let own = facts.trace().event(race.key_event()).peer();
+    let own = facts.trace().event(race.key_event).peer();
     let is_between_peers = events().any(|event| event.peer() != own);
     let is_at_receiver = events().filter_map(|event| event.peer()).any(|peer| receivers.binary_search(&peer).is_ok());
     // Go's race detector saw all synchronization.

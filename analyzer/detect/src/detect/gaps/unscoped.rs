@@ -7,9 +7,9 @@ use peerscope_format::header::{UNSCOPED_ONE_TEST, UNSCOPED_PEERS};
 use peerscope_format::value::Value;
 
 use crate::detect::detector::Detector;
-use crate::detect::finding::{Gap, Outcome};
 use crate::detect::registry;
 use crate::facts::Facts;
+use crate::finding::{Gap, Outcome};
 
 /// Adds the gap to a detector that checks whole clusters, and removes the findings that may combine different tests.
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
@@ -26,7 +26,7 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
         return;
     }
     if may_mix_tests {
-        outcome.findings.retain(|finding| trace.event(finding.key_event()).test().is_some());
+        outcome.findings.retain(|finding| trace.event(finding.key_event).test().is_some());
     }
     let gap = Gap::of(unscoped, "peers were started on untracked threads, so their test is unknown");
     outcome

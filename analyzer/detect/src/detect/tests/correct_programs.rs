@@ -4,9 +4,9 @@
 use proptest::prelude::*;
 
 use crate::detect::detector::Thresholds;
-use crate::detect::finding::Class;
 use crate::detect::run as run_detectors;
 use crate::facts::Facts;
+use crate::finding::Class;
 use crate::test_support::program::{cases, correct_programs, run_scheduled, schedules};
 use crate::testing::trace_from_jsonl;
 

@@ -6,7 +6,7 @@
 use proptest::prelude::*;
 
 use crate::detect::Verdict;
-use crate::detect::finding::Severity;
+use crate::finding::Severity;
 use crate::test_support::fixture::detect_all;
 use crate::test_support::program::{cases, programs, run_scheduled, schedules};
 use crate::test_support::raft;

@@ -1,7 +1,7 @@
 //! Tests that the detectors outside Raft give each piece of advice if the trace shows its premise, and only then.
 
-use crate::detect::finding::{Finding, Severity};
 use crate::detect::registry;
+use crate::finding::{Finding, Severity};
 use crate::test_support::fixture::detect_all;
 use crate::testing::hangs::{LATER, assert_roots, killed_run};
 use crate::testing::trace_from_jsonl;

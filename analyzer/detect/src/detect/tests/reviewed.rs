@@ -2,7 +2,7 @@
 //! bug, and bugs that are easy to miss.
 
 use crate::detect::Verdict;
-use crate::detect::finding::Severity;
+use crate::finding::Severity;
 use crate::test_support::fixture::detect_all;
 use crate::testing::trace_and_problems;
 

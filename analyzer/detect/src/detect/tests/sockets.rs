@@ -1,7 +1,7 @@
 //! Tests hang detection for tasks that wait on sockets, and for RPCs between servers. An idle server must not be
 //! reported, but two ends that wait for each other must be.
 
-use crate::detect::finding::Severity;
+use crate::finding::Severity;
 use crate::test_support::fixture::detect_all;
 use crate::testing::hangs::{LATER, assert_roots};
 use crate::testing::trace_from_jsonl;

@@ -7,9 +7,9 @@ use peerscope_trace::model::{Event, EventId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
-use crate::diagnose::finding::Finding;
 use crate::diagnose::hang::LONG_NS;
 use crate::facts::{Facts, Wait, WaitOn};
+use crate::finding::Finding;
 
 const MOST_MESSAGES: usize = 4;
 const MOST_WAITS: usize = 3;

@@ -7,9 +7,9 @@ use peerscope_trace::text::duration;
 use super::attempt::Attempt;
 use super::operations::Operation;
 use crate::describe::Words;
-use crate::diagnose::finding::Witness;
 use crate::diagnose::hang::elapsed;
 use crate::facts::Facts;
+use crate::finding::Witness;
 
 /// How many events are followed back from the end of a delay.
 const MAX_CHAIN: usize = 1_000;

@@ -10,10 +10,10 @@ use super::operations::Operation;
 use super::{Conflict, FailedRequest, Trouble};
 use crate::describe::Words;
 use crate::diagnose::failure::Failure;
-use crate::diagnose::finding::Witness;
 use crate::diagnose::hang::elapsed;
 use crate::facts::Facts;
 use crate::facts::service::Step;
+use crate::finding::Witness;
 
 /// How many groups of answers are shown besides the one that is followed.
 const MAX_OTHER_ANSWERS: usize = 2;

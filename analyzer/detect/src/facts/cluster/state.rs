@@ -9,7 +9,6 @@ use crate::facts::Entry;
 
 /// The peers of one Raft group just after an event, with their logs side by side. Names are not escaped.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ClusterState {
     /// The event.
     pub event: EventId,
@@ -29,7 +28,6 @@ pub struct ClusterState {
 
 /// One peer. `None` means that the value has not been recorded.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Row {
     /// The peer.
     pub peer: PeerId,
@@ -38,7 +36,6 @@ pub struct Row {
     /// `stopped`, `disconnected` or `partitioned`; `None` if it is none of these.
     pub fault: Option<&'static str>,
     /// The end of its process, if that is why it is stopped.
-    #[doc(hidden, alias = "internal")]
     pub ending: Option<Ending>,
     /// Its role.
     pub role: Option<String>,
@@ -68,7 +65,6 @@ pub struct Row {
 
 /// A peer's durable state.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Persisted {
     /// `currentTerm`.
     pub term: Option<u64>,
@@ -82,7 +78,6 @@ pub struct Persisted {
 
 /// One log index, or a folded range of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Column {
     /// The first index.
     pub first: u64,
@@ -94,7 +89,6 @@ pub struct Column {
 
 /// What a log holds in a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cell {
     /// The log ends before the column.
     Absent,

@@ -8,7 +8,6 @@ use super::states::{Link, PeerStates, steps_with_downtime};
 
 /// Why a peer was unavailable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum OutageKind {
     /// A `disconnect` fault named the peer.
     Disconnected,
@@ -31,7 +30,6 @@ impl OutageKind {
 
 /// A period in which a peer was unavailable. The outages of one peer do not overlap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Outage {
     /// The peer.
     pub peer: PeerId,
@@ -42,7 +40,6 @@ pub struct Outage {
     /// The event that ended it or its test; `None` if it lasts until the trace ends.
     pub end: Option<EventId>,
     /// The end of the peer's process, if that began it. `begin` is then only the event nearest to it.
-    #[doc(hidden, alias = "internal")]
     pub ending: Option<Ending>,
 }
 

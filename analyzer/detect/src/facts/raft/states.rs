@@ -25,16 +25,17 @@ pub const STATE_KINDS: &[Kind] = &[
 
 /// How the test has set up a peer's network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Link {
+    /// It reaches the other peers.
     Connected,
+    /// It reaches no other peer.
     Disconnected,
+    /// It reaches only its side of a partition.
     Partitioned,
 }
 
 /// A peer's state; `None` means that it was not recorded.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-#[doc(hidden)]
 pub struct PeerState<'t> {
     /// The peer's last event that changed the state.
     pub(crate) changed: Option<EventId>,
@@ -161,7 +162,6 @@ impl<'t> PeerState<'t> {
 
 /// An event that may change the state of peers, or the start of a peer's downtime.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct StateStep<'t> {
     /// For a downtime, the event that is nearest to its start. It may be of another process.
     pub event: Event<'t>,
@@ -183,7 +183,6 @@ pub fn steps_with_downtime<'t>(trace: &'t Trace, kinds: &[Kind]) -> impl Iterato
 }
 
 /// The states of all peers after the events seen so far.
-#[doc(hidden)]
 pub struct PeerStates<'t>(Vec<PeerState<'t>>);
 
 impl<'t> PeerStates<'t> {
@@ -192,6 +191,7 @@ impl<'t> PeerStates<'t> {
         PeerStates(trace.peers().ids().map(|_| PeerState::default()).collect())
     }
 
+    /// The state of one peer.
     pub fn get(&self, peer: PeerId) -> &PeerState<'t> {
         &self.0[peer.index()]
     }
@@ -206,7 +206,6 @@ impl<'t> PeerStates<'t> {
     }
 
     /// Applies the next step of [`steps_with_downtime`], and returns the peers that it concerns.
-    #[doc(hidden, alias = "internal")]
     pub fn take(&mut self, step: StateStep<'t>) -> Vec<PeerId> {
         if let Some(down) = step.downtime {
             let state = &mut self.0[down.peer.index()];

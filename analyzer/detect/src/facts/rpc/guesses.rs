@@ -97,13 +97,11 @@ impl Guesses {
     }
 
     /// All pairs, in the order of their receives.
-    #[doc(hidden, alias = "internal")]
     pub fn pairs(&self) -> &[Pair] {
         &self.pairs
     }
 
     /// The pair that ends at `receive`.
-    #[doc(hidden, alias = "internal")]
     pub fn received_at(&self, receive: EventId) -> Option<Pair> {
         let place = self.pairs.binary_search_by_key(&receive, |pair| pair.receive).ok()?;
         Some(self.pairs[place])

@@ -46,7 +46,6 @@ pub struct Rpc<'a> {
 
 impl Rpc<'_> {
     /// The send or, if that is missing, the first later step that was recorded.
-    #[doc(hidden, alias = "internal")]
     pub fn first_step(&self) -> Option<EventId> {
         self.send.or_else(|| self.recvs.first().or(self.replies.first()).copied()).or(self.return_)
     }
@@ -220,7 +219,6 @@ impl<'t> Rpcs<'t> {
     }
 
     /// Each RPC's [first step](Rpc::first_step), which usually needs only its send to be decoded.
-    #[doc(hidden, alias = "internal")]
     pub fn first_steps(&self) -> impl Iterator<Item = (EventId, RpcId)> {
         self.rows.steps.scan([0, 1]).enumerate().filter_map(|(index, [first, send])| {
             let id = RpcId::from_index(index);

@@ -306,7 +306,6 @@ impl<'t> Holds<'t> {
     }
 
     /// As [`Holds::has_namesake`], for the name that reports show.
-    #[doc(hidden, alias = "internal")]
     pub fn has_shown_namesake(&self, lock: LockId) -> bool {
         let find = || namesakes(self.trace, &self.owners, |lock| self.trace.shown_name(lock));
         self.shown_namesakes.get_or_init(find).contains(&lock)

@@ -14,7 +14,6 @@ use crate::facts::{Facts, Wait, WaitOn};
 
 /// The kind of a socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Socket {
     /// A listener, which receives new connections.
     Listener,

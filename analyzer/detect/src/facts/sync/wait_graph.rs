@@ -223,11 +223,6 @@ impl WaitGraph {
         Some((&self.stuck[end.last as usize], end.waits as usize))
     }
 
-    /// The released name of [`WaitGraph::is_task_in_cycle`].
-    pub fn is_in_circle(&self, task: TaskId) -> bool {
-        self.is_task_in_cycle(task)
-    }
-
     /// Whether the task is part of a deadlock cycle.
     pub fn is_task_in_cycle(&self, task: TaskId) -> bool {
         self.place(task).is_some_and(|place| self.ends[place].is_task_in_cycle)
@@ -262,7 +257,6 @@ impl WaitGraph {
     }
 
     /// Whether the task's runtime has shown that nothing can end its wait.
-    #[doc(hidden, alias = "internal")]
     pub fn is_proven(&self, task: TaskId) -> bool {
         self.proven.contains(&task)
     }

@@ -12,8 +12,8 @@ use peerscope_trace::read::{Problem, ProblemKind};
 use proptest::prelude::*;
 
 use crate::detect::Verdict;
-use crate::detect::finding::{Class, Nature, Object};
 use crate::facts::Facts;
+use crate::finding::{Class, Nature, Object};
 use crate::test_support::fixture::detect_all;
 use crate::test_support::program::{cases, programs, run_scheduled, schedules};
 use crate::testing::trace_from_jsonl;
@@ -22,7 +22,7 @@ use crate::testing::trace_from_jsonl;
 fn stuck(trace: &Trace, verdict: &Verdict) -> BTreeSet<String> {
     let findings = verdict.findings.iter().map(|linked| &linked.finding);
     let certain = findings.filter(|finding| (finding.class, finding.nature) == (Class::Happened, Nature::Violation));
-    let tasks = certain.flat_map(|finding| finding.affects()).filter_map(|object| match object {
+    let tasks = certain.flat_map(|finding| &finding.affects).filter_map(|object| match object {
         Object::Task(task) => Some(trace.tasks().id(*task).to_string()),
         _ => None,
     });
@@ -95,7 +95,7 @@ proptest! {
         let run = run_scheduled(&program, &schedule);
         let trace = trace_from_jsonl(&run.jsonl);
         let races = detect_all(&trace, &[cut()]).findings.into_iter().filter(|linked| linked.detector == "data-race");
-        let found: BTreeSet<Object> = races.flat_map(|linked| linked.finding.acts).collect();
+        let found: BTreeSet<Object> = races.flat_map(|linked| linked.finding.affects.clone()).collect();
         prop_assert_eq!(found, racing(&trace), "{}", run.jsonl);
     }
 

@@ -61,7 +61,6 @@ pub struct Coverage {
     /// Whether a file has no end: its program was killed, or is still running.
     pub cut_off: bool,
     /// Like `cut_off`, but ignoring the processes that were killed on purpose.
-    #[doc(hidden, alias = "internal")]
     pub ends_early: bool,
     /// The processes that were killed on purpose.
     pub(crate) killed: FxHashSet<SourceId>,

@@ -15,10 +15,10 @@ use super::aftermath::test_of_thread;
 use super::panics::{is_exit_by_panic, last_panic, message, panic_at_exit};
 
 /// A failed test.
-#[doc(hidden)]
 pub struct Failure<'t> {
     /// Empty for a run without named tests.
     pub(crate) name: Cow<'t, str>,
+    /// What the test reported.
     pub message: &'t str,
     /// The panic of the test's own task, which precedes any clean-up, or an assertion that failed before a panic
     /// or in a subtest. Without one, the `test.end`.

@@ -10,7 +10,7 @@ use proptest::test_runner::TestRunner;
 
 use super::predicted;
 use super::reference::Small;
-use crate::detect::finding::Finding;
+use crate::finding::Finding;
 use crate::test_support::campaign_size;
 use crate::test_support::program::{crossing_programs, run_scheduled, schedules};
 use crate::testing::trace_from_jsonl;

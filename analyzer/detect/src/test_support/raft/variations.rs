@@ -11,7 +11,7 @@ use super::Style;
 use super::scene::Random;
 use super::tests::seeds;
 use super::world::World;
-use crate::detect::finding::Severity;
+use crate::finding::Severity;
 use crate::test_support::fixture::detect_all;
 use crate::testing::trace_and_problems;
 

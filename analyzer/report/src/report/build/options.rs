@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use peerscope_detect::detect::detector::{Detector, Thresholds};
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry::{self, DETECTORS};
+use peerscope_detect::finding::Severity;
 
 use crate::report::FindingNote;
 
@@ -37,27 +37,23 @@ impl Options {
     }
 
     /// The same for a project's own detector.
-    #[doc(hidden, alias = "internal")]
     pub fn selects_custom(&self, name: &str) -> bool {
         let has = |names: &[String]| names.iter().any(|other| other == name);
         (self.only.is_empty() || has(&self.only)) && !has(&self.skip)
     }
 
     /// Whether any detector is enabled.
-    #[doc(hidden, alias = "internal")]
     pub fn selects_any(&self) -> bool {
         DETECTORS.iter().any(|detector| self.selects(detector))
             || self.thresholds.custom().iter().any(|detector| self.selects_custom(detector.name()))
     }
 
     /// Whether `name` is a detector, a family or one of the project's own detectors.
-    #[doc(hidden, alias = "internal")]
     pub fn knows(&self, name: &str) -> bool {
         registry::is_known(name) || self.thresholds.find_custom(name).is_some()
     }
 
     /// Returns why one of the project's own detectors could not check a trace.
-    #[doc(hidden, alias = "internal")]
     pub fn custom_error(&self) -> Option<String> {
         self.thresholds.custom().iter().find_map(|detector| detector.error())
     }

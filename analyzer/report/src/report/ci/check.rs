@@ -5,8 +5,8 @@ mod cases;
 use std::io::{self, Write};
 use std::path::Path;
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::text::count;
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 
 use super::line;
 

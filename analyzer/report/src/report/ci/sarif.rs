@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use serde_json::{Value, json};
 
 use crate::report::write_json;

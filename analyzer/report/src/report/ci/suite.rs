@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::Severity;
 use serde_json::json;
 
 use super::github::{self, Annotation};
@@ -15,39 +15,48 @@ use super::paths::Paths;
 use super::{line, sarif};
 use crate::report::Options;
 
-#[doc(hidden)]
+/// The results of a search, for the formats of CI systems.
 pub struct Suite<'a> {
+    /// The tests that were searched.
     pub cases: Vec<Case>,
     /// What the search did not check.
     pub gaps: Vec<String>,
+    /// The folder that source paths are relative to.
     pub source_root: Option<&'a Path>,
 }
 
 /// One test.
-#[doc(hidden)]
 pub struct Case {
+    /// The package that has it.
     pub package: String,
+    /// Its name in that package.
     pub name: String,
+    /// How long it was searched.
     pub time: Duration,
+    /// What its runs amount to.
     pub outcome: Outcome,
+    /// Its distinct failures.
     pub failures: Vec<Failure>,
 }
 
+/// What the runs of a test amount to.
 #[derive(PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Outcome {
     /// It passed in some runs, or in all if it has no failures.
     Passed,
+    /// It failed in every run.
     AlwaysFails,
     /// With the reason.
     Unfinished(String),
+    /// It skipped itself.
     Skipped,
 }
 
-#[doc(hidden)]
+/// One way in which a test fails.
 pub struct Failure {
     /// A stable name for its kind, such as `flaky/map-order`.
     pub rule: String,
+    /// A summary in one line.
     pub headline: String,
     /// Its only control characters are line feeds.
     pub details: String,
@@ -108,6 +117,7 @@ fn rule(id: &str) -> sarif::Rule {
 }
 
 impl Suite<'_> {
+    /// Writes JUnit XML.
     pub fn write_junit(&self, out: &mut dyn Write) -> io::Result<()> {
         let mut packages = BTreeMap::<&str, Vec<_>>::new();
         self.cases.iter().for_each(|case| packages.entry(&case.package).or_default().push(case.to_junit()));
@@ -130,6 +140,7 @@ impl Suite<'_> {
         unfinished.chain(self.gaps.iter().map(|gap| (Severity::Info, line(&format!("not checked: {gap}")))))
     }
 
+    /// Writes SARIF.
     pub fn write_sarif(&self, out: &mut dyn Write) -> io::Result<()> {
         let results = self.located().map(|(failure, place)| sarif::Finding {
             rule: &failure.rule,
@@ -150,6 +161,7 @@ impl Suite<'_> {
         sarif::write(out, &run)
     }
 
+    /// Writes annotations for GitHub Actions.
     pub fn write_github(&self, out: &mut dyn Write) -> io::Result<()> {
         let failures = self.located().map(|(failure, location)| Annotation {
             severity: failure.severity(),

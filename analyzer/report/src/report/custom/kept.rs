@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{EventId, Trace};
 
 use super::{Error, Invariant, Violation, load};

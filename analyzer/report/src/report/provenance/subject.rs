@@ -1,11 +1,11 @@
 //! What the story of a failure is about: its finding, its first event and its request.
 
 use peerscope_detect::course::{self, Symptom};
-use peerscope_detect::detect::finding::{Class, Severity, TEST_FAILED};
 use peerscope_detect::detect::registry;
-use peerscope_detect::diagnose::finding::TASK_PANICKED;
 use peerscope_detect::diagnose::request::{self, FailedRequest};
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::TASK_PANICKED;
+use peerscope_detect::finding::{Class, Severity, TEST_FAILED};
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::EventId;
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::hash::Hash;
 
 use peerscope_detect::describe::Words;
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::{Facts, Outlook, Root, WaitGraph};
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{Dense, PeerId, TaskId, Trace};
 use rustc_hash::FxHashMap;
 

@@ -56,19 +56,16 @@ impl StuckReport {
     }
 
     /// Whether a hang has lasted for `ns`, and is certain enough to end the run.
-    #[doc(hidden)]
     pub fn has_fatal_hang(&self, ns: u64) -> bool {
         self.longest_fatal_hang().is_some_and(|lasted| lasted >= ns)
     }
 
     /// For how many ns the oldest such hang has lasted.
-    #[doc(hidden)]
     pub fn longest_fatal_hang(&self) -> Option<u64> {
         self.waiting.iter().filter(|note| note.is_fatal).map(|note| note.unchanged_ns).max()
     }
 
     /// Whether a task has been hung or possibly hung for `ns`.
-    #[doc(hidden)]
     pub fn may_have_hung_for(&self, ns: u64) -> bool {
         let mut lasting = self.waiting.iter().filter(|note| note.unchanged_ns >= ns);
         lasting.any(|note| matches!(note.outlook, Outlook::Hung | Outlook::Uncertain(_)))

@@ -10,8 +10,8 @@ mod tests;
 
 use std::io::{self, Write};
 
-use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
-use peerscope_detect::diagnose::finding::CAUSE_UNKNOWN;
+use peerscope_detect::finding::CAUSE_UNKNOWN;
+use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_trace::text::enumerate;
 
 use self::relatives::Relatives;

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use peerscope_detect::detect::finding::Severity;
-use peerscope_detect::diagnose::finding::CAUSE_UNKNOWN;
+use peerscope_detect::finding::CAUSE_UNKNOWN;
+use peerscope_detect::finding::Severity;
 
 use super::steps::{EventNumbers, Steps, stamp};
 use super::{MAX_TITLE, WIDTH};

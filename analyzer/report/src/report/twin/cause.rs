@@ -15,7 +15,6 @@ pub(super) const FILE: &str = "cause.json";
 /// The kind of choice that decides a flaky failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum CauseKind {
     /// The order in which tasks run.
     Order,
@@ -54,7 +53,6 @@ impl CauseKind {
 /// The choice that decides a flaky failure. Its strings are untrusted: escape them for output.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(expecting = "an object with `kind` and `text`")]
-#[non_exhaustive]
 pub struct Cause {
     /// The kind of choice.
     pub kind: CauseKind,
@@ -69,28 +67,25 @@ pub struct Cause {
     pub remedy: String,
     /// Whether two operations of the program race, so that no change to the test can be a fix.
     #[serde(skip)]
-    #[doc(hidden, alias = "internal")]
     pub is_race_in_program: bool,
+    /// How closely `text` describes the failure.
     #[serde(skip)]
-    #[doc(hidden, alias = "internal")]
     pub precision: Precision,
     /// The line of the sleep or timeout that the pause outlasts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden, alias = "internal")]
     pub limit: Option<String>,
     /// The line of the timer that `text` names.
     #[serde(skip)]
-    #[doc(hidden, alias = "internal")]
     pub timer: Option<String>,
+    /// The two operations whose order decides, if that is the cause.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden, alias = "internal")]
     pub order: Option<Order>,
 }
 
 /// How closely a cause describes its failure, from the best.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
 pub enum Precision {
+    /// It names all that the failure needs.
     #[default]
     Exact,
     /// It leaves out other choices or operations that the failure needs.
@@ -101,19 +96,23 @@ pub enum Precision {
 
 /// Two operations on one object, in the order of the failing run. In the passing run, `second` comes first.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Order {
+    /// The earlier operation.
     pub first: Operation,
+    /// The later operation.
     pub second: Operation,
 }
 
+/// One of the two operations of an [`Order`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Operation {
-    /// The ID of its task in the failing run, and that task in words.
+    /// The ID of its task in the failing run.
     pub task: u64,
+    /// The task's name.
     pub who: String,
+    /// What it calls.
     pub call: String,
+    /// The line of that call.
     pub src: String,
     /// A line further up its stack, if that helps to recognize it.
     pub caller: Option<String>,
@@ -122,6 +121,7 @@ pub struct Operation {
     pub called_by: Option<String>,
     /// The number of the next event in the failing run. It is `None` if that run never gets there.
     pub before_event: Option<u32>,
+    /// Whether the passing run has this operation too.
     pub is_in_passing_run: bool,
 }
 

@@ -11,7 +11,6 @@ use super::Cause;
 ///
 /// Of the simulator's notes, only those about the deciding choice are listed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Comparison {
     /// The events of the failing run.
     pub failing: Vec<EventId>,

@@ -9,8 +9,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use peerscope_detect::describe::Words;
-use peerscope_detect::detect::finding::{Class, Finding, Nature, Severity};
 use peerscope_detect::detect::linker::Linked;
+use peerscope_detect::finding::{Class, Finding, Nature, Severity};
 use peerscope_detect::nodes;
 use peerscope_trace::model::{Event, Trace};
 use peerscope_trace::read::Error;
@@ -133,7 +133,6 @@ fn last_event(finding: &FindingNote) -> u32 {
 
 impl Report {
     /// Returns the position of the cause that an experiment has proved for the finding at `place`, or else `place`.
-    #[doc(hidden, alias = "internal")]
     pub fn proved_cause_of(&self, place: usize) -> usize {
         let position = |id: &String| self.findings.iter().position(|finding| finding.id == *id);
         // A cause precedes its consequences, so this ends.

@@ -39,7 +39,6 @@ pub struct Question {
 
 /// One page of a sequence diagram.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Excerpt {
     /// `None` if the page has no events.
     pub story: Option<Arc<Story>>,
@@ -51,7 +50,6 @@ pub struct Excerpt {
 
 impl<'t> Stories<'_, 't> {
     /// Answers `question` with the events that a filter `accepts`.
-    #[doc(hidden, alias = "internal")]
     pub fn excerpt(&self, question: &Question, accepts: &dyn Fn(EventId) -> bool) -> Excerpt {
         let skipped = question.page * PAGE;
         let collect = |has_internals: bool| {
@@ -75,7 +73,6 @@ impl<'t> Stories<'_, 't> {
     }
 
     /// Draws exactly these `events`, unless there are none, and highlights `target`. Each of `peers` gets a lane.
-    #[doc(hidden, alias = "internal")]
     pub fn of_events(&self, events: &[Event<'t>], target: Option<EventId>, peers: &[PeerId]) -> Option<Story> {
         if events.is_empty() {
             return None;
@@ -101,7 +98,6 @@ impl<'t> Stories<'_, 't> {
     }
 
     /// Returns `last` and what happened before it, in order, or `None` if that is too much to search.
-    #[doc(hidden, alias = "internal")]
     pub fn whole_past(&self, last: EventId) -> Option<Vec<EventId>> {
         if last.0 > MAX_PAST {
             return None;
@@ -155,7 +151,6 @@ impl<'t> Stories<'_, 't> {
     }
 
     /// Whether `event` would bury the messages and log lines.
-    #[doc(hidden, alias = "internal")]
     pub fn is_internal(&self, event: Event<'_>) -> bool {
         match event.kind() {
             Some(Kind::Log) => !self.plumbing.is_own_line(event),

@@ -2,8 +2,8 @@
 
 use std::iter::successors;
 
-use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, PeerId, Trace};

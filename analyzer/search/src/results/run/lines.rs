@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_detect::detect::finding::Severity;
-use peerscope_detect::diagnose::finding::TEST_FAILED;
 use peerscope_detect::facts::WAITING_KINDS;
+use peerscope_detect::finding::Severity;
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_report::report::verdicts::Verdict;
 use peerscope_report::report::{Options, Report};
 use peerscope_run::outcome::{Outcome, Test};

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 use std::path::Path;
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 use peerscope_replay::values::obvious::next::{self, Failure};
 use peerscope_report::report::Report;
 use peerscope_report::report::escape::quoted;

@@ -2,8 +2,8 @@
 //!
 //! A bug without an entry keeps its own number and its place in the project's list, because it may be another defect.
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::Severity;
 
 use super::bug::Bug;
 use super::proof::{Proof, is_vague_in_lab};

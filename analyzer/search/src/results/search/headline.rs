@@ -1,7 +1,7 @@
 //! Describes one failure of a search in a line.
 
 use peerscope_detect::course::{self, Symptom};
-use peerscope_detect::diagnose::finding::TASK_PANICKED;
+use peerscope_detect::finding::TASK_PANICKED;
 use peerscope_report::report::escape::{Escaped, clip};
 
 use super::proof::{Proof, is_vague_in_lab};

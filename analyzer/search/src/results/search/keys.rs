@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use peerscope_detect::detect::registry;
-use peerscope_detect::diagnose::finding::{TASK_PANICKED, TEST_FAILED};
 use peerscope_detect::diagnose::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
+use peerscope_detect::finding::{TASK_PANICKED, TEST_FAILED};
 use peerscope_explore::schedule::Sources;
 use peerscope_explore::{code_at, is_test_code};
 use peerscope_format::vocabulary::Kind;

@@ -2,7 +2,7 @@
 
 use peerscope_detect::course;
 use peerscope_detect::detect::registry;
-use peerscope_detect::diagnose::finding::TASK_PANICKED;
+use peerscope_detect::finding::TASK_PANICKED;
 use peerscope_report::report::twin::{Cause, CauseKind};
 
 use crate::Verdict;

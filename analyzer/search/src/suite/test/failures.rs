@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::Severity;
 use peerscope_explore::scenario::kinds;
 use peerscope_report::report::FindingNote;
 use peerscope_run::supervisor::End;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use peerscope_detect::detect::finding::{Class, Severity};
+use peerscope_detect::finding::{Class, Severity};
 use peerscope_explore::shares::Ending;
 use peerscope_report::report::FindingNote;
 use peerscope_run::outcome::Outcome;

@@ -21,7 +21,6 @@ use crate::text::count;
 const MAX_NEIGHBORS: usize = 200;
 
 /// The run that a user means, and those that were left out.
-#[non_exhaustive]
 pub struct Meant {
     /// The run. Its notes say which files were added or left out.
     pub reading: Reading,

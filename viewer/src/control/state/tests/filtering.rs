@@ -5,9 +5,9 @@ use std::sync::Arc;
 use peerscope_trace::testing::trace_from_jsonl;
 use proptest::prelude::*;
 
-use crate::analysis::query::Query;
 use crate::control::state::{Settings, State};
 use crate::data::run::Run;
+use peerscope_report::words::filter::Query;
 
 const TRACE: &str = include_str!("../../../../tests/app/commit.jsonl");
 const WORD: &str = "-?(topic:(timer|ballot,2pc|msg)|peer:[0-4],[0-4]|term:[12]\\.\\.[23]|kind:(log|lock|msg)|task:[1-3]\

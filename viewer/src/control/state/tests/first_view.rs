@@ -1,6 +1,6 @@
 //! Tests the initial view of traces that resemble a Raft lab's: many short tasks, idle threads and several tests.
 
-use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::finding::Severity;
 
 use super::super::selection::{lanes_of_witnesses, witnesses};
 use super::*;

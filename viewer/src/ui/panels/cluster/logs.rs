@@ -5,8 +5,8 @@ use eframe::egui::{
     Align2, CursorIcon, FontId, Painter, Rangef, Rect, RichText, Sense, Shape, Stroke, StrokeKind, Ui, WidgetInfo,
     accesskit::Role, pos2, vec2,
 };
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::cluster::{Cell, ClusterState, Column, Row};
+use peerscope_detect::finding::Severity;
 use peerscope_trace::model::Trace;
 
 use crate::control::command::Command;

@@ -2,8 +2,8 @@
 //! and consequences, and the suggested fix.
 
 use eframe::egui::{CollapsingHeader, Label, RichText, Ui};
-use peerscope_detect::detect::finding::Class;
 use peerscope_detect::detect::registry::DETECTORS;
+use peerscope_detect::finding::Class;
 use peerscope_report::report::{FindingNote, Report};
 use peerscope_trace::model::EventId;
 

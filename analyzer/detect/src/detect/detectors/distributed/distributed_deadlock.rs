@@ -11,10 +11,10 @@ use peerscope_trace::text::enumerate;
 use crate::describe::Words;
 use crate::detect::chains::{self, closed_at, crosses_peers};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::detect::shared_advice;
 use crate::facts::{Blocker, Cycle, Facts, WaitOn};
+use crate::finding::{Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -92,7 +92,7 @@ fn report(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     finding.order_witnesses();
     finding.peers = peers(&hops);
     finding.term = facts.trace().event(key_event).term();
-    finding.acts = chains::tasks(cycle).into_iter().map(Object::Task).collect();
+    finding.affects = chains::tasks(cycle).into_iter().map(Object::Task).collect();
     finding
 }
 
@@ -169,7 +169,7 @@ fn add_witnesses(facts: &Facts<'_>, cycle: &Cycle, finding: &mut Finding) {
                 finding.witness(acquire, words.taking(facts, acquire));
                 let waiting = words.waiting(facts, &step.wait);
                 finding.witness(step.wait.begin, format!("{waiting}, held by {}", words.author(acquire)));
-                finding.suffers.push((Object::Hold(acquire), step.wait.begin));
+                finding.affected_by.push((Object::Hold(acquire), step.wait.begin));
             }
             Blocker::Handler { recv, .. } => {
                 let WaitOn::Rpc(rpc) = step.wait.on else { continue };

@@ -10,10 +10,10 @@ use peerscope_trace::model::Dense;
 use super::operations::search::{SearchResult, Violated, evaluate};
 use super::operations::{Object, Operations, RealTime, words, wrong_read};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{self, Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
-use crate::diagnose::finding::NOT_LINEARIZABLE;
 use crate::facts::{Facts, PeerCoverage};
+use crate::finding::NOT_LINEARIZABLE;
+use crate::finding::{self, Class, Finding, Gap, Nature, Outcome};
 use crate::linearizability::Budget;
 
 const STEPS: Threshold = Threshold {
@@ -173,7 +173,7 @@ fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated, with_hist
         let by = server.map_or_else(String::new, |server| format!(", served by {server}"));
         let fitted = if *place == violated.operation { fitted(violated.fitted) } else { String::new() };
         finding.witness(returned, format!("{client} {}{by}{fitted}", words::answer(operation)));
-        finding.suffers.push((finding::Object::Answer(returned), returned));
+        finding.affected_by.push((finding::Object::Answer(returned), returned));
     }
     finding.order_witnesses();
     if with_history {

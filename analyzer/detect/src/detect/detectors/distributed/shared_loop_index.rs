@@ -19,10 +19,10 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::members::{Group, voters};
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 const TASKS: Threshold = Threshold {
     name: "shared-loop-index.tasks",
@@ -96,7 +96,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             callees.entry(site(send)).or_default().insert(callee);
         }
         let calls_others = |send: EventId| callees.get(&site(send)).is_some_and(|callees| callees.len() > 1);
-        findings.retain(|finding| finding.class != Class::Suspected || !calls_others(finding.key_event()));
+        findings.retain(|finding| finding.class != Class::Suspected || !calls_others(finding.key_event));
     }
     Outcome::new(findings, gaps)
 }

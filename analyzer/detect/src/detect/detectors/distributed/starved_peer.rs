@@ -13,9 +13,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::{finish, is_blocked_forever};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 const REQUESTS: Threshold = Threshold {
     name: "starved-peer.requests",
@@ -185,7 +185,7 @@ fn report(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &
     }
     finish(facts, &mut finding);
     finding.peers = vec![peer];
-    finding.suffers = vec![(Object::Hold(hold.acquire), first.wait.begin)];
+    finding.affected_by = vec![(Object::Hold(hold.acquire), first.wait.begin)];
     finding
 }
 

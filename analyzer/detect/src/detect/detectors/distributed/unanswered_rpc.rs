@@ -11,9 +11,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Rpc};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -139,7 +139,7 @@ fn report(facts: &Facts<'_>, rpc: &Rpc<'_>, task: TaskId, recv: EventId, end: Ev
     }
     finish(facts, &mut finding);
     finding.peers = trace.event(recv).peer().into_iter().collect();
-    finding.suffers = vec![(Object::Task(task), end)];
+    finding.affected_by = vec![(Object::Task(task), end)];
     finding
 }
 

@@ -11,9 +11,9 @@ use crate::describe::Words;
 use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, finish, hold};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::signaling::late_waits;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Cycle, Facts, Wait, WaitOn};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -85,9 +85,9 @@ fn report(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
         add_wait_witnesses(facts, &step.wait, Some(step.blocker), &mut finding);
     }
     let holds = cycle.steps.iter().filter_map(|step| Some((hold(&step.blocker)?, step.wait.begin)));
-    finding.suffers = holds.collect();
+    finding.affected_by = holds.collect();
     finish(facts, &mut finding);
-    finding.acts = chains::tasks(cycle).into_iter().map(Object::Task).collect();
+    finding.affects = chains::tasks(cycle).into_iter().map(Object::Task).collect();
     finding
 }
 
@@ -131,7 +131,7 @@ fn over_channels(facts: &Facts<'_>, waits: &[Wait]) -> Finding {
         Finding::new(Class::Happened, Nature::Violation, waits[waits.len() - 1].begin, title(facts, waits), "");
     waits.iter().take(MAX_WAITS_SHOWN).for_each(|wait| add_wait_witnesses(facts, wait, None, &mut finding));
     finish(facts, &mut finding);
-    finding.acts = waits.iter().map(|wait| Object::Task(wait.task)).collect();
+    finding.affects = waits.iter().map(|wait| Object::Task(wait.task)).collect();
     finding
 }
 

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use peerscope_trace::model::{EventId, TaskId};
 
-use crate::detect::finding::Gap;
 use crate::facts::{Facts, Hold};
+use crate::finding::Gap;
 use crate::reorder::{Ignored, Meeting, Reorder};
 
 /// The search for such interleavings, with a step budget that all queries of one detector share.

@@ -72,14 +72,18 @@ pub struct JoinedOrders<T> {
 pub struct Acquisition {
     /// The class of the lock, without the paths of modules.
     pub lock: String,
+    /// The line that acquires it.
     pub src: String,
 }
 
 /// One of the orders of an inversion, and a test that has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TestedOrder<T> {
+    /// The test that has this order.
     pub test: T,
+    /// The lock that is acquired first.
     pub held: Acquisition,
+    /// The lock that is acquired while the first is held.
     pub wanted: Acquisition,
 }
 

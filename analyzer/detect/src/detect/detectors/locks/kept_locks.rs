@@ -11,8 +11,8 @@ use peerscope_trace::text::duration;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
-use crate::detect::finding::{Finding, Object};
 use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
+use crate::finding::{Finding, Object};
 
 /// An operation throughout which a task held a lock.
 #[derive(Clone, Copy, Debug)]
@@ -175,8 +175,8 @@ pub(crate) fn finish<T>(facts: &Facts<'_>, finding: &mut Finding, cases: &[Kept<
     finding.peers.sort();
     finding.peers.dedup();
     finding.term = trace.event(worst.begin).term();
-    finding.acts = cases.iter().map(|case| Object::Hold(case.hold.acquire)).collect();
-    finding.acts.dedup();
+    finding.affects = cases.iter().map(|case| Object::Hold(case.hold.acquire)).collect();
+    finding.affects.dedup();
     finding.count = cases.len();
 }
 

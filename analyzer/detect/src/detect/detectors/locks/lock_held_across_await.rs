@@ -14,9 +14,9 @@ use rustc_hash::FxHashMap;
 use super::kept_locks::{Kept, by_place, finish, kept, worst};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, blocked_thread};
+use crate::finding::{Class, Finding, Gap, Nature, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {

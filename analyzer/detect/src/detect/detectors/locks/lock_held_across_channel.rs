@@ -19,9 +19,9 @@ use super::encounters::{Encounter, Encounters};
 use crate::describe::Words;
 use crate::detect::chains;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Wait, WaitOn};
+use crate::finding::{Class, Finding, Gap, Nature, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {

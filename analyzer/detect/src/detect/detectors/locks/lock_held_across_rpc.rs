@@ -22,11 +22,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::kept_locks::{Kept, by_place, finish, kept, worst};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::detect::shared_advice;
 use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::{Certainty, Facts, Rpc, WaitOn};
+use crate::finding::{Class, Finding, Gap, Nature, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {

@@ -12,9 +12,9 @@ use peerscope_trace::model::{EventId, TaskId};
 use crate::describe::Words;
 use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, class_if_hung, finish, shows_all};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Stuck, WAITING_KINDS};
+use crate::finding::{Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -103,7 +103,7 @@ fn report_cycle(facts: &Facts<'_>, cycle: &[Step<'_>]) -> Finding {
         add_wait_witnesses(facts, &step.child.wait, None, &mut finding);
     }
     finish(facts, &mut finding);
-    finding.acts =
+    finding.affects =
         cycle.iter().flat_map(|step| [Object::Task(step.holder.wait.task), Object::Hold(step.acquire)]).collect();
     finding
 }
@@ -126,7 +126,7 @@ fn evaluate(facts: &Facts<'_>, acquire: EventId, blocked: &[&Stuck]) -> Option<F
     add_wait_witnesses(facts, &sleeper.wait, None, &mut finding);
     blocked.iter().take(MAX_WAITS_SHOWN).for_each(|stuck| add_wait_witnesses(facts, &stuck.wait, None, &mut finding));
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(sleeper.wait.task), Object::Hold(acquire)];
+    finding.affects = vec![Object::Task(sleeper.wait.task), Object::Hold(acquire)];
     Some(finding)
 }
 

@@ -11,9 +11,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::{finish, may_be_released_by_others};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Mode, Outlook, Wait, WaitOn, doubts, wanted as wanted_mode};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -152,8 +152,8 @@ fn evaluate(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Fi
         None => {}
     }
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Hold(hold.acquire)];
-    finding.suffers = vec![(Object::Task(holder), end)];
+    finding.affects = vec![Object::Hold(hold.acquire)];
+    finding.affected_by = vec![(Object::Task(holder), end)];
     Some(finding)
 }
 

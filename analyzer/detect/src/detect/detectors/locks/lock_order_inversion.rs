@@ -15,9 +15,9 @@ use super::lock_orders::{LockOrders, Pattern};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Outlook};
+use crate::finding::{Class, Finding, Gap, Nature, Outcome};
 use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
 
 const WORK: Threshold = Threshold {

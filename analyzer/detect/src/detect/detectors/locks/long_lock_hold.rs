@@ -18,9 +18,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Holder, Wait, WaitOn};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 const TASKS: Threshold = Threshold {
     name: "long-lock-hold.tasks",
@@ -213,9 +213,9 @@ fn report(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
         finding.witness(wait.begin, text);
     }
     finish(facts, &mut finding);
-    finding.acts = holds.iter().map(|hold| Object::Hold(hold.acquire)).collect();
-    finding.acts.sort();
-    finding.acts.dedup();
+    finding.affects = holds.iter().map(|hold| Object::Hold(hold.acquire)).collect();
+    finding.affects.sort();
+    finding.affects.dedup();
     finding
 }
 

@@ -13,9 +13,9 @@ use peerscope_trace::model::{EventId, LockId, granted};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Hold, Mode, Policy};
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {

@@ -7,9 +7,9 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe::Words;
 use crate::detect::chains::{but, class, doubt_about, own_hold};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Mode, Root, Stuck, Wait, WaitOn};
+use crate::finding::{Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -80,9 +80,9 @@ fn evaluate(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
     finding.order_witnesses();
     finding.peers.extend(trace.event(wait.begin).peer());
     finding.term = trace.event(wait.begin).term();
-    finding.acts = vec![Object::Task(wait.task), Object::Hold(acquire)];
+    finding.affects = vec![Object::Task(wait.task), Object::Hold(acquire)];
     if facts.wait_graph().causes().unpolled.iter().any(|unpolled| unpolled.grant == acquire) {
-        finding.suffers = vec![(Object::Hold(acquire), wait.begin)];
+        finding.affected_by = vec![(Object::Hold(acquire), wait.begin)];
     }
     Some(finding)
 }

@@ -10,9 +10,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Mode, Policy, Wait, WaitOn, wanted};
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 const READERS: Threshold = Threshold {
     name: "writer-starvation.readers",

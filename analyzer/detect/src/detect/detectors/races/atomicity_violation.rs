@@ -13,10 +13,10 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::{finish, section};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::state::versions::{self, accessed, value};
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -185,7 +185,7 @@ fn report(facts: &Facts<'_>, late: &Late, other: EventId, is_made: bool) -> Opti
     finding.witness(other, words.changing(other));
     finding.witness(late.write, format!("{who} reacquires {lock} and writes {}", words.accessed(late.write)));
     finish(facts, &mut finding);
-    finding.acts = section(facts, late.write).into_iter().collect();
+    finding.affects = section(facts, late.write).into_iter().collect();
     Some(finding)
 }
 

@@ -21,9 +21,9 @@ use super::predicted_races::{self, Place, PredictedRace};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, filtered, missing_parts};
 use crate::facts::{Facts, Hold, Mode};
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 const WORK: Threshold = Threshold {
     name: "data-race.work",
@@ -293,7 +293,7 @@ impl Race {
         finding.witness(self.first, format!("{first} {}{}", Words(facts.trace()).accessed(self.first), locks[0]));
         finding.witness(self.second, format!("{second} {}{}", Words(facts.trace()).accessed(self.second), locks[1]));
         finish(facts, &mut finding);
-        finding.acts = vec![Object::Variable(self.variable)];
+        finding.affects = vec![Object::Variable(self.variable)];
         finding.count = self.times;
         finding
     }

@@ -11,11 +11,11 @@ use rustc_hash::FxHashSet;
 use crate::describe::Words;
 use crate::detect::chains::{finish, section};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
 use crate::facts::state::invariants::{Broken, Place};
 use crate::facts::{Facts, Hold, Mode};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -97,7 +97,7 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, 
     finish(facts, &mut finding);
     let change = write.unwrap_or(broken.look);
     let variables = broken.variables.iter().map(|variable| Object::Variable(*variable));
-    finding.suffers = variables.chain(section(facts, change)).map(|object| (object, change)).collect();
+    finding.affected_by = variables.chain(section(facts, change)).map(|object| (object, change)).collect();
     finding
 }
 

@@ -8,11 +8,11 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe::Words;
 use crate::detect::chains::{finish, section};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::{filtered, missing_parts};
 use crate::facts::Facts;
 use crate::facts::state::invariants::{Broken, Place};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -74,7 +74,7 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
     finding.witness(broken.look, format!("{who} {sees}"));
     finish(facts, &mut finding);
     let variables = broken.variables.iter().map(|variable| Object::Variable(*variable));
-    finding.suffers = variables.chain(section(facts, broken.look)).map(|object| (object, broken.look)).collect();
+    finding.affected_by = variables.chain(section(facts, broken.look)).map(|object| (object, broken.look)).collect();
     finding
 }
 

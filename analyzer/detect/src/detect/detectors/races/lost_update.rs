@@ -11,10 +11,10 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::state::versions::{self, accessed, value};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -133,7 +133,7 @@ fn report(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> Finding {
     finding.witness(lost, format!("{whose} writes {}", words.accessed(lost)));
     finding.witness(stale.write, format!("{who} writes {}, overwriting that update", words.accessed(stale.write)));
     finish(facts, &mut finding);
-    finding.suffers = vec![(Object::Variable(stale.variable), stale.write)];
+    finding.affected_by = vec![(Object::Variable(stale.variable), stale.write)];
     finding
 }
 

@@ -9,11 +9,11 @@ use peerscope_trace::model::{EventId, PeerId, RpcId};
 use rustc_hash::FxHashMap;
 
 use crate::detect::chains::section;
-use crate::detect::finding::Object;
 use crate::facts::raft::changes::Changes;
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::raft::steps::{following, handled_rpc};
 use crate::facts::{Claim, Facts, Role};
+use crate::finding::Object;
 
 /// A claim to lead a term, with the election that led to it.
 pub(crate) struct Election {

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use peerscope_format::vocabulary::Kind;
 
 use super::protocol;
-use crate::detect::finding::{Finding, Outcome};
 use crate::facts::{Advance, Facts, Mark};
+use crate::finding::{Finding, Outcome};
 
 /// Whether the service can have received `from` before the entry `to`.
 ///

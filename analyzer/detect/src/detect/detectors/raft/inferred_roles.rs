@@ -4,8 +4,8 @@
 
 use peerscope_format::vocabulary::Kind;
 
-use crate::detect::finding::{Finding, Nature};
 use crate::facts::Facts;
+use crate::finding::{Finding, Nature};
 
 pub(super) fn are_inferred(facts: &Facts<'_>) -> bool {
     facts.trace().events_with_field(&[Kind::Role], "inferred").next().is_some()

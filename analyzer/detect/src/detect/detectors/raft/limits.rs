@@ -7,8 +7,8 @@ use peerscope_trace::model::{Event, EventId, Trace};
 use peerscope_trace::text::duration;
 
 use crate::describe::Words;
-use crate::detect::finding::{Class, Finding, Nature};
 use crate::facts::Facts;
+use crate::finding::{Class, Finding, Nature};
 
 /// The failed assertions whose message has one of `phrases`, each with its test's earlier events of these kinds.
 pub(super) fn failures<'t>(facts: &Facts<'t>, phrases: &[&str], kinds: &[Kind]) -> Vec<(Event<'t>, Vec<Event<'t>>)> {

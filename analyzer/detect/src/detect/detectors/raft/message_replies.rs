@@ -12,10 +12,10 @@ use rustc_hash::FxHashMap;
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::chains::section;
-use crate::detect::finding::{Class, Finding, Nature, Object};
 use crate::facts::Facts;
 use crate::facts::raft::changes::Changes;
 use crate::facts::raft::exchanges::{is_command, is_named};
+use crate::finding::{Class, Finding, Nature, Object};
 
 /// Whether a reply to this method stays valid in a later term. That holds for read indexes, snapshots, leadership
 /// transfers and client commands. Votes and acknowledged entries are valid in one term only.
@@ -128,7 +128,7 @@ fn void(
     finding.order_witnesses();
     finding.peers = vec![peer];
     finding.term = Some(now);
-    finding.acts = section(facts, used.id()).into_iter().collect();
-    finding.acts.push(Object::Term(peer, now));
+    finding.affects = section(facts, used.id()).into_iter().collect();
+    finding.affects.push(Object::Term(peer, now));
     Some(finding)
 }

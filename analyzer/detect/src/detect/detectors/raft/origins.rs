@@ -6,11 +6,11 @@ use peerscope_format::vocabulary::{Kind, Progress};
 use peerscope_trace::model::{Event, EventId};
 
 use crate::describe::Words;
-use crate::detect::finding::Finding;
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::Run;
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Facts, Rpc};
+use crate::finding::Finding;
 
 pub(super) const RESTORE_LAST_APPLIED: &str =
     "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)";
@@ -48,7 +48,7 @@ pub(super) fn restored_applied<'t>(facts: &Facts<'t>, read: EventId) -> Option<(
 
 /// If the finding blames a `nextIndex` that the leader has only copied from a reply, blames the follower's hint.
 pub(super) fn blame_hint(facts: &Facts<'_>, finding: &mut Finding) {
-    let blamed = facts.trace().event(finding.deed);
+    let blamed = facts.trace().event(finding.key_event);
     if let Some(write) = copied_hint(facts, blamed).or_else(|| repeated_hint(facts, blamed)) {
         let fix = "the leader uses this hint as nextIndex, so it must be from 1 to prevLogIndex: send the last log index \
             + 1 if the log is too short, and otherwise the first index of the conflicting term (section 5.3)";
@@ -112,7 +112,7 @@ pub(super) fn blame(facts: &Facts<'_>, finding: &mut Finding, write: Event<'_>, 
     let text = format!("{} {action}", Words(facts.trace()).peer(peer));
     finding.title = format!("{text}; then {}", finding.title);
     finding.fix = fix.into();
-    finding.deed = write.id();
+    finding.key_event = write.id();
     finding.witness(write.id(), text);
     finding.order_witnesses();
 }

@@ -7,9 +7,9 @@ use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Dense, Event, PeerId, SourceId};
 use rustc_hash::FxHashSet;
 
-use crate::detect::finding::Gap;
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Voted};
+use crate::finding::Gap;
 
 /// The gaps of a detector that depends on these event kinds. They cover missing parts of the trace, peers that record
 /// no Raft state, programs that never record a kind which others do, and events that name no peer.

@@ -11,10 +11,10 @@ use peerscope_format::vocabulary::{Kind, TestEnd};
 use peerscope_trace::model::{EventId, PeerId, PeerScope};
 
 use crate::describe::Words;
-use crate::detect::finding::{Finding, Gap, Nature, Object};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Request, Round, Sender, number};
+use crate::finding::{Finding, Gap, Nature, Object};
 
 /// The events from which rounds are built, and the state that they are compared with.
 pub(crate) const KINDS: &[Kind] = &[

@@ -7,9 +7,9 @@ use peerscope_format::vocabulary::Kind;
 
 use super::shared::{self, peer, shown};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Finding, Object, Outcome};
 use crate::facts::Facts;
 use crate::facts::service::{Difference, Divergence, Step};
+use crate::finding::{Finding, Object, Outcome};
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {
@@ -82,9 +82,9 @@ fn report(facts: &Facts<'_>, divergence: &Divergence<'_>) -> Finding {
     for entry in entries {
         shared::witness_restore(facts, &mut finding, entry);
         finding.peers.push(entry.replica.0);
-        finding.suffers.push((Object::Progress(entry.replica.0), entry.event));
+        finding.affected_by.push((Object::Progress(entry.replica.0), entry.event));
     }
-    finding.suffers.push((Object::History(trace.peers().scope(entries[0].replica.0)), finding.key_event()));
+    finding.affected_by.push((Object::History(trace.peers().scope(entries[0].replica.0)), finding.key_event));
     let mut requests = facts.service().requests.iter();
     let key = requests.find(|request| request.applied.contains(&divergence.applied[0])).and_then(|request| request.key);
     shared::spoil(facts, &mut finding, key);

@@ -12,9 +12,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::shared::{self, name, peer};
 use crate::describe::constants::named_fields;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Finding, Object, Outcome};
 use crate::facts::Facts;
 use crate::facts::service::{Applied, Request, Submission, Write};
+use crate::finding::{Finding, Object, Outcome};
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {
@@ -245,7 +245,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
     );
     shared::spoil(facts, &mut finding, request.key);
     if let Some(peer) = replied.and_then(|reply| trace.event(reply).peer()) {
-        finding.suffers.push((Object::History(trace.peers().scope(peer)), finding.key_event()));
+        finding.affected_by.push((Object::History(trace.peers().scope(peer)), finding.key_event));
     }
     finding
 }

@@ -9,9 +9,9 @@ use peerscope_trace::model::EventId;
 
 use super::shared::{self, name, peer};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;
 use crate::facts::service::{Applied, Request, Write};
+use crate::finding::{Finding, Outcome};
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {

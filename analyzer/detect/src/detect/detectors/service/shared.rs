@@ -8,10 +8,10 @@ use peerscope_trace::model::{EventId, Trace};
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::service::{self, Applied, Request, Step, Submission, Write};
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// How many later responses a finding is linked to.
 const MAX_SPOILED: usize = 256;
@@ -49,7 +49,7 @@ pub(super) fn first_of_each_test<T>(
         }
         let mut finding = report(case);
         finding.order_witnesses();
-        finding.peers.extend(trace.event(finding.key_event()).peer());
+        finding.peers.extend(trace.event(finding.key_event).peer());
         findings.push(finding);
     }
     let mut outcome = Outcome::new(findings, gaps::missing_parts(facts));
@@ -65,11 +65,11 @@ pub(super) fn first_of_each_test<T>(
 
 /// Links a finding to the responses that clients received after its key event, for one key or for all.
 pub(super) fn spoil(facts: &Facts<'_>, finding: &mut Finding, key: Option<&str>) {
-    let (trace, key_event) = (facts.trace(), finding.key_event());
+    let (trace, key_event) = (facts.trace(), finding.key_event);
     let requests = facts.service().requests.iter().filter(|request| key.is_none() || request.key == key);
     let later = requests.filter_map(|request| request.returned).filter(|returned| *returned >= key_event);
     let in_test = later.filter(|returned| trace.event(*returned).test() == trace.event(key_event).test());
-    finding.acts.extend(in_test.take(MAX_SPOILED).map(Object::Answer));
+    finding.affects.extend(in_test.take(MAX_SPOILED).map(Object::Answer));
 }
 
 /// Quotes a string, and shortens a long one to its end.

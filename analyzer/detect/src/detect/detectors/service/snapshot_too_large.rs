@@ -9,9 +9,9 @@ use rustc_hash::FxHashSet;
 
 use super::shared::{self, peer};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;
 use crate::facts::service::Step;
+use crate::finding::{Finding, Outcome};
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {

@@ -8,9 +8,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::shared::{self, capitalized, name};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Finding, Outcome};
 use crate::facts::Facts;
 use crate::facts::service::{Applied, Request, Submission, Write};
+use crate::finding::{Finding, Outcome};
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {

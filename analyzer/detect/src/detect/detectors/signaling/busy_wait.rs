@@ -10,9 +10,9 @@ use super::looks::{Watch, watches};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 const LOOKS: Threshold = Threshold {
     name: "busy-wait.looks",

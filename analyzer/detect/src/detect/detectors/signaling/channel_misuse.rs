@@ -15,10 +15,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{finish, shows_all_of};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::panics::{Panic, goes_on, survivors};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -197,12 +197,12 @@ fn refused(
             .event(close)
             .task()
             .filter(|closer| first_panics.get(closer).is_some_and(|key_event| *key_event < close));
-        finding.suffers = closer.map(|closer| (Object::Task(closer), close)).into_iter().collect();
+        finding.affected_by = closer.map(|closer| (Object::Task(closer), close)).into_iter().collect();
     }
     finding.witness(refusal.event, format!("{who} finds channel `{name}` closed"));
     finding.witness(panic.key_event(), format!("{who} panics"));
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Panic(panic.key_event())];
+    finding.affects = vec![Object::Panic(panic.key_event())];
     finding
 }
 

@@ -12,10 +12,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{self, class_if_hung, finish, kept_from_others, missed, shows_all};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::detect::shared_advice;
 use crate::facts::{Blocker, Cancelled, Facts, Root, Wait, WaitOn};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -77,9 +77,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let other = other_cases.get(&first.task).copied().filter(|_| is_context(facts, first));
         let (wait, (finding, had_partners)) =
             other.into_iter().chain([first]).find_map(|wait| Some((wait, evaluate(facts, &users, wait)?)))?;
-        let suffers =
+        let affected_by =
             if had_partners { Vec::from_iter(chains::culprit(facts, wait)) } else { missed(facts, &kept, wait) };
-        Some(Finding { suffers, ..finding })
+        Some(Finding { affected_by, ..finding })
     });
     let cancelled = causes.cancelled.iter().map(|request| report_cancelled(facts, request));
     Outcome::new(findings.chain(cancelled).collect(), missing_parts(facts))
@@ -108,7 +108,7 @@ fn report_cancelled(facts: &Facts<'_>, request: &Cancelled) -> Finding {
         );
     }
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(caller.task)];
+    finding.affects = vec![Object::Task(caller.task)];
     finding
 }
 
@@ -236,7 +236,7 @@ fn evaluate(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, b
     }
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(wait.task)];
+    finding.affects = vec![Object::Task(wait.task)];
     Some((finding, partners.count > 0))
 }
 

@@ -6,9 +6,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
 use crate::detect::chains::{self, finish};
-use crate::detect::finding::{Class, Finding, Nature, Object};
 use crate::facts::sync::conditions::{Look, Looks, Notified, Notify, Writes};
 use crate::facts::{Facts, Root, Wait, WaitOn};
+use crate::finding::{Class, Finding, Nature, Object};
 
 /// Whether a lost wakeup explains a cycle of `waits`, in which the other tasks only join.
 pub(crate) fn explain(facts: &Facts<'_>, waits: &[Wait]) -> bool {
@@ -81,7 +81,7 @@ fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed
     finding.witness(notify.event, format!("{} notifies condition `{name}`{nobody}", words.author(notify.event)));
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(wait.task)];
+    finding.affects = vec![Object::Task(wait.task)];
     finding
 }
 
@@ -110,8 +110,8 @@ fn suspected(
         .witness(last.event, format!("{} notifies condition `{name}`, which has no waiter", words.author(last.event)));
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
-    finding.acts.extend(is_only_hang.then_some(Object::Task(wait.task)));
-    finding.suffers.extend(chains::culprit(facts, wait));
+    finding.affects.extend(is_only_hang.then_some(Object::Task(wait.task)));
+    finding.affected_by.extend(chains::culprit(facts, wait));
     Some(finding)
 }
 
@@ -150,6 +150,6 @@ fn after_join(facts: &Facts<'_>, wait: &Wait, notified: &Notified) -> Option<Fin
     finding.witness(join.begin, words.waiting(facts, &join));
     finding.witness(wait.begin, waits);
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(wait.task)];
+    finding.affects = vec![Object::Task(wait.task)];
     Some(finding)
 }

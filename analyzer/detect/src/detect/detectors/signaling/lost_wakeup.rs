@@ -12,10 +12,10 @@ use super::late_waits;
 use crate::describe::Words;
 use crate::detect::chains::{self, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::sync::conditions::unfinished;
 use crate::facts::{Facts, Wait, WaitOn};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -79,8 +79,8 @@ fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
     finding.witness(notify, format!("{} {act}", words.author(notify)));
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(wait.task)];
-    finding.suffers.extend(chains::culprit(facts, wait));
+    finding.affects = vec![Object::Task(wait.task)];
+    finding.affected_by.extend(chains::culprit(facts, wait));
     finding
 }
 

@@ -11,13 +11,13 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::{self, MAX_WAITS_SHOWN, class_if_hung, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
 use crate::detect::shared_advice;
 use crate::facts::WaitOn;
 use crate::facts::sync::conditions::{self, Look, Looks, Notified, Notify, Writes, wait_of};
 use crate::facts::{Facts, Misdirected, Root, Wait};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -84,8 +84,8 @@ fn wrong_waiter(facts: &Facts<'_>, signal: &Misdirected) -> Finding {
     finding.witness(*again, format!("{} waits again without passing the notification on", words.author(*again)));
     finish(facts, &mut finding);
     let tasks = stranded.iter().map(|wait| wait.task).chain(facts.trace().event(*wake).task());
-    finding.acts = tasks.map(Object::Task).collect();
-    finding.suffers.extend(chains::culprit(facts, &stranded[0]));
+    finding.affects = tasks.map(Object::Task).collect();
+    finding.affected_by.extend(chains::culprit(facts, &stranded[0]));
     finding
 }
 
@@ -206,7 +206,7 @@ fn evaluate(
     finding.witness(notify.event, format!("{} notifies one waiter of condition `{name}`", words.author(notify.event)));
     finding.witness(wake, format!("{} wakes and continues", words.author(wake)));
     finish(facts, &mut finding);
-    finding.acts = tasks.into_iter().map(Object::Task).collect();
+    finding.affects = tasks.into_iter().map(Object::Task).collect();
     Some(finding)
 }
 

@@ -10,11 +10,11 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
 use crate::facts::Facts;
 use crate::facts::sync::groups::{Change, Group};
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {

@@ -7,11 +7,11 @@ use peerscope_trace::model::GroupId;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
 use crate::facts::Facts;
 use crate::facts::sync::groups::{Change, Group};
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -66,7 +66,7 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     finish(facts, &mut finding);
     finding.count += below.count();
     // If the negative counter causes a panic, that is the task's next event.
-    finding.acts = facts.trace().next_step(first.event).map(Object::Panic).into_iter().collect();
+    finding.affects = facts.trace().next_step(first.event).map(Object::Panic).into_iter().collect();
     Some(finding)
 }
 

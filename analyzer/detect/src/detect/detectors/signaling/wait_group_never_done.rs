@@ -11,11 +11,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{class_if_hung, finish, is_idle, kept_from_others, missed, shows_all};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
 use crate::facts::sync::groups::{Change, Group};
 use crate::facts::{Facts, Root, Wait, WaitOn};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -59,9 +59,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             let of_group = groups.get(&group)?;
             let missing = missing.entry(group).or_insert_with(|| Missing::of(facts, of_group));
             let finding = report(facts, wait, missing);
-            let mut suffers = missed(facts, &kept, wait);
-            suffers.extend(in_cycles.contains(&wait.task).then_some((Object::Task(wait.task), wait.begin)));
-            Some(Finding { suffers, ..finding })
+            let mut affected_by = missed(facts, &kept, wait);
+            affected_by.extend(in_cycles.contains(&wait.task).then_some((Object::Task(wait.task), wait.begin)));
+            Some(Finding { affected_by, ..finding })
         }
         _ => None,
     });
@@ -120,7 +120,7 @@ fn report(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
     }
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(wait.task)];
+    finding.affects = vec![Object::Task(wait.task)];
     finding
 }
 

@@ -12,11 +12,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
 use crate::facts::sync::conditions::{Look, Looks, Writes, condition, wait_of};
 use crate::facts::{Facts, Hold, Wait};
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {

@@ -13,9 +13,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::{self, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Blocker, Facts, Outlook, Root, Stuck, Wait, WaitOn, blocked_thread, queued_in};
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -134,7 +134,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     if is_untracked {
         if let Some(spawn) = facts.trace().lifetime(blocker.wait.task).spawn {
             // A poll has no source line of its own.
-            finding.deed = if facts.trace().event(wait).src().is_some() { wait } else { spawn };
+            finding.key_event = if facts.trace().event(wait).src().is_some() { wait } else { spawn };
             finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.waiter(&blocker.wait)));
         }
         // One of the suspended tasks probably holds the untracked lock.
@@ -156,13 +156,13 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     }
     finish(facts, &mut finding);
     let blocking = others.iter().chain([&blocker.wait]).map(|wait| wait.task);
-    finding.acts = tasks.into_iter().chain(blocking).map(Object::Task).collect();
+    finding.affects = tasks.into_iter().chain(blocking).map(Object::Task).collect();
     // With a nested `block_on` the lock is an async one, and its holder did nothing wrong.
     if !graph.causes().stalled.contains(&blocker.wait.task) && !graph.causes().in_block_on.contains(&blocker.wait.task)
     {
-        finding.suffers = blocker.via.iter().filter_map(chains::hold).map(|hold| (hold, wait)).collect();
+        finding.affected_by = blocker.via.iter().filter_map(chains::hold).map(|hold| (hold, wait)).collect();
     }
-    finding.suffers.extend(chains::culprit(facts, &blocker.wait).filter(|_| kept.is_empty()));
+    finding.affected_by.extend(chains::culprit(facts, &blocker.wait).filter(|_| kept.is_empty()));
     Some(finding)
 }
 

@@ -6,9 +6,9 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Unpolled};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -61,7 +61,7 @@ fn report(facts: &Facts<'_>, Unpolled { future, grant, instead, victim }: &Unpol
         finding.witness(victim.begin, words.waiting(facts, victim));
     }
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(future.task), Object::Task(victim.task), Object::Hold(*grant)];
+    finding.affects = vec![Object::Task(future.task), Object::Task(victim.task), Object::Hold(*grant)];
     finding
 }
 

@@ -14,12 +14,12 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::{add_wait_witnesses, but, class, finish, is_idle};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::detect::shared_advice;
 use crate::facts::sync::wait_graph::{flag, objects};
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Facts, Root, Stuck, WaitOn};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -310,9 +310,9 @@ fn report(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: Strin
     finding.witness(stuck.wait.begin, words.waiting(facts, &stuck.wait));
     finding.witness(end.0, end.1);
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(stuck.wait.task)];
+    finding.affects = vec![Object::Task(stuck.wait.task)];
     // A finding that explains why the task was never woken becomes the cause of this one.
-    finding.suffers = vec![(Object::Task(stuck.wait.task), stuck.wait.begin)];
+    finding.affected_by = vec![(Object::Task(stuck.wait.task), stuck.wait.begin)];
     finding
 }
 

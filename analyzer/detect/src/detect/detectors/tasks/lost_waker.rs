@@ -11,9 +11,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Root, Stuck};
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -91,7 +91,7 @@ fn report(facts: &Facts<'_>, stuck: &Stuck, waiter: Option<&Stuck>) -> Finding {
         finding.witness(waiter.wait.begin, words.waiting(facts, &waiter.wait));
     }
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(stuck.wait.task)];
+    finding.affects = vec![Object::Task(stuck.wait.task)];
     finding
 }
 

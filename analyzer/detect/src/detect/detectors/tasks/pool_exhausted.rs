@@ -7,9 +7,9 @@ use peerscope_trace::model::EventId;
 use crate::describe::Words;
 use crate::detect::chains::{self, MAX_WAITS_SHOWN, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Root, Wait, queued_in};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -74,10 +74,11 @@ fn report_threads(facts: &Facts<'_>, jobs: &[Wait]) -> Option<Finding> {
     finish(facts, &mut finding);
     // The pool is only a consequence if its jobs hang for a reason of their own.
     if !waits_for_queued_job {
-        finding.suffers.extend(chains::culprit(facts, &jobs[0]));
+        finding.affected_by.extend(chains::culprit(facts, &jobs[0]));
     }
-    let is_cause = finding.affected_by().is_empty();
-    finding.acts = jobs.iter().chain(running.iter().filter(|_| is_cause)).map(|wait| Object::Task(wait.task)).collect();
+    let is_cause = finding.affected_by.is_empty();
+    finding.affects =
+        jobs.iter().chain(running.iter().filter(|_| is_cause)).map(|wait| Object::Task(wait.task)).collect();
     Some(finding)
 }
 
@@ -95,14 +96,14 @@ fn report(facts: &Facts<'_>, waits: &[Wait], holds: &[EventId]) -> Finding {
         if let Some(stuck) = facts.wait_graph().of(*holder).filter(|stuck| stuck.wait != waits[0]) {
             finding.witness(stuck.wait.begin, words.waiting(facts, &stuck.wait));
             if stuck.via.is_none() && stuck.wait.on != waits[0].on || facts.wait_graph().is_task_in_cycle(*holder) {
-                finding.suffers.push((Object::Task(*holder), waits[0].begin));
+                finding.affected_by.push((Object::Task(*holder), waits[0].begin));
             }
         } else if let Some(end) = trace.lifetime(*holder).end {
             finding.witness(end, format!("{} ends without returning it", words.author(end)));
         }
     }
     finish(facts, &mut finding);
-    finding.acts = waits.iter().map(|wait| Object::Task(wait.task)).collect();
+    finding.affects = waits.iter().map(|wait| Object::Task(wait.task)).collect();
     finding
 }
 

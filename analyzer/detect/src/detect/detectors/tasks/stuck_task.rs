@@ -12,11 +12,11 @@ use rustc_hash::FxHashSet;
 use crate::describe::Words;
 use crate::detect::chains::{self, MAX_WAITS_SHOWN, add_wait_witnesses, finish, hold};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::detect::shared_advice;
 use crate::facts::trace::stops::test_ends;
 use crate::facts::{Certainty, Cycle, Facts, Root, Stuck, WAITING_KINDS, WaitOn};
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -117,7 +117,7 @@ fn blocked_by_cycle(
     let mut finding = chained(facts, stuck, chains::class(doubt), closed);
     // The finding for the cycle names all of its tasks, so a few are enough for the link.
     let tasks = cycle.steps.iter().take(MAX_WAITS_SHOWN).map(|step| step.wait.task);
-    finding.suffers = tasks.map(|task| (Object::Task(task), stuck.wait.begin)).collect();
+    finding.affected_by = tasks.map(|task| (Object::Task(task), stuck.wait.begin)).collect();
     finding
 }
 
@@ -140,9 +140,9 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, key_event, title, fix);
     asleep.iter().take(MAX_WAITS_SHOWN).for_each(|stuck| add_wait_witnesses(facts, &stuck.wait, None, &mut finding));
     finish(facts, &mut finding);
-    finding.acts = asleep.iter().map(|stuck| Object::Task(stuck.wait.task)).collect();
-    finding.suffers = asleep.iter().map(|stuck| (Object::Task(stuck.wait.task), stuck.wait.begin)).collect();
-    finding.suffers.extend(chains::culprit(facts, &asleep[0].wait));
+    finding.affects = asleep.iter().map(|stuck| Object::Task(stuck.wait.task)).collect();
+    finding.affected_by = asleep.iter().map(|stuck| (Object::Task(stuck.wait.task), stuck.wait.begin)).collect();
+    finding.affected_by.extend(chains::culprit(facts, &asleep[0].wait));
     finding
 }
 
@@ -162,7 +162,7 @@ fn socket_fix(facts: &Facts<'_>, asleep: &[&Stuck]) -> &'static str {
 /// Reports a task whose wait chain ends at an async task that has no waker.
 fn blocked_by_lost_waker(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
     let mut finding = chained(facts, stuck, Class::Happened, stuck.wait.begin);
-    finding.suffers = vec![(Object::Task(forsaken), stuck.wait.begin)];
+    finding.affected_by = vec![(Object::Task(forsaken), stuck.wait.begin)];
     finding
 }
 
@@ -170,7 +170,7 @@ fn blocked_by_lost_waker(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> 
 fn blocked_by_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     let mut finding = chained(facts, stuck, chains::class_if_hung(facts, stuck), stuck.wait.begin);
     let last = facts.wait_graph().end(stuck.wait.task).map(|(last, _)| last.wait.task);
-    finding.suffers = last.into_iter().map(|task| (Object::Task(task), stuck.wait.begin)).collect();
+    finding.affected_by = last.into_iter().map(|task| (Object::Task(task), stuck.wait.begin)).collect();
     finding
 }
 
@@ -185,7 +185,7 @@ fn blocked_by_ended_holder(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acq
         finding.witness(end, format!("{} ends without releasing it", words.author(end)));
     }
     finish(facts, &mut finding);
-    finding.suffers = vec![(Object::Hold(acquire), stuck.wait.begin)];
+    finding.affected_by = vec![(Object::Hold(acquire), stuck.wait.begin)];
     finding
 }
 
@@ -199,7 +199,7 @@ fn waiting(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     let holds = ends.flat_map(|stuck| &stuck.blockers).filter_map(hold);
     // A finding that explains why the task waits becomes the cause of this one.
     let own = Object::Task(stuck.wait.task);
-    finding.suffers = holds.chain([own]).map(|object| (object, stuck.wait.begin)).collect();
+    finding.affected_by = holds.chain([own]).map(|object| (object, stuck.wait.begin)).collect();
     finding
 }
 
@@ -224,7 +224,7 @@ fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId) -> Fin
     }
     finish(facts, &mut finding);
     finding.peers = facts.trace().event(wait.begin).peer().into_iter().collect();
-    finding.acts = vec![Object::Task(wait.task)];
+    finding.affects = vec![Object::Task(wait.task)];
     finding
 }
 

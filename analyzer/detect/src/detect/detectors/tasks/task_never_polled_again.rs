@@ -13,9 +13,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::chains::{MAX_WAITS_SHOWN, finish};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Blocker, Facts, Root, Wait, WaitOn, blocked_thread};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 const ROUNDS: Threshold = Threshold {
     name: "task-never-polled-again.rounds",
@@ -113,7 +113,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
         }
         finding.witness(begin, words.waiting(facts, &wait));
         finish(facts, &mut finding);
-        finding.acts = tasks.into_iter().chain([wait.task]).map(Object::Task).collect();
+        finding.affects = tasks.into_iter().chain([wait.task]).map(Object::Task).collect();
         Some(finding)
     };
     left.into_iter().filter_map(report).collect()
@@ -249,7 +249,7 @@ fn finding_for(facts: &Facts<'_>, ready: &Ready, since: &str, fix: &str) -> Find
         finding.witness(waiter.begin, words.waiting(facts, &waiter));
     }
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(ready.task)];
+    finding.affects = vec![Object::Task(ready.task)];
     finding
 }
 

@@ -12,10 +12,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::stops::Stop;
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 const SLEEPS: Threshold = Threshold {
     name: "task-outlives-kill.sleeps",
@@ -129,7 +129,7 @@ fn report(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Fi
         finding.witness(last, format!("{who} ends {lived_on} after the kill"));
     }
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(task)];
+    finding.affects = vec![Object::Task(task)];
     finding
 }
 

@@ -13,11 +13,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::diagnose::finding::TASK_PANICKED;
 use crate::facts::trace::panics::{Panic, is_exit, is_poison_error, survivors, unconfirmed};
 use crate::facts::{Facts, Hold, Root};
+use crate::finding::TASK_PANICKED;
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -71,7 +71,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let is_own = |panic: Event<'_>| {
         !trace.source(panic.source()).is_go() || panic.task().is_some_and(|task| tests.contains(&task))
     };
-    findings.retain(|finding| !(failed.contains(&finding.key_event()) && is_own(trace.event(finding.key_event()))));
+    findings.retain(|finding| !(failed.contains(&finding.key_event) && is_own(trace.event(finding.key_event))));
     Outcome { told_elsewhere: findings.len() < panics.len(), ..Outcome::new(findings, missing_parts(facts)) }
 }
 
@@ -210,10 +210,10 @@ fn report(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Obje
         finding.witness(joined, format!("{} joins it and continues", words.author(joined)));
     }
     finish(facts, &mut finding);
-    finding.acts = vec![Object::Task(panic.task)];
-    finding.acts.extend(left.poisoned.iter().map(|(hold, _)| Object::Hold(hold.acquire)));
-    finding.suffers.extend(cause);
-    finding.suffers.push((Object::Panic(key_event), key_event));
+    finding.affects = vec![Object::Task(panic.task)];
+    finding.affects.extend(left.poisoned.iter().map(|(hold, _)| Object::Hold(hold.acquire)));
+    finding.affected_by.extend(cause);
+    finding.affected_by.push((Object::Panic(key_event), key_event));
     finding
 }
 

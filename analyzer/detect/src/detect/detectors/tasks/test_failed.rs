@@ -15,10 +15,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::course;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, Witness};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::failures::{Failure, is_failed_assertion};
 use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
+use crate::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, Witness};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -97,7 +97,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
     let is_exit = trace.event(failure.event).kind() == Some(Kind::ProcessEnd);
     match last_step_of_test(trace, failure.event) {
         Some(last) => {
-            finding.deed = last;
+            finding.key_event = last;
             finding.witness(last, "the test's last recorded step");
         }
         None if is_exit => finding.witness(failure.event, "the process ends"),
@@ -111,7 +111,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
         },
     }
     finding.witnesses.sort_by_key(|witness| witness.event);
-    finding.suffers.push((Object::Panic(failure.event), failure.event));
+    finding.affected_by.push((Object::Panic(failure.event), failure.event));
     finding
 }
 

@@ -4,7 +4,7 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use crate::detect::finding::Severity;
+use crate::finding::Severity;
 use crate::test_support::fixture::detect_all;
 use crate::test_support::program::cases;
 use crate::test_support::raft;

@@ -1,9 +1,9 @@
 //! Tests which fate the history of a write decides, and which advice follows from it.
 
 use crate::detect::detector::Thresholds;
-use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding};
 use crate::diagnose::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use crate::facts::Facts;
+use crate::finding::{CAUSE_UNKNOWN, Finding};
 use crate::testing::trace_from_jsonl;
 
 /// Peer 0 leads, and all three peers have committed entry 1.

@@ -4,9 +4,9 @@ use peerscope_trace::model::{EventId, PeerId};
 
 use super::{Fate, History, Stored};
 use crate::describe::Words;
-use crate::diagnose::finding::{Finding, Witness};
 use crate::diagnose::request::attempt::shorten;
 use crate::facts::{Facts, Link, canonical_role};
+use crate::finding::{Finding, Witness};
 use crate::nodes;
 
 /// The fix for every write that is acknowledged too early. They are one bug.

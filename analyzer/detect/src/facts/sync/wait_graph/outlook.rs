@@ -17,7 +17,6 @@ const EVENTS_LOST: &str = "events are missing, which may hide a task that still 
 
 /// Whether a task can ever continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Outlook {
     /// It runs, or something can still end its wait: a running task, a timer, input from outside.
     Continues,
@@ -31,7 +30,6 @@ pub enum Outlook {
 
 impl Facts<'_> {
     /// Whether `task` can ever continue at the moment of `graph`.
-    #[doc(hidden)]
     pub fn outlook(&self, graph: &WaitGraph, task: TaskId) -> Outlook {
         graph.place(task).map_or(Outlook::Continues, |place| graph.outlooks[place])
     }

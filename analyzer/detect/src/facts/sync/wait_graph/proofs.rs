@@ -17,7 +17,6 @@ impl WaitGraph {
     /// The hung tasks for which the run may be ended. In Go, the hang must be certain, and the task must be one without
     /// which a test cannot succeed: `main`, the goroutine of a test, or a goroutine of a live peer in a test that still
     /// runs.
-    #[doc(hidden, alias = "internal")]
     pub fn fatal_hangs(&self, facts: &Facts<'_>) -> FxHashSet<TaskId> {
         let trace = facts.trace();
         let hung = self.stuck.iter().filter(|stuck| facts.outlook(self, stuck.wait.task) == Outlook::Hung);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use peerscope_detect::detect::finding::{Severity, TEST_FAILED};
 use peerscope_detect::detect::registry;
+use peerscope_detect::finding::{Severity, TEST_FAILED};
 
 use crate::report::Report;
 use crate::report::ci::junit::{Element, Status, TestCase};

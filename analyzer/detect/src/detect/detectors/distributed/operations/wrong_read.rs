@@ -4,10 +4,10 @@ use peerscope_format::value::ValueRef;
 
 use super::{Object, Operation, words};
 use crate::describe::Words;
-use crate::detect::finding::Finding;
 use crate::diagnose::request::history::{Call, History, Read};
 use crate::diagnose::request::lacking::{self, Write};
 use crate::facts::Facts;
+use crate::finding::Finding;
 use crate::nodes;
 
 /// Leaves `finding` as it is if `read` lacks no write, or if the trace shows no more than the clients have seen.

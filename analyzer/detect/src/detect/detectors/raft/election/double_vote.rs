@@ -17,10 +17,10 @@ use crate::detect::chains::section;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::remembers_leader;
 use crate::detect::detectors::raft::{inferred_roles, protocol};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::refusals::Refusals;
 use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Ballot, Facts};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -221,10 +221,10 @@ fn report(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
     finding.witness(second.event, describe::raft::change_text(trace, second.event));
     finding.peers = vec![first.voter];
     finding.term = Some(term);
-    finding.acts = vec![Object::Ballot(first.voter, term)];
-    finding.suffers =
+    finding.affects = vec![Object::Ballot(first.voter, term)];
+    finding.affected_by =
         vec![(Object::Ballot(first.voter, term), second.event), (Object::Term(first.voter, term), second.event)];
-    finding.suffers.extend(section(facts, second.event).map(|section| (section, second.event)));
+    finding.affected_by.extend(section(facts, second.event).map(|section| (section, second.event)));
     finding
 }
 

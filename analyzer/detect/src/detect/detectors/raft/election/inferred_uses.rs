@@ -11,10 +11,10 @@ use peerscope_format::vocabulary::{Kind, RpcReturn};
 use peerscope_trace::model::{EventId, PeerId, TaskId};
 use rustc_hash::FxHashMap;
 
-use crate::detect::finding::Gap;
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::{Facts, Rpc};
+use crate::finding::Gap;
 
 /// By caller and term of the request: the first return of a usable reply that no `reply.used` names.
 type Unused = FxHashMap<(Option<PeerId>, Option<Term>), EventId>;

@@ -12,12 +12,12 @@ use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Commitment, committed_log};
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::Arguments;
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Claim, Entry, Facts, Slot};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -133,9 +133,10 @@ fn report(
     finding.peers = vec![claim.peer, committed.peer];
     finding.term = Some(claim.term);
     let scope = trace.peers().scope(claim.peer);
-    finding.acts = vec![Object::History(scope)];
-    finding.suffers = vec![(Object::History(scope), claim.event), (Object::Election(scope, claim.term), claim.event)];
-    finding.suffers.push((Object::History(scope), committed.at.event));
+    finding.affects = vec![Object::History(scope)];
+    finding.affected_by =
+        vec![(Object::History(scope), claim.event), (Object::Election(scope, claim.term), claim.event)];
+    finding.affected_by.push((Object::History(scope), committed.at.event));
     inferred_roles::weaken(facts, finding)
 }
 

@@ -16,12 +16,12 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::{Past, is_refusal};
 use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
-use crate::diagnose::finding::LEADER_WITHOUT_MAJORITY;
 use crate::facts::raft::quorums::{Minority, Quorum, Quorums};
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Ballot, Claim, Facts};
+use crate::finding::LEADER_WITHOUT_MAJORITY;
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -171,7 +171,7 @@ fn report(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
             handler.into_iter().for_each(|input| finding.witness(input.id(), format!("{leader} receives a request")));
             finding.witness(change.id(), describe::raft::change_text(trace, change.id()));
             if !is_elected && change.src().is_some() {
-                finding.deed = change.id();
+                finding.key_event = change.id();
             }
         }
     }
@@ -185,9 +185,9 @@ fn report(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
     finding.peers = vec![claim.peer];
     finding.term = Some(term);
     let scope = trace.peers().scope(claim.peer);
-    finding.acts = vec![Object::Election(scope, term), Object::History(scope)];
-    finding.suffers = election.stands_on(facts);
-    finding.suffers.retain(|(object, _)| !matches!(object, Object::Election(..)));
+    finding.affects = vec![Object::Election(scope, term), Object::History(scope)];
+    finding.affected_by = election.stands_on(facts);
+    finding.affected_by.retain(|(object, _)| !matches!(object, Object::Election(..)));
     inferred_roles::weaken(facts, finding)
 }
 

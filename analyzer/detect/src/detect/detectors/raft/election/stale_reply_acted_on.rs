@@ -18,11 +18,11 @@ use crate::describe::Words;
 use crate::detect::chains::section;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{inferred_roles, message_replies, protocol};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::exchanges::{REPLICATION, is_consensus, is_named};
 use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::{Facts, Rpc};
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -310,7 +310,7 @@ fn report(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stal
     finding.witness(used, format!("{peer} acts on the reply{}{purpose}", in_term(used)));
     finding.order_witnesses();
     finding.term = trace.event(used).term();
-    finding.acts = section(facts, used).into_iter().chain([Object::Rpc(rpc.id)]).collect();
+    finding.affects = section(facts, used).into_iter().chain([Object::Rpc(rpc.id)]).collect();
     // A stale rejection only makes the leader resend entries.
     if is_named(rpc.method, &REPLICATION) && answers(facts, rpc).all(|(_, success)| success == Some(false)) {
         finding.nature = Nature::Habit;

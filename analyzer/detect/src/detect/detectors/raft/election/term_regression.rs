@@ -15,10 +15,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::raft::changes;
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -327,7 +327,7 @@ fn report(facts: &Facts<'_>, (from, earlier): (Term, EventId), (to, later): (Ter
     finding.peers.extend(trace.event(later).peer());
     finding.term = Some(to);
     let again = (to.0..=from.0).take(MOST_TERMS);
-    finding.acts = again.flat_map(|term| Some(Object::Term(trace.event(later).peer()?, Term(term)))).collect();
+    finding.affects = again.flat_map(|term| Some(Object::Term(trace.event(later).peer()?, Term(term)))).collect();
     finding
 }
 

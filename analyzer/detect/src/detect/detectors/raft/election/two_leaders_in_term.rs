@@ -18,10 +18,10 @@ use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::{Election, Past, is_refusal};
 use crate::detect::detectors::raft::inferred_roles;
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::changes::Changes;
 use crate::facts::{Claim, Facts};
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -130,10 +130,10 @@ fn report(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
         }
     }
     finding.order_witnesses();
-    finding.suffers = elections.iter().flat_map(|election| election.stands_on(facts)).collect();
-    finding.acts = vec![Object::Election(trace.peers().scope(claims[0].peer), term)];
-    finding.suffers.sort();
-    finding.suffers.dedup();
+    finding.affected_by = elections.iter().flat_map(|election| election.stands_on(facts)).collect();
+    finding.affects = vec![Object::Election(trace.peers().scope(claims[0].peer), term)];
+    finding.affected_by.sort();
+    finding.affected_by.dedup();
     finding.peers = peers;
     finding.term = Some(term);
     inferred_roles::weaken(facts, finding)

@@ -17,11 +17,11 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::remembers_leader;
 use crate::detect::detectors::raft::origins;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::refusals::Refusals;
 use crate::facts::{Ballot, Entry, Facts};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -229,7 +229,7 @@ fn report(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_inde
     finding.order_witnesses();
     finding.peers = vec![ballot.voter, ballot.candidate];
     finding.term = Some(ballot.term);
-    finding.acts = vec![Object::History(trace.peers().scope(ballot.voter))];
+    finding.affects = vec![Object::History(trace.peers().scope(ballot.voter))];
     origins::blame_snapshot_term(facts, &mut finding, ballot.event, own.index);
     finding
 }

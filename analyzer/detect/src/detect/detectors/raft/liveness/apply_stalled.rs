@@ -12,9 +12,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
-use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::Round;
 use crate::facts::{Advanced, Facts, Mark};
+use crate::finding::{Class, Finding, Object, Outcome};
 
 const ROUNDS: Threshold = Threshold {
     name: "apply-stalled.rounds",
@@ -146,11 +146,11 @@ fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Find
     let key_event = last.map_or(commit.event, |mark| mark.event);
     let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, false), key_event, title, "");
     finding.witness(commit.event, format!("{name} sets commitIndex={}", commit.index));
-    finding.suffers = vec![(Object::Progress(peer), backlog.since)];
+    finding.affected_by = vec![(Object::Progress(peer), backlog.since)];
     if let Some(last) = last {
         let step = if is_snapshot { "has a snapshot up to index " } else { "reaches lastApplied=" };
         finding.witness(last.event, format!("{name} {step}{applied}"));
-        finding.suffers.extend(facts.trace().event(last.event).task().map(|task| (Object::Task(task), last.event)));
+        finding.affected_by.extend(facts.trace().event(last.event).task().map(|task| (Object::Task(task), last.event)));
     }
     stalls::witness(facts, &mut finding, streak.last);
     finding.peers = vec![peer];

@@ -13,9 +13,9 @@ use crate::describe::Words;
 use crate::describe::raft::{change_text, writing};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
-use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
 use crate::facts::{Facts, Mark, Role};
+use crate::finding::{Class, Finding, Object, Outcome};
 
 const ROUNDS: Threshold = Threshold {
     name: "commit-stalled.rounds",
@@ -176,7 +176,7 @@ fn of_leader(
     }
     stalls::witness(facts, &mut finding, streak.last);
     finding.peers = vec![leader.peer];
-    finding.suffers = stalls::causes(facts, leader, key_event);
+    finding.affected_by = stalls::causes(facts, leader, key_event);
     Some(finding)
 }
 
@@ -249,7 +249,7 @@ fn of_follower(
     );
     let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, false), key_event, title, fix);
     [streak.first, streak.last].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
-    finding.suffers = vec![(Object::Progress(link.to), streak.last.replied)];
+    finding.affected_by = vec![(Object::Progress(link.to), streak.last.replied)];
     Some(finding)
 }
 
@@ -294,7 +294,7 @@ fn of_sole_voter(facts: &Facts<'_>, role: &Role) -> Option<Finding> {
     finding.witness(role.begin, change_text(trace, role.begin));
     finding.witness(entry.event, writing(words, &entry));
     finding.order_witnesses();
-    (finding.peers, finding.term, finding.acts) = (vec![peer], Some(term), vec![Object::Progress(peer)]);
+    (finding.peers, finding.term, finding.affects) = (vec![peer], Some(term), vec![Object::Progress(peer)]);
     Some(finding)
 }
 

@@ -20,10 +20,10 @@ use crate::describe::Words;
 use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
-use crate::detect::finding::{Class, Finding, Gap, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::members::{Group, members};
 use crate::facts::{Facts, Rpc};
+use crate::finding::{Class, Finding, Gap, Object, Outcome};
 
 const TERMS: Threshold = Threshold {
     name: "election-livelock.terms",
@@ -275,9 +275,9 @@ fn evaluate(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool
         }
     }
     finish(facts, &mut finding);
-    finding.suffers = held_up(facts, first.1[0].2, first.0..=last.0);
+    finding.affected_by = held_up(facts, first.1[0].2, first.0..=last.0);
     for (term, votes) in [first, last] {
-        finding.suffers.extend(votes.iter().map(|(voter, _, vote)| (Object::Ballot(*voter, *term), *vote)));
+        finding.affected_by.extend(votes.iter().map(|(voter, _, vote)| (Object::Ballot(*voter, *term), *vote)));
     }
     Some(finding)
 }

@@ -10,9 +10,9 @@ use crate::describe::raft::progress_text;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::origins;
 use crate::detect::detectors::raft::stalls::{self, Streak};
-use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
 use crate::facts::{Facts, Slot};
+use crate::finding::{Class, Finding, Object, Outcome};
 
 const ROUNDS: Threshold = Threshold {
     name: "follower-never-catches-up.rounds",
@@ -341,7 +341,7 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
             } else {
                 (key_event, format!("{leader} receives the reply"))
             };
-            finding.deed = event;
+            finding.key_event = event;
             finding.witness(event, text);
         }
     }
@@ -354,13 +354,13 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
         finding.witness(role.begin, format!("{follower} becomes a candidate and does not convert to follower"));
     }
     finding.order_witnesses();
-    finding.suffers = stalls::causes(facts, stall.leader, streak.first.returned);
-    finding.suffers.push((Object::Progress(streak.last.to), streak.last.returned));
+    finding.affected_by = stalls::causes(facts, stall.leader, streak.first.returned);
+    finding.affected_by.push((Object::Progress(streak.last.to), streak.last.returned));
     // The rejections may alternate between two indexes.
-    let own = finding.deed;
+    let own = finding.key_event;
     for round in recent().filter(|round| round.reply == Reply::Rejected).take(2) {
         for read in [round.sent, round.replied] {
-            if let Some(index) = round.prev.get().filter(|_| finding.deed == own) {
+            if let Some(index) = round.prev.get().filter(|_| finding.key_event == own) {
                 origins::blame_snapshot_term(facts, &mut finding, read, index);
             }
         }

@@ -6,9 +6,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
-use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Round};
+use crate::finding::{Class, Finding, Object, Outcome};
 
 const ROUNDS: Threshold = Threshold {
     name: "higher-term-ignored.rounds",
@@ -68,7 +68,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         stalls::witness(facts, &mut finding, streak.first);
         finding.witness(key_event, format!("{name} receives the reply and stays in term {term}"));
         stalls::witness(facts, &mut finding, streak.last);
-        finding.suffers = vec![(Object::Term(leader.peer, term), streak.last.returned)];
+        finding.affected_by = vec![(Object::Term(leader.peer, term), streak.last.returned)];
         findings.push(finding);
     }
     Outcome::new(findings, stalls::append_gaps(facts))

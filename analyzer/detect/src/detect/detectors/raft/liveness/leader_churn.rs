@@ -14,9 +14,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
-use crate::detect::finding::{Class, Finding, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender};
 use crate::facts::{Claim, Facts};
+use crate::finding::{Class, Finding, Outcome};
 
 const LEADERS: Threshold = Threshold {
     name: "leader-churn.leaders",

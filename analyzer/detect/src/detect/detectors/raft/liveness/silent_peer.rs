@@ -12,10 +12,10 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{limits, stalls};
-use crate::detect::finding::{Finding, Outcome};
 use crate::detect::gaps;
-use crate::diagnose::finding::cause_unknown;
 use crate::facts::{Facts, Link, PeerStates, STATE_KINDS};
+use crate::finding::cause_unknown;
+use crate::finding::{Finding, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {

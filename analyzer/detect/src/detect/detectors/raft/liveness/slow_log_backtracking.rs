@@ -9,9 +9,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Streak};
-use crate::detect::finding::{Class, Finding, Outcome};
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Request, Round};
+use crate::finding::{Class, Finding, Outcome};
 
 const ROUNDS: Threshold = Threshold {
     name: "slow-log-backtracking.rounds",

@@ -15,10 +15,10 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::{protocol, stalls};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::timers::{is_election_name, timer_of};
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 const REFUSALS: Threshold = Threshold {
     name: "timer-reset-without-cause.refusals",
@@ -124,8 +124,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(single.chain(rows).collect(), gaps);
     // Many Go lab solutions do this and pass, and the Go runtime records their timers automatically.
     outcome.findings.retain(|finding| {
-        !facts.trace().source(facts.trace().event(finding.key_event()).source()).is_rewritten()
-            || stalls::test_failed(facts, finding.key_event())
+        !facts.trace().source(facts.trace().event(finding.key_event).source()).is_rewritten()
+            || stalls::test_failed(facts, finding.key_event)
     });
     outcome.gaps.extend(gaps::of_peers(facts, walk.unrecorded, |one| {
         let resets = if one { "resets its election timer" } else { "reset their election timers" };

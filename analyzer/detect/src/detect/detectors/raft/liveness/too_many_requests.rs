@@ -13,9 +13,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::limits;
-use crate::detect::finding::{Finding, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
+use crate::finding::{Finding, Outcome};
 
 /// The declaration.
 pub(crate) const DETECTOR: Detector = Detector {

@@ -13,9 +13,9 @@ use peerscope_trace::model::EventId;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls;
-use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Round, number};
+use crate::finding::{Class, Finding, Object, Outcome};
 
 const TERMS: Threshold = Threshold {
     name: "vote-refused-without-cause.terms",
@@ -130,7 +130,7 @@ fn report(facts: &Facts<'_>, refusals: &BTreeMap<Term, &Round>, recovered: bool)
     }
     [last, first].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
     let scope = facts.trace().peers().scope(first.to);
-    finding.suffers = [from, to].map(|term| (Object::Election(scope, *term), last.returned)).into();
+    finding.affected_by = [from, to].map(|term| (Object::Election(scope, *term), last.returned)).into();
     Some(finding)
 }
 

@@ -7,10 +7,10 @@ use peerscope_trace::model::EventId;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::stalls::{self, Leaderless};
-use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Round, Sender};
+use crate::finding::{Class, Finding, Object, Outcome};
 
 const TERMS: Threshold = Threshold {
     name: "votes-without-leader.terms",
@@ -126,7 +126,7 @@ fn check(facts: &Facts<'_>, run: &Leaderless<'_>, least: u64) -> Option<Finding>
             let (voter, count) = (words.peer(vote.to), place + 2);
             finding.witness(vote.returned, format!("{name} receives the vote of {voter}: {count} votes with its own"));
             finding
-                .suffers
+                .affected_by
                 .extend(facts.trace().event(vote.returned).task().map(|task| (Object::Task(task), vote.returned)));
         }
     }

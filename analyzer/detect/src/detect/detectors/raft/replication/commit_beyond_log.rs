@@ -14,9 +14,9 @@ use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol::{self, Unsure};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::steps::{HANDING_ON, last_of_step};
 use crate::facts::{Advance, Advanced, Entry, Facts, Slot};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -136,8 +136,8 @@ fn finish(facts: &Facts<'_>, mut finding: Finding, advance: &Advance, count: usi
     finding.peers = vec![advance.peer];
     finding.term = trace.event(advance.to.event).term();
     let scope = trace.peers().scope(advance.peer);
-    finding.acts = vec![Object::History(scope), Object::Progress(advance.peer)];
-    finding.suffers = vec![(Object::History(scope), advance.to.event)];
+    finding.affects = vec![Object::History(scope), Object::Progress(advance.peer)];
+    finding.affected_by = vec![(Object::History(scope), advance.to.event)];
     finding
 }
 

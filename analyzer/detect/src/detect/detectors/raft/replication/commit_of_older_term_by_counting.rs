@@ -14,10 +14,10 @@ use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::steps::{HANDING_ON, last_of_step};
 use crate::facts::{Advance, Advanced, Entry, Facts, Role};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -191,7 +191,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, comm
     finding.order_witnesses();
     finding.peers = vec![advance.peer];
     finding.term = role.term;
-    finding.acts = vec![Object::History(trace.peers().scope(advance.peer))];
+    finding.affects = vec![Object::History(trace.peers().scope(advance.peer))];
     if is_everywhere(facts, entry, commit) {
         finding.title += "; this is safe only because every voter has the entry";
         finding.downgrade();

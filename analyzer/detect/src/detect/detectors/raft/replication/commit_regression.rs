@@ -6,12 +6,12 @@ use crate::describe::Words;
 use crate::describe::raft::{committing, reaching};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::indexes;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::rounds::message::Arguments;
 use crate::facts::raft::steps::{handled_rpc, last_input};
 use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -77,7 +77,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     };
     finding.witness(from.event, before);
     finding.witness(advance.to.event, committing(facts, advance.peer, advance.to));
-    finding.acts = vec![Object::Progress(advance.peer)];
+    finding.affects = vec![Object::Progress(advance.peer)];
     finding
 }
 

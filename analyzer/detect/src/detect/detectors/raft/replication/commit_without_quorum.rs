@@ -18,14 +18,14 @@ use crate::describe::raft::{committing, name, writing};
 use crate::detect::chains::section;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
-use crate::diagnose::finding::COMMIT_WITHOUT_QUORUM;
 use crate::facts::raft::exchanges::Exchanges;
 use crate::facts::raft::histories::committed_log;
 use crate::facts::raft::quorums::{Quorum, Quorums};
 use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Advance, Advanced, Entry, Facts, Mark, clusters};
+use crate::finding::COMMIT_WITHOUT_QUORUM;
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -241,7 +241,7 @@ fn report(
         finding.title += " persisted";
         // The leader has counted correctly, so the write that is not saved is to blame.
         let unsaved = copies.iter().find(|it| !disks.may_have(facts, advance, it));
-        finding.deed = unsaved.map_or(finding.deed, |copy| copy.event);
+        finding.key_event = unsaved.map_or(finding.key_event, |copy| copy.event);
     }
     for copy in copies.iter().take(MOST_COPIES) {
         let is_durable = disks.may_have(facts, advance, copy);
@@ -253,10 +253,10 @@ fn report(
     finding.peers = vec![advance.peer];
     finding.term = trace.event(advance.to.event).term();
     let scope = trace.peers().scope(advance.peer);
-    finding.acts = vec![Object::History(scope)];
+    finding.affects = vec![Object::History(scope)];
     // If committed entries were lost earlier, followers may acknowledge entries that they no longer have.
-    finding.suffers = vec![(Object::History(scope), advance.to.event)];
-    finding.suffers.extend(section(facts, advance.to.event).map(|section| (section, advance.to.event)));
+    finding.affected_by = vec![(Object::History(scope), advance.to.event)];
+    finding.affected_by.extend(section(facts, advance.to.event).map(|section| (section, advance.to.event)));
     finding
 }
 

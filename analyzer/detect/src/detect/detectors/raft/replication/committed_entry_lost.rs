@@ -16,9 +16,9 @@ use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::origins::fix_in_snapshot;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Commitment, Commitments, Run, committed_log, first_lost, runs};
 use crate::facts::{Entry, Facts, Log, Mark, Slot};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -113,11 +113,11 @@ fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -
 fn finish(facts: &Facts<'_>, finding: &mut Finding, peers: Vec<PeerId>) {
     let trace = facts.trace();
     finding.order_witnesses();
-    finding.term = trace.event(finding.key_event()).term();
+    finding.term = trace.event(finding.key_event).term();
     let scope = trace.peers().scope(peers[0]);
     finding.peers = peers;
-    finding.acts = vec![Object::History(scope)];
-    finding.suffers = vec![(Object::History(scope), finding.key_event())];
+    finding.affects = vec![Object::History(scope)];
+    finding.affected_by = vec![(Object::History(scope), finding.key_event)];
 }
 
 /// Finds pairs of peers that committed different entries. Each commit is compared with the highest one so far in its

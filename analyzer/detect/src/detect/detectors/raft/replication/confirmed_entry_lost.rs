@@ -12,11 +12,11 @@ use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::origins::fix_in_snapshot;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::{Run, ends_in_later_term, runs};
 use crate::facts::raft::steps::{handled_rpc, last_input};
 use crate::facts::{Entry, Facts, Rewrite, Slot};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -145,8 +145,8 @@ fn report(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&En
     finding.order_witnesses();
     finding.peers = vec![run.peer];
     finding.term = Some(term);
-    finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
-    finding.suffers.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
+    finding.affects = vec![Object::History(trace.peers().scope(run.peer))];
+    finding.affected_by.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
     finding
 }
 

@@ -10,11 +10,11 @@ use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{protocol, stalls};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::rounds::message::{Arguments, Results};
 use crate::facts::raft::rounds::{Link, Request, Round, Sender};
 use crate::facts::raft::steps::{Section, following, last_input, last_of_section, replay};
 use crate::facts::{Entry, Facts, Log};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -50,7 +50,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let findings = links.filter_map(|(leader, link)| {
         let mut calls = unanswered.get(&(leader.peer, leader.term, link.to)).into_iter().flatten();
         let found = [first_conflict(facts, leader, link), calls.find_map(|call| conflict_in_use(facts, link, call))];
-        found.into_iter().flatten().min_by_key(|finding| finding.key_event())
+        found.into_iter().flatten().min_by_key(|finding| finding.key_event)
     });
     let findings = findings.collect();
     let mut gaps = protocol::log_gaps(facts, &[]);
@@ -188,7 +188,7 @@ fn conflict_in_use(facts: &Facts<'_>, link: &Link, call: &Call) -> Option<Findin
     }
     finding.order_witnesses();
     (finding.peers, finding.term) = (vec![ours.peer, link.to], trace.event(call.sent).term());
-    finding.acts = vec![Object::History(trace.peers().scope(link.to))];
+    finding.affects = vec![Object::History(trace.peers().scope(link.to))];
     Some(finding)
 }
 
@@ -214,7 +214,7 @@ fn report(facts: &Facts<'_>, round: &Round, received: Option<Event<'_>>, ours: &
     }
     stalls::witness(facts, &mut finding, round);
     if round.prev.get() != Some(ours.index) || has_effect(facts, round) {
-        finding.acts = vec![Object::History(facts.trace().peers().scope(kept.peer))];
+        finding.affects = vec![Object::History(facts.trace().peers().scope(kept.peer))];
     }
     finding
 }

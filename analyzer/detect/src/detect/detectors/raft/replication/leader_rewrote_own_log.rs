@@ -9,10 +9,10 @@ use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::inferred_roles;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Run, first_lost, runs};
 use crate::facts::raft::steps::{handled_rpc, last_input};
 use crate::facts::{Entry, Facts, Role};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -102,8 +102,8 @@ fn report(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&E
     finding.order_witnesses();
     finding.peers = vec![run.peer];
     finding.term = role.term;
-    finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
-    finding.suffers.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
+    finding.affects = vec![Object::History(trace.peers().scope(run.peer))];
+    finding.affected_by.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
     inferred_roles::weaken(facts, finding)
 }
 

@@ -14,12 +14,12 @@ use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::{first_lost, runs};
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Entry, Facts};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -162,14 +162,14 @@ fn report(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
     finding.count = count;
     finding.term = second.term;
     let scope = trace.peers().scope(first.peer);
-    finding.acts = vec![Object::History(scope)];
-    finding.suffers = vec![(Object::History(scope), finding.key_event())];
-    finding.suffers.extend(second.term.map(|term| (Object::Election(scope, term), finding.key_event())));
+    finding.affects = vec![Object::History(scope)];
+    finding.affected_by = vec![(Object::History(scope), finding.key_event)];
+    finding.affected_by.extend(second.term.map(|term| (Object::Election(scope, term), finding.key_event)));
     finding.peers = peers;
     // The leader of a term defines its entries, even if a follower has made one up before.
     let leads_its_term = |entry: &Entry| entry.term.is_some_and(|term| facts.roles().claim(entry.peer, term).is_some());
     if before.is_none() && earlier.index == later.index && leads_its_term(later) && !leads_its_term(earlier) {
-        finding.deed = earlier.event;
+        finding.key_event = earlier.event;
     }
     finding
 }
@@ -215,7 +215,7 @@ mod tests {
             r#""peer":1,"kind":"log.append","first":1,"entries":[{"term":3,"digest":"x"}]"#,
             r#""peer":0,"kind":"log.append","first":1,"entries":[{"term":3,"digest":"a"}]"#,
         ]);
-        assert_eq!(finding.key_event(), finding.witnesses[0].event);
+        assert_eq!(finding.key_event, finding.witnesses[0].event);
         assert_eq!(finding.fix, "");
     }
 

@@ -13,10 +13,10 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::stalls;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::rounds::number;
 use crate::facts::{Facts, Role};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -126,7 +126,7 @@ fn check(
     finding.order_witnesses();
     finding.peers = vec![peer];
     finding.term = Some(term);
-    finding.acts = vec![Object::History(facts.trace().peers().scope(peer))];
+    finding.affects = vec![Object::History(facts.trace().peers().scope(peer))];
     Some(finding)
 }
 

@@ -14,11 +14,11 @@ use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::message_replies::outlives_its_term;
 use crate::detect::detectors::raft::protocol;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::{REPLICATION, is_named};
 use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Facts, Mark, Rpc};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -335,7 +335,7 @@ fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> F
     finding.peers = vec![leader, follower];
     finding.term = trace.event(matched.event).term();
     if !falls {
-        finding.acts = vec![Object::History(trace.peers().scope(leader))];
+        finding.affects = vec![Object::History(trace.peers().scope(leader))];
     }
     finding
 }
@@ -345,7 +345,7 @@ fn blame_election(facts: &Facts<'_>, finding: &mut Finding, found: Found, earlie
     let words = Words(facts.trace());
     let leader = words.peer(finding.peers[0]);
     let value = format!("matchIndex[{}]={}", words.peer(finding.peers[1]), earlier.index);
-    finding.deed = found.known.event;
+    finding.key_event = found.known.event;
     finding.title = format!("{leader} becomes leader, and keeps {value} from an earlier term");
     finding.fix.clear();
     finding.witnesses.pop();

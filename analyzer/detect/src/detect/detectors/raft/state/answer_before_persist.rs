@@ -15,12 +15,12 @@ use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::remembers_leader;
 use crate::detect::detectors::raft::protocol;
-use crate::detect::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 use crate::detect::gaps;
-use crate::diagnose::finding::ANSWER_BEFORE_PERSIST;
 use crate::facts::Facts;
 use crate::facts::raft::exchanges::{is_command, is_named, is_prevote, last_of_request};
 use crate::facts::raft::rounds::message::assumed_term;
+use crate::finding::ANSWER_BEFORE_PERSIST;
+use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -340,7 +340,7 @@ fn flag(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
     finding.term = trace.event(answer).term();
     // It did harm only if the peer restarted before the state was persisted.
     if then.is_some_and(|(event, _)| trace.event(event).kind() == Some(Kind::PeerStart)) {
-        finding.acts = vec![object];
+        finding.affects = vec![object];
     }
     match promise.what {
         What::Term(_) => finding.nature = Nature::Habit,

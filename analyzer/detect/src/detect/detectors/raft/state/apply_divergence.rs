@@ -12,9 +12,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Advanced, Digest, Facts, clusters};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -120,11 +120,11 @@ fn report(facts: &Facts<'_>, peers: Vec<PeerId>, index: u64, events: [EventId; 2
     finding.peers = peers;
     finding.term = trace.event(events[1]).term();
     for event in events {
-        finding.suffers.push((Object::History(scope), event));
+        finding.affected_by.push((Object::History(scope), event));
         // Two leaders of one term can explain the divergence. If the entry's term is not recorded, use the peer's term.
         let term = trace.event(event).typed::<Apply<'_>>().and_then(|body| body.entry_term);
         let term = term.or_else(|| trace.event(event).term());
-        finding.suffers.extend(term.map(|term| (Object::Election(scope, term), event)));
+        finding.affected_by.extend(term.map(|term| (Object::Election(scope, term), event)));
     }
     finding
 }

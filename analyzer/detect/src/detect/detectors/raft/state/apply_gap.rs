@@ -16,10 +16,10 @@ use crate::describe::Words;
 use crate::describe::raft::reaching;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, origins, protocol};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
-use crate::diagnose::finding::DELIVER_IN_ORDER;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
+use crate::finding::DELIVER_IN_ORDER;
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -195,7 +195,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
         _ => format!("{peer} starts with lastApplied=0"),
     };
     if let Some(applied) = applied_before_snapshot(facts, jump) {
-        finding.deed = jump.from.event;
+        finding.key_event = jump.from.event;
         finding.title = format!("{before} although it has applied entry {last}, and continues with the next entry");
         finding.fix = DELIVER_IN_ORDER.into();
         finding.witness(applied, reaching(words, jump.peer, Mark { index: last, event: applied }));
@@ -208,7 +208,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     finding.count = count;
     finding.peers = vec![jump.peer];
     finding.term = trace.event(jump.to.event).term();
-    finding.suffers = vec![(Object::Progress(jump.peer), jump.to.event)];
+    finding.affected_by = vec![(Object::Progress(jump.peer), jump.to.event)];
     if let Some(write) = restored_too_high(facts, jump) {
         let fix = "the service restarts from its snapshot, so set lastApplied to the snapshot's last index, or to 0 \
             without one; lastApplied is volatile (Figure 2, State)";

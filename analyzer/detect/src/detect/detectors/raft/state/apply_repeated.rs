@@ -11,10 +11,10 @@ use crate::describe::Words;
 use crate::describe::raft::reaching;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, origins};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
-use crate::diagnose::finding::DELIVER_IN_ORDER;
 use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::finding::DELIVER_IN_ORDER;
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -92,10 +92,10 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     finding.witness(from.event, before);
     finding.witness(advance.to.event, format!("{peer} applies entry {index}"));
-    finding.suffers = vec![(Object::Progress(advance.peer), advance.to.event)];
+    finding.affected_by = vec![(Object::Progress(advance.peer), advance.to.event)];
     origins::blame_rewind(facts, &mut finding, advance.to.event, index.saturating_sub(1));
     if is_restart
-        && finding.deed == advance.to.event
+        && finding.key_event == advance.to.event
         && let Some((write, applied)) = origins::restored_applied(facts, advance.to.event)
         && applied < index
     {

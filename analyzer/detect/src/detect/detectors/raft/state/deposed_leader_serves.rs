@@ -12,9 +12,9 @@ use rustc_hash::FxHashMap;
 use crate::describe;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Claim, Facts, Role, clusters};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -104,7 +104,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let mut outcome = Outcome::new(findings, gaps);
     if unknown > 0 {
-        let gap = crate::detect::finding::Gap::everywhere(format!(
+        let gap = crate::finding::Gap::everywhere(format!(
             "{unknown} operations name a server that is not a peer of their test and cluster"
         ));
         outcome.gaps.push(gap.advise("record the server's `cluster` in `op.*` events"));
@@ -198,8 +198,8 @@ fn report(
     finding.order_witnesses();
     finding.peers = vec![server, newer.peer];
     finding.term = Some(term);
-    finding.acts = vec![Object::Answer(answer)];
-    finding.suffers = vec![(Object::Election(trace.peers().scope(server), newer.term), newer.event)];
+    finding.affects = vec![Object::Answer(answer)];
+    finding.affected_by = vec![(Object::Election(trace.peers().scope(server), newer.term), newer.event)];
     finding
 }
 

@@ -12,10 +12,10 @@ use crate::describe::Words;
 use crate::describe::raft::{persistent_state, persisting};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::steps::following;
 use crate::facts::{Facts, Voted};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -307,12 +307,12 @@ impl Walk<'_, '_> {
             let mut finding = Finding::new(Class::Happened, Nature::Violation, line, title, "");
             finding.witness(persist, format!("{who} {}", persisting(trace, persist)));
             finding.witness(read.begin, format!("{who} restarts"));
-            finding.witness(finding.key_event(), format!("{who} restores {restored}"));
+            finding.witness(finding.key_event, format!("{who} restores {restored}"));
             finding.witness(first_step, format!("{who} resumes with {restored}"));
             finding.order_witnesses();
             finding.peers = vec![peer];
             finding.term = read.term;
-            finding.acts = objects;
+            finding.affects = objects;
             self.findings.push(finding);
         }
     }

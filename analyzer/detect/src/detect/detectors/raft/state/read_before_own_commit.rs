@@ -10,9 +10,9 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::stalls;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Facts, Mark, Role};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -127,7 +127,7 @@ fn check(facts: &Facts<'_>, role: &Role, call: Event<'_>, response: Event<'_>, c
     finding.order_witnesses();
     finding.peers = vec![peer];
     finding.term = Some(term);
-    finding.acts = vec![Object::Answer(response.id())];
+    finding.affects = vec![Object::Answer(response.id())];
     Some(finding)
 }
 

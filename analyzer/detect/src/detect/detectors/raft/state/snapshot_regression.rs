@@ -10,9 +10,9 @@ use crate::describe::Words;
 use crate::describe::raft::{committing, reaching};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, origins};
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -71,12 +71,12 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     {
         finding.witness(commit.id(), format!("{peer} sets commitIndex to {}", advance.to.index));
     }
-    finding.acts = vec![Object::Progress(advance.peer)];
+    finding.affects = vec![Object::Progress(advance.peer)];
     // An applier only forwards the snapshot that another task has queued.
     if next.is_some_and(|it| it.kind() == Some(Kind::Commit) && it.restored()) {
         let mut moved = finding.clone();
         origins::blame_rewind(facts, &mut moved, advance.to.event, advance.to.index);
-        if trace.event(moved.deed).task() != trace.event(advance.to.event).task() {
+        if trace.event(moved.key_event).task() != trace.event(advance.to.event).task() {
             return moved;
         }
     }

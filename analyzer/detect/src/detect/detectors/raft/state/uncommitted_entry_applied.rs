@@ -15,10 +15,10 @@ use crate::describe::Words;
 use crate::describe::raft::{committing, reaching};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::indexes;
-use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::steps::{HANDING_ON, last_of_step};
 use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -129,8 +129,8 @@ fn report(facts: &Facts<'_>, advance: &Advance, committed: Mark) -> Finding {
     };
     finding.witness(committed.event, before);
     finding.witness(advance.to.event, action);
-    finding.acts = vec![Object::History(trace.peers().scope(advance.peer)), Object::Progress(advance.peer)];
-    finding.suffers = vec![(Object::Progress(advance.peer), advance.to.event)];
+    finding.affects = vec![Object::History(trace.peers().scope(advance.peer)), Object::Progress(advance.peer)];
+    finding.affected_by = vec![(Object::Progress(advance.peer), advance.to.event)];
     finding
 }
 

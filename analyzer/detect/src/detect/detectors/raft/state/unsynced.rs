@@ -9,10 +9,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
 use crate::describe::raft::{change_text, name, writing};
-use crate::detect::finding::{Class, Finding, Nature};
 use crate::facts::Facts;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::steps::{Step, following, replay};
+use crate::finding::{Class, Finding, Nature};
 
 const SYNCED: &str = "synced_file";
 

@@ -10,10 +10,10 @@ use super::context::Context;
 use super::rules::{Deviation, Harm};
 use crate::describe::Words;
 use crate::describe::raft::{name, writing};
-use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::steps::{Handled, Step};
 use crate::facts::{Entry, Slot};
+use crate::finding::Object;
 
 /// An AppendEntries request that is not stale, with `prevLogIndex` and the index of its last entry.
 fn current<'s, 't>(step: &'s Step<'t>) -> Option<(&'s Handled<'t>, u64, u64)> {

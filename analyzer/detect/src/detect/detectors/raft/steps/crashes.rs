@@ -11,8 +11,8 @@ use super::context::Context;
 use crate::describe::Words;
 use crate::describe::raft::progress_text;
 use crate::detect::detectors::raft::origins;
-use crate::detect::finding::{Class, Finding, Nature, Object};
 use crate::facts::trace::panics;
+use crate::finding::{Class, Finding, Nature, Object};
 
 /// Checks the first panic. A panic ends a Go program, and later ones often follow from the first.
 pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
@@ -35,7 +35,7 @@ pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
     let verb = if panics::is_exit(event) { "exits" } else { "panics" };
     finding.witness(event.id(), format!("{} {verb}: {}", cx.name(peer), panic.message));
     finding.order_witnesses();
-    (finding.peers, finding.term, finding.acts) = (vec![peer], event.term(), vec![Object::Progress(peer)]);
+    (finding.peers, finding.term, finding.affects) = (vec![peer], event.term(), vec![Object::Progress(peer)]);
     Some(finding)
 }
 
@@ -83,7 +83,7 @@ fn last_applied(
     let mut finding = Finding::new(Class::Happened, Nature::Violation, snapshot.id(), title, fix);
     finding.witness(snapshot.id(), format!("{name} restores a snapshot up to index {base}"));
     if let Some((write, applied)) = origins::restored_applied(cx.facts, panic.id()) {
-        finding.deed = write.id();
+        finding.key_event = write.id();
         finding.witness(write.id(), format!("{name} starts with lastApplied={applied}"));
     }
     if let Some((commit, index)) = commit.and_then(|commit| Some((commit.id(), commit.field::<u64>("index")?))) {

@@ -11,7 +11,7 @@ use rustc_hash::FxHashSet;
 use super::context::Context;
 use crate::course::{self, Symptom};
 use crate::describe::raft::change_text;
-use crate::detect::finding::{Class, Finding, Nature, Object};
+use crate::finding::{Class, Finding, Nature, Object};
 
 /// One finding for each peer whose `GetState` contradicts its state.
 ///
@@ -38,7 +38,7 @@ pub(super) fn check(cx: &Context<'_, '_>, repeats: u64) -> Vec<Finding> {
         let mut finding = Finding::new(Class::Happened, Nature::Violation, event.id(), title, "");
         role.into_iter().for_each(|role| finding.witness(role.begin, change_text(trace, role.begin)));
         finding.witness(event.id(), format!("GetState of {name} returns ({returned}, {is_leader})"));
-        (finding.peers, finding.term, finding.acts) = (vec![peer], Some(term), vec![Object::Term(peer, term)]);
+        (finding.peers, finding.term, finding.affects) = (vec![peer], Some(term), vec![Object::Term(peer, term)]);
         // The latest is shown, because a test fails soon after the result that it rejects.
         finding.count += found.get(&(peer, is_false_claim)).map_or(0, |earlier: &Finding| earlier.count);
         found.insert((peer, is_false_claim), finding);

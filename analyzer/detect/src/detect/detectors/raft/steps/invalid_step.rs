@@ -16,10 +16,10 @@ use super::{crashes, get_state, start, witnesses};
 use crate::course;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::detectors::raft::{inferred_roles, origins, protocol, stalls};
-use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::steps::{Step, replay};
+use crate::finding::{Class, Finding, Nature, Outcome};
 
 const REPEATS: Threshold = Threshold {
     name: "invalid-step.repeats",
@@ -103,8 +103,8 @@ impl Series {
             last.count += 1;
             if deviation.harm == Harm::Stall {
                 // Keeps the objects of the first and of the latest occurrence.
-                last.acts.truncate(deviation.affects.len());
-                last.acts.extend(deviation.affects);
+                last.affects.truncate(deviation.affects.len());
+                last.affects.extend(deviation.affects);
             }
             return;
         }
@@ -177,7 +177,7 @@ fn report(cx: &Context<'_, '_>, step: &Step<'_>, nature: Nature, deviation: Devi
     let event = cx.facts.trace().event(deviation.event);
     (finding.peers, finding.term) = (vec![event.peer().unwrap_or(step.peer)], event.term());
     if deviation.harm != Harm::None {
-        finding.acts = deviation.affects;
+        finding.affects = deviation.affects;
     }
     if let Some(index) = deviation.misread {
         origins::blame_snapshot_term(cx.facts, &mut finding, deviation.event, index);

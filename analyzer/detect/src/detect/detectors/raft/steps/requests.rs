@@ -10,11 +10,11 @@ use super::context::Context;
 use super::rules::{Deviation, Harm};
 use crate::describe::Words;
 use crate::describe::raft::{change_text, name, progress_text, reaching, writing};
-use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::Results;
 use crate::facts::raft::steps::{RaftRole, Sent, Step};
 use crate::facts::{Entry, Log, Mark, Slot};
+use crate::finding::Object;
 
 /// Shows where the sender got `entry`, and where it restored its snapshot if that is the entry.
 fn with_origin(cx: &Context<'_, '_>, deviation: Deviation, sent: &Sent<'_>, entry: &Entry) -> Deviation {

@@ -9,10 +9,10 @@ use super::rules::{Deviation, Harm};
 use crate::course;
 use crate::describe::Words;
 use crate::describe::raft::{change_text, name, persisting, writing};
-use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::steps::{RaftRole, Section, Step, last_of_section};
 use crate::facts::{Entry, Voted};
+use crate::finding::Object;
 
 fn with_change(cx: &Context<'_, '_>, deviation: Deviation, change: Option<EventId>) -> Deviation {
     change.into_iter().fold(deviation, |deviation, event| deviation.with(event, change_text(cx.facts.trace(), event)))

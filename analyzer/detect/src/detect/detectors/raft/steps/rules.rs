@@ -8,8 +8,8 @@ use peerscope_trace::model::EventId;
 
 use super::context::Context;
 use super::{appends, requests, roles, votes};
-use crate::detect::finding::{Object, Witness};
 use crate::facts::raft::steps::Step;
+use crate::finding::{Object, Witness};
 
 /// What a deviation did to this run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,7 +5,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::context::Context;
 use crate::course;
-use crate::detect::finding::{Class, Finding, Nature, Object};
+use crate::finding::{Class, Finding, Nature, Object};
 
 /// Reports the first wrong index in a test that fails. A caller that passes may not use the index.
 pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
@@ -25,6 +25,6 @@ pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
     finding.witness(event.id(), format!("`start` returns index {returned}"));
     finding.count += failed.count();
     (finding.peers, finding.term) = (vec![peer], event.term());
-    finding.acts = vec![Object::Progress(peer), Object::History(cx.scope(peer))];
+    finding.affects = vec![Object::Progress(peer), Object::History(cx.scope(peer))];
     Some(finding)
 }

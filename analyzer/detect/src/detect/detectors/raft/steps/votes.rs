@@ -9,11 +9,11 @@ use rustc_hash::FxHashMap;
 use super::context::Context;
 use super::rules::{Deviation, Harm};
 use crate::describe::raft::change_text;
-use crate::detect::finding::Object;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Results, assumed_term};
 use crate::facts::raft::steps::Step;
+use crate::finding::Object;
 
 /// By receiver, sender and term: the first request or reply that arrived. `None` stands for a part that is not
 /// recorded.

@@ -7,10 +7,10 @@ use peerscope_trace::model::{Event, EventId};
 use super::context::Context;
 use crate::describe::raft::change_text;
 use crate::describe::verbs::verb;
-use crate::detect::finding::Finding;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results};
 use crate::facts::raft::steps::{RaftRole, Step};
+use crate::finding::Finding;
 
 /// How far before a change its task's last reply is looked for.
 const MAX_DISTANCE: usize = 16;

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::detect::finding::Finding;
+use crate::finding::Finding;
 use crate::test_support::fixture::detect_all;
 use crate::testing::trace_from_jsonl;
 

@@ -91,7 +91,6 @@ impl Severity {
 
 /// Something that one bug can damage and another can depend on. Diagnosis links two findings through an object that the
 /// first [affects](Finding::affects) and the second is [affected by](Finding::affected_by).
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Object {
     /// One period during which a task holds a lock, identified by the acquire event.
@@ -135,7 +134,6 @@ impl Object {
 }
 
 /// An event that is part of the evidence for a finding, with a description of its role.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Witness {
     /// The event.
@@ -155,7 +153,6 @@ impl Witness {
 ///
 /// Diagnosis links findings through shared [`Object`]s: a finding that affects an object is a possible cause of a
 /// finding that is affected by the same object.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Finding {
     /// How strong the evidence is.
@@ -172,14 +169,13 @@ pub struct Finding {
     pub witnesses: Vec<Witness>,
     /// What to change. Empty unless the trace shows the premise of some advice.
     pub fix: String,
-    /// The objects that this bug affects from its key event on, such as a lock hold that it never releases. Read it
-    /// with [`Finding::affects`].
-    pub acts: Vec<Object>,
+    /// The objects that this bug affects from its key event on, such as a lock hold that it never releases.
+    pub affects: Vec<Object>,
     /// The objects through which another bug may have caused this one, each with the event that depends on the object,
-    /// such as a lock hold and the wait for it. Read it with [`Finding::affected_by`].
-    pub suffers: Vec<(Object, EventId)>,
-    /// The event at which the bug occurred, or first occurred. Read it with [`Finding::key_event`].
-    pub deed: EventId,
+    /// such as a lock hold and the wait for it.
+    pub affected_by: Vec<(Object, EventId)>,
+    /// The event at which the bug occurred, or first occurred.
+    pub key_event: EventId,
     /// The number of occurrences. It is more than 1 if the detector merged several into this finding.
     pub count: usize,
     /// For a predicted bug, the schedule that triggers it, given as the last event of each participating task. The
@@ -204,28 +200,12 @@ impl Finding {
             term: None,
             witnesses: Vec::new(),
             fix: fix.into(),
-            acts: Vec::new(),
-            suffers: Vec::new(),
-            deed: key_event,
+            affects: Vec::new(),
+            affected_by: Vec::new(),
+            key_event,
             count: 1,
             schedule: Vec::new(),
         }
-    }
-
-    /// The event at which the bug occurred, or first occurred. An alias of the field `deed`.
-    pub fn key_event(&self) -> EventId {
-        self.deed
-    }
-
-    /// The objects through which this bug may cause others. An alias of the field `acts`.
-    pub fn affects(&self) -> &[Object] {
-        &self.acts
-    }
-
-    /// The objects through which another bug may have caused this one, each with the event that depends on it. An alias
-    /// of the field `suffers`.
-    pub fn affected_by(&self) -> &[(Object, EventId)] {
-        &self.suffers
     }
 
     /// The severity, which follows from the class and the nature.
@@ -236,7 +216,7 @@ impl Finding {
     /// Makes it a warning that causes no other finding: the rule was broken, but safely in this run.
     pub(crate) fn downgrade(&mut self) {
         self.nature = Nature::Habit;
-        self.acts.clear();
+        self.affects.clear();
     }
 
     /// Adds a witness.
@@ -254,7 +234,6 @@ impl Finding {
 
 /// A coverage gap: a part of the trace that a detector could not check, and the reason. The absence of findings there
 /// does not show that the program is correct.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
     /// The reason, as a clause that names the peers. All detectors with the same gap use the same words.
@@ -284,7 +263,6 @@ impl Gap {
 
 /// The result of running one detector. Without findings and gaps, the trace is clean, or the detector did not apply
 /// because the trace has nothing for it to check.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
     /// The bugs that the detector found.
