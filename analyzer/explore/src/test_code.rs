@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::source::tokens::{self, Language, Token};
+use peerscope_report::lexer::Language;
+
+use super::source::tokens::{self, Token};
 use super::source::{Sources, split};
 
 /// The lines of a file that are test code.

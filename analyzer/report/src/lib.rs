@@ -6,6 +6,7 @@ pub mod diff;
 pub mod fisher;
 pub mod html;
 pub mod labels;
+pub mod lexer;
 pub mod messages;
 pub mod plumbing;
 pub mod prints;

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use peerscope_report::lexer::Language;
 use peerscope_report::report::escape::{clip, escape};
 use peerscope_report::report::source_place;
 use peerscope_trace::model::Trace;
 
-use self::syntax::Language;
 use crate::data::syntax::Syntax;
 use crate::data::words::names;
 
@@ -118,7 +118,7 @@ impl SourceFile {
     fn new(name: &str, text: String, is_changed: bool) -> SourceFile {
         let breaks = text.match_indices('\n').map(|(at, _)| at + 1);
         let starts = [0].into_iter().chain(breaks).filter(|at| *at < text.len()).map(|at| at as u32).collect();
-        SourceFile { text, starts, language: Language::of_file(name), syntax: OnceLock::new(), is_changed }
+        SourceFile { text, starts, language: syntax::language_of(name), syntax: OnceLock::new(), is_changed }
     }
 
     /// The number of lines.
@@ -135,7 +135,7 @@ impl SourceFile {
     pub(crate) fn colored_line(&self, number: usize) -> Vec<(String, Syntax)> {
         let shown = self.line(number);
         let Some(language) = self.language else { return vec![(shown, Syntax::Plain)] };
-        let syntax = self.syntax.get_or_init(|| language.classify(&self.text));
+        let syntax = self.syntax.get_or_init(|| syntax::classify(language, &self.text));
         let Range { mut start, end } = self.bytes_of(number);
         // The rest of a long line is clipped.
         let end = self.text.floor_char_boundary(end.min(start + MAX_LINE * char::MAX.len_utf8()));

@@ -5,7 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::source::tokens::{self, Language, Token};
+use peerscope_report::lexer::Language;
+
+use crate::source::tokens::{self, Token};
 
 /// How the name of a function or macro that logs begins, unless it has "print" in it.
 const LOGGING: [&str; 6] = ["log", "debug", "dbg", "trace", "info", "warn"];

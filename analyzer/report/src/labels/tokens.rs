@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use crate::lexer::{self, Kind, Language, is_word_character};
+
 /// The operators that must not be taken for their first or last character.
 const PAIRS: [&str; 17] =
     ["::", "||", "==", "!=", "<=", ">=", "=>", "->", "..", "+=", "-=", "*=", "/=", "%=", "|=", "&=", "^="];
@@ -27,11 +29,9 @@ impl Tokens {
         let mut open: Vec<usize> = Vec::new();
         let mut start = 0;
         let mut line = 1;
-        while start < text.len() {
-            let rest = &text[start..];
-            let skipped = blank_length(rest);
-            let piece = &rest[..skipped.unwrap_or_else(|| token_length(rest))];
-            if skipped.is_none() {
+        while let Some((kind, first)) = lexer::first(&text[start..], Language::Rust) {
+            let piece = PAIRS.into_iter().find(|pair| text[start..].starts_with(pair)).unwrap_or(first);
+            if !matches!(kind, Kind::Space | Kind::Comment) {
                 let index = all.len();
                 let partner = if matches!(piece, ")" | "]" | "}") { open.pop() } else { None };
                 if let Some(opening) = partner {
@@ -77,80 +77,6 @@ impl Tokens {
 /// Whether a token is an identifier or a keyword.
 pub(super) fn is_word(token: &str) -> bool {
     token.starts_with(|first: char| first.is_alphabetic() || first == '_') && token.chars().all(is_word_character)
-}
-
-fn is_word_character(character: char) -> bool {
-    character.is_alphanumeric() || character == '_'
-}
-
-/// The length of the white space or the comment that `text` starts with.
-fn blank_length(text: &str) -> Option<usize> {
-    if text.starts_with("//") {
-        return Some(text.find('\n').unwrap_or(text.len()));
-    }
-    if text.starts_with("/*") {
-        return Some(block_comment_length(text.as_bytes()));
-    }
-    let spaces = text.len() - text.trim_start().len();
-    (spaces > 0).then_some(spaces)
-}
-
-/// Block comments nest.
-fn block_comment_length(text: &[u8]) -> usize {
-    let mut depth = 0_usize;
-    let mut at = 0;
-    while at < text.len() {
-        match text[at..] {
-            [b'/', b'*', ..] => depth += 1,
-            [b'*', b'/', ..] if depth == 1 => return at + 2,
-            [b'*', b'/', ..] => depth -= 1,
-            _ => {
-                at += 1;
-                continue;
-            }
-        }
-        at += 2;
-    }
-    text.len()
-}
-
-/// The length of the token that `text` starts with.
-fn token_length(text: &str) -> usize {
-    let word = text.find(|character| !is_word_character(character)).unwrap_or(text.len());
-    if matches!(&text[..word], "r" | "br" | "cr")
-        && let Some(length) = raw_string_length(&text[word..])
-    {
-        return word + length;
-    }
-    let mut characters = text.chars();
-    match (characters.next(), characters.next(), characters.next()) {
-        _ if word > 0 => word,
-        (Some('"'), ..) => quoted_length(text.as_bytes()),
-        // Any other apostrophe starts a lifetime or a label.
-        (Some('\''), Some('\\'), _) | (Some('\''), _, Some('\'')) => quoted_length(text.as_bytes()),
-        _ if PAIRS.iter().any(|pair| text.starts_with(pair)) => 2,
-        (first, ..) => first.map_or(0, char::len_utf8),
-    }
-}
-
-/// The length of a literal that ends with the quote with which it starts.
-fn quoted_length(text: &[u8]) -> usize {
-    let mut at = 1;
-    while at < text.len() {
-        if text[at] == text[0] {
-            return at + 1;
-        }
-        at += if text[at] == b'\\' { 2 } else { 1 };
-    }
-    text.len()
-}
-
-/// The length of `#"..."#`, with any number of hashes.
-fn raw_string_length(text: &str) -> Option<usize> {
-    let hashes = text.len() - text.trim_start_matches('#').len();
-    let content = text[hashes..].strip_prefix('"')?;
-    let end = format!("\"{}", &text[..hashes]);
-    Some(content.find(&end).map_or(text.len(), |length| hashes + 1 + length + end.len()))
 }
 
 #[cfg(test)]
