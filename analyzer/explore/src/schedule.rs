@@ -6,13 +6,14 @@ mod date;
 mod parse;
 mod renames;
 mod saved_run;
+mod write;
 
 use std::ops::RangeInclusive;
 
 use peerscope_report::report::escape::clip;
+use serde::Serialize;
 
 use super::plan::{Effect, Injection, Rule};
-use super::scenario::{Action, Step};
 use super::source::split;
 
 pub use self::date::Date;
@@ -20,12 +21,7 @@ use self::saved_run::SavedRun;
 pub use self::saved_run::{Digest, DrawnAs};
 pub use super::source::{Anchor, Sources};
 
-/// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
-/// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
-/// added the date, async tasks, and the cause of a failure. Version 6 added the steps of a scenario, version 7
-/// more kinds of step, version 8 those of a sharded service, and version 9 those of nodes. Version 10 added the
-/// package of a failure, version 11 what a replay needs after an edit, and version 12 the platform. Version 13
-/// added more steps of nodes.
+/// The version that is written. Each version has only added keys and values, so one parser reads them all.
 const VERSION: u64 = 13;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
@@ -36,15 +32,14 @@ pub(super) const MAX_PAUSE_NS: u64 = 2400 * MAX_DELAY_NS;
 const TABLES: [&str; 6] = ["preemption", "delay", "fault", "pause", "choice", "step"];
 /// The recorders draw ranks up to this, which makes ties rare.
 const MAX_RANK: u64 = 1_000_000;
-const SCHEDULE_COMMENT: &str = "A schedule for `peerscope test --schedule`.";
-const SAVED_COMMENT: &str = "A failure that `peerscope test --simulate` tries first. Commit this file.";
 const RANDOM: &str = "random";
 const POSITIVE: RangeInclusive<u64> = 1..=i64::MAX as u64;
 
 /// What tells the tests of one name apart. It survives a new name of the module, and does not depend on the command.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 pub struct Package {
     /// Of the Go or Cargo package. It is relative to the same directory as the source lines.
+    #[serde(rename = "package")]
     pub directory: String,
     /// In Rust: the name of the library, the program or the integration test.
     pub target: Option<String>,
@@ -58,25 +53,29 @@ impl Package {
 }
 
 /// How a run failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Failure {
+    /// The package of the test, if it is known.
+    #[serde(flatten)]
+    pub package: Option<Package>,
     /// The name of the test.
     pub test: Option<String>,
-    /// The package of that test, if it is known.
-    pub package: Option<Package>,
     /// The detector of the root cause, if there was a finding.
     pub detector: Option<String>,
     /// The "file:line" of the root cause.
     pub at: Option<String>,
+    #[serde(flatten)]
     pub(super) anchor: Option<Anchor>,
-    /// What happened, in words.
-    pub title: String,
     /// The tests that must run in the same process, and the seed that shuffles them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub others: Vec<String>,
     pub shuffle: Option<u64>,
+    /// What happened, in words.
+    pub title: String,
     /// The first line of the search's report, which names the deciding choice.
     pub cause: Option<String>,
     /// Of an accepted failure: the subtests that failed, and a name for its deciding choice that has no line number.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rows: Vec<String>,
     pub decided_by: Option<String>,
 }
@@ -273,86 +272,9 @@ impl Schedule {
         self
     }
 
-    /// The contents of the file, in the oldest version that can express it.
+    /// The contents of the file.
     pub fn to_text(&self) -> String {
-        let Schedule { seed, is_simulated, date, entries, failure, run } = self;
-        let (comment, least) = match failure {
-            Some(failure) => (SAVED_COMMENT, if failure.others.is_empty() { 3 } else { 4 }),
-            None => (SCHEDULE_COMMENT, if entries.is_empty() { 4 } else { 1 }),
-        };
-        let date = (*date != Date::UNNAMED).then(|| quote(&date.to_string()));
-        let least = if date.is_some() || failure.as_ref().is_some_and(|it| it.cause.is_some()) { 5 } else { least };
-        let has_scope = failure.as_ref().is_some_and(|it| !it.rows.is_empty() || it.decided_by.is_some());
-        let least = if has_scope { 6 } else { least };
-        let package = failure.as_ref().and_then(|it| it.package.as_ref());
-        let least = if package.is_some() { 10 } else { least };
-        let least = if run.is_empty() { least } else { 11 };
-        let least = if self.platform().is_some() { 12 } else { least };
-        let version = entries.iter().map(|(it, _)| first_version(it.effect)).fold(least, u64::max);
-        let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
-        write_keys(&mut out, [("date", date)]);
-        if let Some(Failure { test, detector, at, anchor, title, others, shuffle, cause, rows, decided_by, .. }) =
-            failure
-        {
-            out += "\n[failure]\n";
-            if let Some(Package { directory, target }) = package {
-                write_keys(&mut out, [("package", text(Some(directory))), ("target", text(target.as_ref()))]);
-            }
-            let keys =
-                [("test", text(test.as_ref())), ("detector", text(detector.as_ref())), ("at", text(at.as_ref()))];
-            let last = [("others", texts(others)), ("shuffle", number(*shuffle)), ("title", text(Some(title)))];
-            let last = last.into_iter().chain([
-                ("cause", text(cause.as_ref())),
-                ("rows", texts(rows)),
-                ("decided_by", text(decided_by.as_ref())),
-            ]);
-            write_keys(&mut out, keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain(last));
-        }
-        for (injection @ Injection { rule, effect }, anchor) in entries {
-            if let Effect::Step(Step { action, who, amount, wait_ms }) = effect {
-                let action = action.name();
-                out += &format!(
-                    "\n[[step]]\nwho = {who}\namount = {amount}\nwait_ms = {wait_ms}\naction = \"{action}\"\n"
-                );
-                continue;
-            }
-            let ns = rule.duration_ns;
-            let duration = if ns % 1_000_000 == 0 { format!("{}ms", ns / 1_000_000) } else { format!("{ns}ns") };
-            let last = match effect {
-                Effect::Preempt { rank } | Effect::PreemptTask { rank, .. } => {
-                    ("rank", Some(rank.map_or(quote(RANDOM), |rank| rank.to_string())))
-                }
-                Effect::Network(fault) => ("kind", Some(quote(fault.name()))),
-                Effect::Choose { kind, .. } => ("kind", Some(quote(kind.name()))),
-                _ => ("duration", Some(quote(&duration))),
-            };
-            let has_point = matches!(effect, Effect::Delay | Effect::DelayTest | Effect::Preempt { .. });
-            let salt = if let Effect::Choose { salt, .. } = effect { Some(*salt) } else { None };
-            let is_fault = matches!(effect, Effect::Network(_));
-            out += &format!("\n[[{}]]\n", table(injection));
-            // The last key is required, so a table that is truncated is invalid.
-            write_keys(
-                &mut out,
-                [("at", text(rule.at.as_ref())), ("point", has_point.then(|| quote(rule.point.name())))],
-            );
-            write_keys(&mut out, anchor_keys(anchor.as_ref()));
-            let conditions = [
-                ("test", text(rule.test.as_ref())),
-                ("cluster", text(rule.cluster.as_ref())),
-                ("peer", text(rule.peer.as_ref())),
-                ("incarnation", number(rule.incarnation)),
-                ("nth", number(rule.nth)),
-                ("per_million", number(rule.per_million)),
-                ("limit", number(rule.limit)),
-                ("task", task(*effect).map(quote)),
-                ("salt", number(salt)),
-                ("duration", (is_fault && ns > 0).then(|| quote(&duration))),
-                last,
-            ];
-            write_keys(&mut out, conditions);
-        }
-        run.write(&mut out);
-        out
+        write::text(self)
     }
 
     /// Reads the contents of a file.
@@ -383,70 +305,10 @@ fn table(injection: &Injection) -> &'static str {
     TABLES[position(injection)]
 }
 
-fn first_version(effect: Effect) -> u64 {
-    match effect {
-        Effect::Choose { kind: super::choices::Choice::Files, .. } => 6,
-        Effect::Delay => 1,
-        Effect::DelayTest | Effect::Preempt { .. } | Effect::Network(_) => 2,
-        Effect::Pause | Effect::Stall | Effect::Choose { .. } => 4,
-        Effect::PreemptTask { .. } | Effect::PauseTask => 5,
-        Effect::Step(step) if step.action <= Action::SlowService => 6,
-        Effect::Step(step) if step.action <= Action::CrashOnWrite => 7,
-        Effect::Step(step) if step.action <= Action::SelectGroup => 8,
-        Effect::Step(step) if step.action <= Action::PowerLoss => 9,
-        Effect::Step(_) => 13,
-    }
-}
-
-/// The value of the key `task`.
-fn task(effect: Effect) -> Option<&'static str> {
-    match effect {
-        Effect::DelayTest => Some("test"),
-        Effect::Stall => Some("all"),
-        Effect::PauseTask | Effect::PreemptTask { with_test: false, .. } => Some("spawned"),
-        Effect::PreemptTask { with_test: true, .. } => Some("async"),
-        _ => None,
-    }
-}
-
 /// What a message calls one of a schedule's injections, such as "delay 2".
 pub fn name(injections: &[Injection], index: usize) -> String {
     let own = table(&injections[index]);
     format!("{own} {}", injections[..=index].iter().filter(|other| table(other) == own).count())
-}
-
-/// A key with its value in TOML. A key without a value is not written.
-type Key = (&'static str, Option<String>);
-
-fn write_keys(out: &mut String, keys: impl IntoIterator<Item = Key>) {
-    out.extend(keys.into_iter().filter_map(|(key, value)| Some(format!("{key} = {}\n", value?))));
-}
-
-fn anchor_keys(anchor: Option<&Anchor>) -> [Key; 4] {
-    let repeated = anchor.filter(|anchor| anchor.occurrences > 1);
-    [
-        ("function", text(anchor.map(|it| &it.function))),
-        ("text", text(anchor.map(|it| &it.text))),
-        ("occurrence", number(repeated.map(|it| it.occurrence))),
-        ("occurrences", number(repeated.map(|it| it.occurrences))),
-    ]
-}
-
-fn text(value: Option<&String>) -> Option<String> {
-    value.map(|value| quote(value))
-}
-
-fn texts(values: &[String]) -> Option<String> {
-    (!values.is_empty()).then(|| format!("[{}]", Vec::from_iter(values.iter().map(|it| quote(it))).join(", ")))
-}
-
-fn number(value: Option<u64>) -> Option<String> {
-    value.map(|value| value.to_string())
-}
-
-fn quote(text: &str) -> String {
-    // TOML's basic strings are those of JSON, except for this character.
-    serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f")
 }
 
 #[cfg(test)]

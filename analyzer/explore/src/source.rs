@@ -6,17 +6,25 @@
 mod essential;
 pub(crate) mod tokens;
 
+use serde::Serialize;
+
 /// Returns the text of a source file, given its name in a trace.
 pub type Sources<'s> = &'s dyn Fn(&str) -> Option<String>;
 
 /// Identifies a line in a way that survives edits elsewhere.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Anchor {
     pub(super) function: String,
     pub(super) text: String,
     /// The function has `occurrences` lines with this text. This says which of them is meant, from 1.
+    #[serde(skip_serializing_if = "is_one")]
     pub(super) occurrence: u64,
+    #[serde(skip_serializing_if = "is_one")]
     pub(super) occurrences: u64,
+}
+
+fn is_one(count: &u64) -> bool {
+    *count == 1
 }
 
 impl Anchor {

@@ -2,17 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use super::{Anchor, Sources, anchor_keys, number, quote, text, write_keys};
+use serde::{Serialize, Serializer};
+
+use super::{Anchor, Sources};
 use crate::source::split;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct SavedRun {
+    #[serde(flatten)]
     pub(super) digest: Option<Digest>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) lines: Vec<DrawingLine>,
 }
 
 /// A summary of the steps of a run, which shows roughly where another run first differs.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Digest {
     /// The ID of the test whose steps these are. Without it, they are those of a whole process.
     pub test: Option<String>,
@@ -20,13 +24,19 @@ pub struct Digest {
     pub platform: Option<String>,
     pub steps: u64,
     /// The steps are divided into equal parts. Each mark is a hash of all steps up to the end of its part.
+    #[serde(rename = "digest", serialize_with = "serialize_marks")]
     pub marks: Vec<u16>,
 }
 
+fn serialize_marks<S: Serializer>(marks: &[u16], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&Digest::format_marks(marks))
+}
+
 /// A line whose "file:line" has gone into a random draw.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct DrawingLine {
     pub(super) at: String,
+    #[serde(flatten)]
     pub(super) anchor: Anchor,
     /// What `at` was when the failure was found.
     pub(super) drawn_as: String,
@@ -73,40 +83,6 @@ impl SavedRun {
             Some((format!("{file}:{number}"), line.drawn_as.clone()))
         };
         DrawnAs(self.lines.iter().filter_map(located).collect())
-    }
-}
-
-impl SavedRun {
-    pub(super) fn is_empty(&self) -> bool {
-        self.digest.is_none() && self.lines.is_empty()
-    }
-
-    pub(super) fn write(&self, out: &mut String) {
-        if self.is_empty() {
-            return;
-        }
-        *out += "\n[run]\n";
-        if let Some(Digest { test, platform, steps, marks }) = &self.digest {
-            let marks = quote(&Digest::format_marks(marks));
-            write_keys(out, [("test", text(test.as_ref())), ("platform", text(platform.as_ref()))]);
-            write_keys(out, [("steps", number(Some(*steps))), ("digest", Some(marks))]);
-        }
-        if !self.lines.is_empty() {
-            *out += "lines = [\n";
-            out.extend(self.lines.iter().map(|line| format!("  {{ {} }},\n", line.keys().join(", "))));
-            *out += "]\n";
-        }
-    }
-}
-
-impl DrawingLine {
-    fn keys(&self) -> Vec<String> {
-        let mut keys = vec![("at", text(Some(&self.at)))];
-        keys.extend(anchor_keys(Some(&self.anchor)));
-        if self.drawn_as != self.at {
-            keys.push(("drawn_as", text(Some(&self.drawn_as))));
-        }
-        keys.into_iter().filter_map(|(key, value)| Some(format!("{key} = {}", value?))).collect()
     }
 }
 

@@ -15,6 +15,12 @@ const VERSION_5: &str = include_str!("../schedule-5.toml");
 const VERSION_6: &str = include_str!("../schedule-6.toml");
 const SOURCE: &str = "func other() {\n\trf.mu.Lock()\n}\nfunc (rf *Raft) vote() {\n\trf.mu.Lock()\n\trf.mu.Lock()\n}\n";
 
+/// `text`, as it is written today.
+fn current(text: &str) -> String {
+    let version = text.lines().find(|line| line.starts_with("version = ")).unwrap();
+    text.replace(version, &format!("version = {VERSION}"))
+}
+
 fn lines_in(source: &str) -> Result<Vec<String>, String> {
     let rules = Schedule::parse(VERSION_1).unwrap().rules(&|_| Some(source.into()))?;
     Ok(rules.into_iter().filter_map(|rule| rule.at).collect())
@@ -34,7 +40,9 @@ fn a_line_keeps_the_number_of_its_draws_through_edits_and_other_directories() {
         lines = [\n  { at = \"a.go:2\", function = \"a\", text = \"rand.Int()\" },\n]\n";
     let mut schedule = Schedule::parse(text).unwrap();
     assert_eq!(schedule, save("a.go:2", &DrawnAs::default(), before));
-    assert_eq!(schedule.to_text(), text);
+    let (head, _) = text.split_once("lines = [").unwrap();
+    let lines = "\n[[run.lines]]\nat = \"a.go:2\"\nfunction = \"a\"\ntext = \"rand.Int()\"\n";
+    assert_eq!(schedule.to_text(), current(head) + lines + "drawn_as = \"a.go:2\"\n");
     assert_eq!(schedule.drawn_as(&|_| Some(before.into())).encode(), "");
 
     schedule.rename_files(|file| format!("p/{file}"));
@@ -137,7 +145,7 @@ fn version_3_opens_whole() {
     let sources = |_: &str| Some(SOURCE.to_owned());
     let [test, detector, at] = ["TestVote", "double-vote", "raft.go:6"].map(|text| Some(text.to_owned()));
     assert_eq!(saved.failure(), Some(&Failure::new(test, detector, at, "peer 2 votes twice".into(), &sources)));
-    assert_eq!(saved.to_text(), VERSION_3);
+    assert_eq!(saved.to_text(), current(VERSION_3));
     saved.rename_files(|file| format!("../raft/{file}"));
     assert_eq!(saved.injections(&sources).unwrap()[0].rule.at.as_deref(), Some("../raft/raft.go:2"));
     let only_seed = Schedule::parse(VERSION_3.split("[[").next().unwrap()).unwrap();
@@ -147,7 +155,7 @@ fn version_3_opens_whole() {
 #[test]
 fn version_4_opens_whole() {
     let saved = Schedule::parse(VERSION_4).unwrap();
-    assert_eq!(saved.to_text(), VERSION_4);
+    assert_eq!(saved.to_text(), current(VERSION_4));
     assert_eq!(
         crate::plan::encode_all(7, &saved.injections(&|_| None).unwrap()),
         "peerscope-plan 1 7\npoint=sync\tfor=3000000\teffect=pause\tnth=2\npoint=sync\tfor=1500\teffect=stall\n\
@@ -171,7 +179,7 @@ fn a_pause_can_be_longer_than_a_delay() {
 #[test]
 fn version_5_has_a_date_and_older_ones_keep_theirs() {
     let schedule = Schedule::parse(VERSION_5).unwrap();
-    assert_eq!((schedule.date.seconds(), &*schedule.to_text()), (1_835_395_200, VERSION_5));
+    assert_eq!((schedule.date.seconds(), schedule.to_text()), (1_835_395_200, current(VERSION_5)));
     assert_eq!(Schedule::parse(VERSION_4).unwrap().date.to_string(), "2026-01-01");
     for date in ["2027-02-29", "2100-01-01", "1969-12-31", "2028-02", "2028-02-01-01", ""] {
         let error = Schedule::parse(&VERSION_5.replace("2028-02-29", date)).unwrap_err();
@@ -180,19 +188,20 @@ fn version_5_has_a_date_and_older_ones_keep_theirs() {
 }
 
 #[test]
-fn version_6_opens_whole_and_newer_steps_need_version_7() {
-    assert_eq!(Schedule::parse(VERSION_6).unwrap().to_text(), VERSION_6);
-    let newer = Schedule::parse(&VERSION_6.replace("slow-service", "slow-link")).unwrap();
-    assert!(newer.to_text().contains("version = 7"));
+fn the_steps_of_each_version_open_whole() {
+    let of_labs = [("slow-service", 6), ("slow-link", 7), ("crash-on-write", 7), ("join", 8), ("select-group", 8)];
+    for (action, version) in of_labs.into_iter().chain([("reset", 9), ("power-loss", 9), ("operation", 13)]) {
+        let text = VERSION_6.replace("slow-service", action).replace("version = 6", &format!("version = {version}"));
+        assert_eq!(Schedule::parse(&text).unwrap().to_text(), current(&text));
+    }
 }
 
 #[test]
-fn only_the_steps_of_a_sharded_service_or_of_nodes_need_later_versions() {
-    let sharded = [("crash-on-write", 7), ("join", 8), ("leave", 8), ("select-group", 8)];
-    for (action, version) in sharded.into_iter().chain([("reset", 9), ("power-loss", 9), ("operation", 13)]) {
-        let text = VERSION_6.replace("slow-service", action).replace("version = 6", &format!("version = {version}"));
-        assert_eq!(Schedule::parse(&text).unwrap().to_text(), text);
-    }
+fn the_package_and_the_platform_of_version_12_open_whole() {
+    let text = "version = 12\nseed = 18446744073709551615\nsimulated = true\n\n\
+        [failure]\npackage = \"a\"\ntarget = \"b\"\ntitle = \"c\"\ncause = \"d\"\nrows = [\"e\"]\ndecided_by = \"f\"\n\n\
+        [run]\nplatform = \"linux/amd64\"\nsteps = 1\ndigest = \"00ff\"\n";
+    assert!(Schedule::parse(text).unwrap().to_text().ends_with(&current(text)));
 }
 
 prop_compose! {
