@@ -55,19 +55,8 @@ pub(crate) fn kitchen(text: &str) -> Option<(u64, &str)> {
 
 /// Formats nanoseconds since the Unix epoch.
 pub(crate) fn rfc3339(nanos: u64) -> String {
-    let (days, second) = (nanos / DAY, nanos % DAY / SECOND);
-    let year = (1970..).take_while(|&year| days_before(year, 1) <= days).last().unwrap_or(1970);
-    let month = (1..=12).rfind(|&month| days_before(year, month) <= days).unwrap_or(1);
-    let day = days - days_before(year, month) + 1;
-    let (hour, minute) = (second / 3600, second / 60 % 60);
-    format!("{year}-{month:02}-{day:02}T{hour:02}:{minute:02}:{:02}.{:09}Z", second % 60, nanos % SECOND)
-}
-
-/// Days from the Unix epoch to the first of the month.
-fn days_before(year: u64, month: u64) -> u64 {
-    // Years start in March here, which puts the leap day last.
-    let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
-    year * 365 + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 - 719_468
+    let time = jiff::Timestamp::from_nanosecond(nanos.into()).expect("64 bits of nanoseconds end in the year 2554");
+    format!("{time:.9}")
 }
 
 fn fraction(text: &str) -> (u64, &str) {

@@ -31,7 +31,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{self as atomics, AtomicBool, AtomicU8, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use peerscope_format::filter::{FILTER_KEY, Filter};
 use peerscope_format::header::{MONOTONIC_START, TraceHeader};
@@ -337,7 +337,8 @@ impl Builder {
             chunk_size: CHUNK_SIZE as u32,
             tick: clock.tick,
             header: TraceHeader {
-                start: Some(os::rfc3339(SystemTime::now())),
+                // humantime panics at a time before 1970.
+                start: Some(humantime::format_rfc3339_seconds(SystemTime::now().max(UNIX_EPOCH)).to_string()),
                 host: os::host(),
                 boot: os::boot(),
                 pid: Some(u64::from(os::process_id())),

@@ -1,6 +1,9 @@
 //! Parses a timestamp in the forms that logs have, and keeps the time of day that was printed.
 
-use super::{DAY, SECOND, days_before, digits, fraction, is_date, zone};
+use jiff::civil;
+use jiff::tz::Offset;
+
+use super::{DAY, SECOND, digits, fraction, is_date, zone};
 
 const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -23,6 +26,13 @@ struct Date {
     year: Option<u64>,
     month: u64,
     day: u64,
+}
+
+impl Date {
+    /// Returns `None` if `year` has no such day. A month and a day have at most two digits.
+    fn in_year(self, year: u64) -> Option<civil::Date> {
+        civil::Date::new(year as i16, self.month as i8, self.day as i8).ok()
+    }
 }
 
 impl Stamp {
@@ -63,9 +73,6 @@ impl Stamp {
 
     /// Completes a time with its `date`, and with the year or the zone that follows it.
     fn on(mut date: Date, of_day: u64, mut rest: &str) -> Option<(Self, &str)> {
-        if !(1..=12).contains(&date.month) || !(1..=31).contains(&date.day) {
-            return None;
-        }
         // C's `ctime` puts the year last. Before more text, the number may be a process id.
         if date.year.is_none()
             && let Some((last, after)) = rest.strip_prefix(' ').and_then(year)
@@ -74,14 +81,14 @@ impl Stamp {
             date.year = Some(last);
             rest = after;
         }
-        let days_since_epoch = |year| days_before(year, date.month) + date.day - 1;
-        let day = Some(days_since_epoch(LEAP_YEAR) - days_before(LEAP_YEAR, 1));
+        let day = Some(date.in_year(LEAP_YEAR)?.day_of_year() as u64 - 1);
         let Some(year) = date.year else { return Some((Self { day, ..Self::since_midnight(of_day) }, rest)) };
         if !is_year(year) {
             return None;
         }
         let (offset, rest) = zone(rest).unwrap_or((0, rest));
-        let nanos = (days_since_epoch(year) * DAY + of_day).checked_add_signed(-offset)?;
+        let midnight = Offset::UTC.to_timestamp(date.in_year(year)?.into()).ok()?;
+        let nanos = (midnight.as_second() as u64 * SECOND + of_day).checked_add_signed(-offset)?;
         Some((Self { nanos, of_day: Some(of_day), day }, rest))
     }
 

@@ -36,11 +36,8 @@ pub(super) fn begins_of(starts: &[Option<(String, u64)>]) -> Vec<u64> {
 pub(super) fn moment(header: &TraceHeader) -> Option<(String, u64)> {
     if header.boot.is_none() && header.meta("imported").is_some() {
         // Logs have only wall-clock time. This interleaves them for display; they still count as separate clocks.
-        let start = header.start.as_deref()?;
-        let seconds = u64::try_from(super::runs::seconds(start)?).ok()?;
-        let fraction = start.split_once('.').map_or("", |(_, rest)| rest.trim_end_matches('Z'));
-        let nanos: u64 = format!("{fraction:0<9.9}").parse().ok()?;
-        return Some((String::new(), seconds.checked_mul(1_000_000_000)?.checked_add(nanos)?));
+        let start: jiff::Timestamp = header.start.as_deref()?.parse().ok()?;
+        return Some((String::new(), start.as_nanosecond().try_into().ok()?));
     }
     Some((header.boot.clone()?, header.monotonic_start()?))
 }

@@ -107,32 +107,9 @@ fn differ(one: &Option<String>, other: &Option<String>) -> bool {
     one.is_some() && other.is_some() && one != other
 }
 
-/// Parses an RFC 3339 time as seconds since 1970. Returns `None` if it is malformed or its year does not have four
-/// digits.
-pub(super) fn seconds(text: &str) -> Option<i64> {
-    let field = |from: usize, to: usize| text.get(from..to)?.parse::<u32>().ok().map(i64::from);
-    let separators = [(4, b'-'), (7, b'-'), (13, b':'), (16, b':')];
-    if separators.iter().any(|(at, separator)| text.as_bytes().get(*at) != Some(separator)) {
-        return None;
-    }
-    let (year, month, day) = (field(0, 4)?, field(5, 7)?, field(8, 10)?);
-    let (hour, minute, second) = (field(11, 13)?, field(14, 16)?, field(17, 19)?);
-    // Days by the civil calendar, with years that begin in March.
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let days = 365 * year + year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
-    let days = days + (153 * month + 2) / 5 + day - 1 - 719_468;
-    Some(((days * 24 + hour) * 60 + minute) * 60 + second - offset(text.get(19..)?)?)
-}
-
-/// The seconds by which a zone (after a fraction, if there is one) is ahead of UTC.
-fn offset(text: &str) -> Option<i64> {
-    let zone = text.trim_start_matches(|c: char| c == '.' || c.is_ascii_digit());
-    let Some(ahead) = zone.strip_prefix(['+', '-']) else {
-        return matches!(zone, "Z" | "z").then_some(0);
-    };
-    let (hours, minutes) = ahead.split_once(':')?;
-    let seconds = i64::from(hours.parse::<u8>().ok()?) * 3600 + i64::from(minutes.parse::<u8>().ok()?) * 60;
-    Some(if zone.starts_with('-') { -seconds } else { seconds })
+/// Parses an RFC 3339 time as seconds since 1970.
+fn seconds(text: &str) -> Option<i64> {
+    text.parse().ok().map(jiff::Timestamp::as_second)
 }
 
 /// Joins `names` for use in a sentence. A long list is cut off with "and N more".

@@ -3,6 +3,9 @@
 //! It accepts numbers, dates such as those of RFC 3339, and text such as `150ms`. If the header declares no unit, the
 //! unit is inferred from the first nonzero timestamp.
 
+use jiff::civil::Date;
+use jiff::tz::Offset;
+
 use crate::value::Value;
 
 const SECOND: u64 = 1_000_000_000;
@@ -101,7 +104,7 @@ pub(super) fn duration(value: &Value, default: u64) -> Option<u64> {
 fn date(text: &str) -> Option<u64> {
     let digits = |text: &str, at: usize, length: usize| text.get(at..at + length)?.parse::<u32>().ok().map(i64::from);
     let part = |at, range: std::ops::Range<i64>| digits(text, at, 2).filter(|part| range.contains(part));
-    let (year, month, day) = (digits(text, 0, 4)?, part(5, 1..13)?, part(8, 1..32)?);
+    let date = Date::new(digits(text, 0, 4)? as i16, digits(text, 5, 2)? as i8, digits(text, 8, 2)? as i8).ok()?;
     let seconds = part(11, 0..24)? * 3600 + part(14, 0..60)? * 60 + part(17, 0..61)?;
     let rest = text.get(19..)?.trim_start_matches(['.', ',']);
     let (fraction, zone) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
@@ -114,8 +117,6 @@ fn date(text: &str) -> Option<u64> {
         [b'-', ..] => -east()?,
         _ => return None,
     };
-    // Years begin in March, which puts the leap day last.
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let days = year * 365 + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day - 719_469;
-    u64::try_from(days * 86_400 + seconds - offset).ok()?.checked_mul(SECOND)?.checked_add(nanos)
+    let midnight = Offset::UTC.to_timestamp(date.into()).ok()?.as_second();
+    u64::try_from(midnight + seconds - offset).ok()?.checked_mul(SECOND)?.checked_add(nanos)
 }
