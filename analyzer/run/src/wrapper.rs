@@ -212,7 +212,7 @@ fn spawn(command: &[OsString], directory: &Path) -> io::Result<Job> {
     fs::write(directory.join("owner"), format!("{}\n", std::process::id()))?;
     let path = env::var_os("PATH").unwrap_or_default();
     // Scripts check which of these two the system has.
-    let is_installed = |name: &&str| env::split_paths(&path).any(|folder| folder.join(name).is_file());
+    let is_installed = |name: &&str| which::which(name).is_ok();
     for name in ["timeout", "gtimeout"].into_iter().filter(is_installed).chain(["go", "cargo"]) {
         fs::write(bin.join(name), include_str!("wrapper/stand_in.sh"))?;
         #[cfg(unix)]

@@ -15,23 +15,9 @@ use super::Failure;
 
 /// The executable of `program` beside our own, or else the first on the PATH.
 pub(super) fn find(program: &str) -> Option<PathBuf> {
-    let name = format!("{program}{}", env::consts::EXE_SUFFIX);
-    let beside = env::current_exe().ok().and_then(|own| Some(own.parent()?.to_owned()));
-    let path = env::var_os("PATH").unwrap_or_default();
+    let beside = env::current_exe().ok().and_then(|own| which::which(own.with_file_name(program)).ok());
     // An empty entry means the working directory, from which users do not expect us to start programs.
-    let on_path = env::split_paths(&path).filter(|folder| !folder.as_os_str().is_empty());
-    beside.into_iter().chain(on_path).map(|folder| folder.join(&name)).find(|file| is_program(file))
-}
-
-#[cfg(unix)]
-fn is_program(file: &Path) -> bool {
-    use std::os::unix::fs::PermissionsExt;
-    file.metadata().is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)
-}
-
-#[cfg(not(unix))]
-fn is_program(file: &Path) -> bool {
-    file.is_file()
+    beside.or_else(|| which::which_all_global(program).ok()?.find(|file| file != Path::new(program)))
 }
 
 /// Replaces this process with `program`, so that signals and the exit status are its own.

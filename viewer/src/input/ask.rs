@@ -27,12 +27,9 @@ const MAX_EXECUTIONS: usize = 100_000;
 
 /// The `peerscope` command beside the viewer, or else the first on the PATH.
 pub(crate) fn find_program() -> Option<PathBuf> {
-    let name = format!("peerscope{}", env::consts::EXE_SUFFIX);
-    let beside = env::current_exe().ok().and_then(|own| Some(own.parent()?.to_owned()));
-    let path = env::var_os("PATH").unwrap_or_default();
+    let beside = env::current_exe().ok().and_then(|own| which::which(own.with_file_name("peerscope")).ok());
     // A relative entry depends on the working directory, from which users do not expect us to start programs.
-    let on_path = env::split_paths(&path).filter(|folder| folder.is_absolute());
-    beside.into_iter().chain(on_path).map(|folder| folder.join(&name)).find(|file| file.is_file())
+    beside.or_else(|| which::which_all_global("peerscope").ok()?.find(|file| file.is_absolute()))
 }
 
 /// What the command may do to get an answer.

@@ -22,12 +22,8 @@ pub(crate) fn to_test(command: &[OsString], test: &str) -> Option<Vec<OsString>>
                 return None;
             }
             let given = given.or_else(|| env::var("RUN").ok()).unwrap_or_default();
-            // The value passes through `make` and a shell. Quotes around a word without spaces are understood.
-            let unquoted = |word: &str| {
-                let inner = ['\'', '"'].iter().find_map(|it| word.strip_prefix(*it)?.strip_suffix(*it)).unwrap_or(word);
-                Some(inner.replace("$$", "$")).filter(|inner| !inner.contains(['\'', '"', '\\']))
-            };
-            let own = with_filter(given.split_whitespace().map(unquoted).collect::<Option<_>>()?, test)?;
+            // The value passes through `make` and a shell.
+            let own = with_filter(shlex::split(&given.replace("$$", "$"))?, test)?;
             if own.iter().any(|word| word.contains(|c: char| !c.is_alphanumeric() && !"-_=.,/^$".contains(c))) {
                 return None;
             }
