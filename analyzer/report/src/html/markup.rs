@@ -5,6 +5,7 @@
 
 use std::fmt::Display;
 
+use crate::report::escape;
 use crate::words::names::{count, safe};
 
 /// The maximum number of characters in one piece of text.
@@ -32,16 +33,7 @@ impl Markup {
     }
 
     pub(super) fn text(&mut self, text: impl Display) {
-        for character in safe(&text.to_string(), MAX_TEXT).chars() {
-            match character {
-                '&' => self.0.push_str("&amp;"),
-                '<' => self.0.push_str("&lt;"),
-                '>' => self.0.push_str("&gt;"),
-                '"' => self.0.push_str("&#34;"),
-                '\u{fffe}' | '\u{ffff}' => self.0.push('\u{fffd}'),
-                other => self.0.push(other),
-            }
-        }
+        self.0.push_str(&escape::markup(&safe(&text.to_string(), MAX_TEXT)));
     }
 
     /// Text in which pairs of backticks mark code.

@@ -39,6 +39,12 @@ pub fn without_colors(text: String) -> String {
     plain
 }
 
+/// Escapes `text` for an element or a double-quoted attribute of XML or HTML. The caller deals with control characters.
+pub fn markup(text: &str) -> String {
+    // XML cannot represent these two.
+    html_escape::encode_double_quoted_attribute(text).replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
+}
+
 /// Formats a path as one shell word, for a suggested command.
 pub fn quoted(path: impl AsRef<Path>) -> String {
     let mut text = Escaped(path.as_ref().display()).to_string();

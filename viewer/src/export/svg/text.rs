@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use eframe::egui::epaint::TextShape;
 use eframe::egui::epaint::text::{Galley, Glyph, PlacedRow};
 use eframe::egui::{Color32, FontFamily, Pos2, Vec2, pos2};
+use peerscope_report::report::escape::markup;
 
 use super::{Drawing, line, number, paint};
 
@@ -129,17 +130,5 @@ fn color(shape: &TextShape, row: &PlacedRow, glyph: &Glyph) -> Color32 {
 
 /// Escapes `text` for XML. Control characters and noncharacters become U+FFFD.
 pub(super) fn escaped(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            '\u{fffe}' | '\u{ffff}' => escaped.push('\u{fffd}'),
-            letter if letter.is_control() => escaped.push('\u{fffd}'),
-            letter => escaped.push(letter),
-        }
-    }
-    escaped
+    markup(&text.replace(char::is_control, "\u{fffd}"))
 }

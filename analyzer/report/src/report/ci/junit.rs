@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use super::line;
+use crate::report::escape::markup;
 
 pub(super) struct TestSuite<'a> {
     pub(super) name: &'a str,
@@ -82,23 +83,17 @@ fn write_element(out: &mut dyn Write, element: &Element<'_>) -> io::Result<()> {
                 Status::Failure => "failure",
                 Status::Error => "error",
             };
-            let end = details.as_ref().map_or("/>".into(), |details| format!(">{}</{tag}>", xml(details)));
+            let end = details.as_ref().map_or("/>".into(), |details| format!(">{}</{tag}>", markup(details)));
             write!(out, r#"<{tag} message="{}"{end}"#, attribute(message))
         }
         Element::Flaky { kind, message, details } => {
             let (kind, message) = (attribute(kind), attribute(message));
-            write!(out, r#"<flakyFailure message="{message}" type="{kind}">{}</flakyFailure>"#, xml(details))
+            write!(out, r#"<flakyFailure message="{message}" type="{kind}">{}</flakyFailure>"#, markup(details))
         }
-        Element::Output { details } => write!(out, "<system-out>{}</system-out>", xml(details)),
+        Element::Output { details } => write!(out, "<system-out>{}</system-out>", markup(details)),
     }
 }
 
 fn attribute(text: &str) -> String {
-    xml(&line(text))
-}
-
-/// Escapes text whose only control characters are line feeds. XML cannot represent U+FFFE and U+FFFF.
-fn xml(text: &str) -> String {
-    let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
-    text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
+    markup(&line(text))
 }
