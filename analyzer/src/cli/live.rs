@@ -7,8 +7,8 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_report::report::stuck::{self, StuckReport};
-use peerscope_run::os;
 use peerscope_trace::read::{self, Writers};
+use terminal_size::{Width, terminal_size_of};
 
 const MISSED: &str = "some events are missing: the ring buffer overwrote them before they were read";
 
@@ -26,7 +26,7 @@ pub(super) fn running(path: &Path) -> (Vec<PathBuf>, Writers) {
 /// Prints `report` to stderr, fitted to the terminal's width. A single write keeps the program's own output from
 /// interleaving with it.
 pub(super) fn print_hang(report: &StuckReport) {
-    let width = os::terminal_size(io::stderr()).map_or(stuck::WIDTH, |(columns, _)| columns);
+    let width = terminal_size_of(io::stderr()).map_or(stuck::WIDTH, |(Width(columns), _)| columns.into());
     let style = super::output::style_of(&io::stderr());
     let mut text = Vec::new();
     // Writing to a `Vec` cannot fail.

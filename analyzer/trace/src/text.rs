@@ -1,4 +1,4 @@
-//! Helpers for formatting plain text: lists, plurals, word wrapping and durations. This module imports nothing else
+//! Helpers for formatting plain text: lists, plurals and durations. This module imports nothing else
 //! from the crate.
 
 pub mod duration;
@@ -19,21 +19,6 @@ pub fn either(names: &[String]) -> String {
         [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
         names => names.concat(),
     }
-}
-
-/// Wraps `text` at spaces into lines of at most `width` characters. A longer word gets a line of its own.
-pub fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ').filter(|word| !word.is_empty()) {
-        match lines.last_mut() {
-            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines
 }
 
 /// `n things`, or `1 thing`.

@@ -6,9 +6,9 @@ use std::io::{self, IsTerminal, Write};
 
 use peerscope_detect::detect::finding::Severity;
 use peerscope_format::print;
-use peerscope_trace::text::wrap;
+use textwrap::WordSplitter;
 
-use super::escape::Escaped;
+use super::escape::{Escaped, escape};
 
 /// Whether text output uses color.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -129,9 +129,24 @@ impl<'o> Pen<'o> {
     }
 }
 
+/// Escapes `text`, and wraps it at spaces into lines of at most `width` cells. A longer word gets a line of its own.
+pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
+    let text = Vec::from_iter(escape(text).split_ascii_whitespace()).join(" ");
+    // A name or a path stays in one piece, so that it can be copied.
+    let options = textwrap::Options::new(width).break_words(false).word_splitter(WordSplitter::NoHyphenation);
+    textwrap::wrap(&text, options).into_iter().filter(|line| !line.is_empty()).map(String::from).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn text_wraps_at_spaces_by_its_width_on_a_terminal() {
+        assert_eq!(wrap(" one  two double-vote a\nb", 7), ["one two", "double-vote", "a\\nb"]);
+        assert_eq!(wrap("选举 超时 é ü", 7), ["选举", "超时 é", "ü"]);
+        assert_eq!(wrap("", 7), [""; 0]);
+    }
 
     #[test]
     fn no_piece_can_end_a_line_or_change_colours() {

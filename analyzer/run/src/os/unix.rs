@@ -324,9 +324,3 @@ pub fn monotonic_ns() -> Option<u64> {
     let failed = unsafe { libc::clock_gettime(clock, &raw mut now) };
     (failed == 0).then_some(now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64)
 }
-
-/// The columns and rows of `stream`, if it is a terminal.
-pub fn terminal_size(stream: impl std::os::fd::AsFd) -> Option<(usize, usize)> {
-    let size = rustix::termios::tcgetwinsize(stream).ok()?;
-    (size.ws_col > 0).then_some((size.ws_col.into(), size.ws_row.into()))
-}

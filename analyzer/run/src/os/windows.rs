@@ -284,15 +284,6 @@ pub fn monotonic_ns() -> Option<u64> {
     (i128::from(ticks) * 1_000_000_000).checked_div(per_second.into())?.try_into().ok()
 }
 
-/// The columns and rows of `stream`, if it is a console.
-pub fn terminal_size(stream: impl AsRawHandle) -> Option<(usize, usize)> {
-    let mut info = Console::CONSOLE_SCREEN_BUFFER_INFO::default();
-    // SAFETY: `info` outlives the call.
-    check(unsafe { Console::GetConsoleScreenBufferInfo(stream.as_raw_handle(), &raw mut info) }).ok()?;
-    let window = info.srWindow;
-    usize::try_from(window.Right - window.Left + 1).ok().zip(usize::try_from(window.Bottom - window.Top + 1).ok())
-}
-
 /// Makes the console interpret colors and cursor movements.
 pub fn enable_escape_sequences() {
     for stream in [io::stdout().as_raw_handle(), io::stderr().as_raw_handle()] {

@@ -1,11 +1,11 @@
 //! The options that select and lay out the lines of a log, for `log`, `test --log` and `run --log`.
 
-use std::io::{self, IsTerminal};
+use std::io;
 
 use peerscope_format::filter::Filter;
 use peerscope_report::prints::Selection;
 use peerscope_report::report::log::Options;
-use peerscope_run::os;
+use terminal_size::{Width, terminal_size_of};
 
 use super::{Names, Where, names};
 use crate::cli::Failure;
@@ -108,8 +108,7 @@ fn wanted(text: &str) -> Result<Wanted, String> {
 /// The width of the terminal. With a pager behind stdout, that is still the terminal of stderr.
 fn width() -> usize {
     let of_variable = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-    let size =
-        if io::stdout().is_terminal() { os::terminal_size(io::stdout()) } else { os::terminal_size(io::stderr()) };
-    let of_terminal = size.map(|(columns, _)| columns);
+    let size = terminal_size_of(io::stdout()).or_else(|| terminal_size_of(io::stderr()));
+    let of_terminal = size.map(|(Width(columns), _)| usize::from(columns));
     of_variable.or(of_terminal).unwrap_or(DEFAULT_WIDTH).clamp(40, 1000)
 }

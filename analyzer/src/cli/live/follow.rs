@@ -9,6 +9,7 @@ use peerscope_run::os::{self, Signals};
 use peerscope_search::results::Exit;
 use peerscope_trace::model::Trace;
 use peerscope_trace::read::{self, Follow, Writers};
+use terminal_size::{Height, Width, terminal_size_of};
 
 use crate::cli::args::Format;
 use crate::cli::{Failure, input, live, output};
@@ -156,7 +157,7 @@ impl Screen {
                 if !is_first {
                     out.write_all(b"\n---\n\n")?;
                 }
-                let (width, _) = os::terminal_size(io::stdout()).unwrap_or((stuck::WIDTH, 0));
+                let width = terminal_size_of(io::stdout()).map_or(stuck::WIDTH, |(Width(columns), _)| columns.into());
                 report.write_text(&mut out, output::style(), width)?;
             }
         }
@@ -165,7 +166,9 @@ impl Screen {
 
     /// Draws `report` over the previous one, truncated to the terminal's height.
     fn redraw(&mut self, report: &StuckReport) -> io::Result<()> {
-        let (width, height) = os::terminal_size(io::stdout()).unwrap_or((80, 24));
+        let size = terminal_size_of(io::stdout());
+        let (width, height) =
+            size.map_or((80, 24), |(Width(columns), Height(rows))| (columns.into(), usize::from(rows)));
         let mut text = Vec::new();
         report.write_text(&mut text, output::style(), width)?;
         let text = String::from_utf8_lossy(&text);

@@ -3,12 +3,13 @@
 use std::io;
 
 use peerscope_trace::text::duration::timestamp;
-use peerscope_trace::text::{enumerate, wrap};
+use peerscope_trace::text::enumerate;
+use textwrap::core::display_width;
 
 use super::MAX_TITLE;
 use super::lanes::Lanes;
 use crate::report::escape::clip;
-use crate::report::style::{Ink, Pen};
+use crate::report::style::{Ink, Pen, wrap};
 use crate::report::{Report, WitnessNote};
 
 /// The maximum width of a step, including its source location.
@@ -48,7 +49,7 @@ impl<'r> Steps<'r> {
 
         let available = STEP_WIDTH.saturating_sub(margin + 2 + source_width).max(MIN_TEXT);
         let texts = Vec::from_iter(witnesses.iter().map(|it| wrap(&clip(&it.text, MAX_TITLE), available)));
-        let text_width = texts.iter().flatten().map(|line| line.chars().count()).max().unwrap_or(0);
+        let text_width = texts.iter().flatten().map(|line| display_width(line)).max().unwrap_or(0);
         Steps { report, witnesses, lanes, numbers, indent, stamp_width, margin, texts, text_width }
     }
 
@@ -75,7 +76,7 @@ impl<'r> Steps<'r> {
         pen.put(ink, first)?;
         let source = source(witness, self.numbers);
         if !source.is_empty() {
-            let padding = self.text_width.saturating_sub(first.chars().count());
+            let padding = self.text_width.saturating_sub(display_width(first));
             pen.put(Ink::Faint, format_args!("{:padding$}  {source}", ""))?;
         }
         pen.end()?;
