@@ -152,7 +152,7 @@ impl Settings {
 
 fn text(path: &Path) -> io::Result<String> {
     let mut text = String::new();
-    let length = File::open(path)?.take(MAX_BYTES + 1).read_to_string(&mut text)?;
+    let length = read::as_utf8(File::open(path)?).take(MAX_BYTES + 1).read_to_string(&mut text)?;
     if length as u64 > MAX_BYTES {
         return Err(io::Error::other("the settings file exceeds 1 MiB"));
     }

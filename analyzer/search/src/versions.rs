@@ -18,6 +18,7 @@ use std::process::{Command, Stdio};
 use peerscope_explore::change::{self, Change};
 use peerscope_run::os::paths::relative;
 use peerscope_run::{Error, cache};
+use peerscope_trace::read::as_utf8;
 
 use self::copy::ProjectCopy;
 
@@ -339,7 +340,7 @@ fn is_other_program_file(path: &Path) -> bool {
         || has(path.extension(), &["c", "cc", "cpp", "h", "s"])
 }
 
-/// The text of a patch in UTF-8. PowerShell redirects in UTF-16.
+/// The text of a patch in UTF-8.
 fn read_patch(path: &Path) -> io::Result<Vec<u8>> {
     let input: Box<dyn Read> = if path == "-" { Box::new(io::stdin()) } else { Box::new(fs::File::open(path)?) };
     let mut bytes = Vec::new();
@@ -347,17 +348,26 @@ fn read_patch(path: &Path) -> io::Result<Vec<u8>> {
     if length as u64 > MAX_PATCH {
         return Err(io::Error::other("expected a patch of at most 64 MiB"));
     }
-    // A text in UTF-16 starts with a byte order mark.
-    let decode_unit = match bytes[..] {
-        [0xff, 0xfe, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] => u16::from_be_bytes,
-        _ => return Ok(bytes),
-    };
-    let (pairs, _odd_byte) = bytes[2..].as_chunks();
-    let units = Vec::from_iter(pairs.iter().copied().map(decode_unit));
-    Ok(String::from_utf16_lossy(&units).replace("\r\n", "\n").into_bytes())
+    let mut text = Vec::new();
+    as_utf8(&bytes[..]).read_to_end(&mut text)?;
+    // PowerShell adds a byte order mark to what it redirects, and a carriage return to each line.
+    let is_of_powershell = text != bytes;
+    Ok(if is_of_powershell { String::from_utf8_lossy(&text).replace("\r\n", "\n").into_bytes() } else { bytes })
 }
 
 fn text(content: &Option<Vec<u8>>) -> String {
     String::from_utf8_lossy(content.as_deref().unwrap_or_default()).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_patch_from_powershell_loses_its_carriage_returns() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let read = |bytes: &[u8]| fs::write(&file, bytes).and_then(|()| read_patch(file.path())).unwrap();
+        assert_eq!(read(b"+\xe9\r\n"), b"+\xe9\r\n");
+        assert_eq!(read(b"\xff\xfe+\0\xe9\0\r\0\n\0"), "+é\n".as_bytes());
+    }
 }

@@ -35,6 +35,7 @@ use std::path::{Path, PathBuf};
 use peerscope_format::wire::{self, Image};
 pub use peerscope_import::Rule;
 
+pub use self::content::as_utf8;
 use self::files::{Input, inputs};
 pub use self::files::{is_being_written, is_same_file};
 pub use self::follow::{Follow, Writers};

@@ -106,7 +106,7 @@ pub(super) fn recognizes(head: &str) -> bool {
 /// Returns the entries of `text` in the order of the file, and what could not be read.
 pub(super) fn parse(text: &str) -> (Vec<Entry>, Vec<String>) {
     // A pattern that ends a line with the clock would not match spaces after it.
-    let text = String::from_iter(text.trim_start_matches('\u{feff}').lines().flat_map(|line| [line.trim_end(), "\n"]));
+    let text = String::from_iter(text.lines().flat_map(|line| [line.trim_end(), "\n"]));
     let lines = content(&text);
     let mut problems = Vec::new();
     let mut is_read = vec![false; text.lines().count() + 2];

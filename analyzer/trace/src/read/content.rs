@@ -1,12 +1,13 @@
 //! Opens a file, a pipe or standard input, and undoes gzip compression and UTF-16 encoding.
 //!
-//! Readers need to seek, so anything but a plain file is held in memory.
+//! Readers need to seek, so anything but an uncompressed file is held in memory.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read, Seek};
 use std::path::Path;
 use std::sync::OnceLock;
 
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::GzDecoder;
 
 /// A seekable source of input bytes.
@@ -17,8 +18,13 @@ impl<T: Read + Seek> Content for T {}
 /// The first bytes of a native file.
 pub(super) const MARK: &[u8] = b"\x89PScope\n";
 const GZIP: &[u8] = b"\x1f\x8b";
-/// The limit on piped, decompressed or UTF-16 input.
+/// The limit on piped or decompressed input.
 const MAX_IN_MEMORY: u64 = 1 << 30;
+
+/// Removes a byte order mark from `input`, and converts it to UTF-8 if the mark is that of UTF-16. Other bytes stay.
+pub fn as_utf8(input: impl Read) -> impl Read {
+    DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input)
+}
 
 /// Whether `path` is `-`, which stands for standard input.
 pub(super) fn is_stdin(path: &Path) -> bool {
@@ -31,10 +37,11 @@ pub(super) fn stdin_through(input: impl Read) -> &'static io::Result<Vec<u8>> {
     STDIN.get_or_init(|| read_pipe(input))
 }
 
-/// The decoded bytes of one input.
+/// The decompressed bytes of one input.
 pub(super) struct Opened {
+    /// Text must be read through [`as_utf8`].
     pub(super) content: Box<dyn Content>,
-    /// The start of `content`, which decides its format.
+    /// The start of `content` in UTF-8, which decides its format.
     pub(super) head: Vec<u8>,
     /// The compressed stream ends early.
     pub(super) is_truncated: bool,
@@ -59,34 +66,23 @@ impl Opened {
 
     /// Opens the first lines of an input, unless that is binary and so cannot be cut at the end of a line.
     pub(super) fn of_text(lines: &[u8]) -> Option<Opened> {
-        if lines.starts_with(MARK) || lines.starts_with(GZIP) || utf16_byte_order(lines).is_some() {
+        // The first two bytes of a native file, of gzip and of UTF-16 are all invalid in UTF-8.
+        let is_binary = str::from_utf8(lines.get(..2)?).is_err_and(|error| error.error_len().is_some());
+        if is_binary {
             return None;
         }
         Opened::peek(Box::new(Cursor::new(lines.to_vec())), false).ok()
     }
 
     fn peek(mut content: Box<dyn Content>, is_truncated: bool) -> io::Result<Opened> {
-        let head = read_head(&mut content)?;
+        let head = read_head(as_utf8(&mut content))?;
         content.rewind()?;
         Ok(Opened { content, head, is_truncated })
     }
 
     fn decode(content: Box<dyn Content>, limit: u64) -> io::Result<Opened> {
-        let mut opened = Opened::peek(content, false)?;
-        if opened.head.starts_with(GZIP) {
-            opened = decompress(opened.content, limit)?;
-        }
-        if let Some(unit) = utf16_byte_order(&opened.head) {
-            let bytes = gather(Vec::new(), opened.content, limit)?;
-            let bytes = bytes.ok_or_else(|| too_large("UTF-16 text", "convert it to UTF-8"))?;
-            let chars = char::decode_utf16(bytes.as_chunks().0.iter().copied().map(unit));
-            let chars = chars.map(|decoded| decoded.unwrap_or(char::REPLACEMENT_CHARACTER));
-            let mut text = String::new();
-            text.try_reserve_exact(chars.clone().map(char::len_utf8).sum())?;
-            text.extend(chars);
-            opened = Opened::peek(Box::new(Cursor::new(text)), opened.is_truncated)?;
-        }
-        Ok(opened)
+        let opened = Opened::peek(content, false)?;
+        if opened.head.starts_with(GZIP) { decompress(opened.content, limit) } else { Ok(opened) }
     }
 }
 
@@ -102,8 +98,8 @@ fn read_pipe(mut pipe: impl Read) -> io::Result<Vec<u8>> {
         return Ok(head);
     }
     // A device such as /dev/zero never ends.
-    let is_known = head.starts_with(MARK) || head.starts_with(GZIP) || utf16_byte_order(&head).is_some();
-    if !is_known && head.iter().take(4096).any(|byte| *byte == 0) {
+    let is_known = head.starts_with(MARK) || head.starts_with(GZIP);
+    if !is_known && read_head(as_utf8(&head[..]))?.iter().take(4096).any(|byte| *byte == 0) {
         return Err(io::Error::other("not a Peerscope trace (unrecognized binary data)"));
     }
     gather(head, pipe, MAX_IN_MEMORY)?.ok_or_else(|| too_large("pipe input", "save it to a file"))
@@ -159,15 +155,6 @@ fn decompress(mut content: Box<dyn Content>, limit: u64) -> io::Result<Opened> {
     Opened::peek(Box::new(Cursor::new(bytes)), is_truncated)
 }
 
-/// Recognizes UTF-16 by its byte order mark, or by three ASCII characters.
-fn utf16_byte_order(head: &[u8]) -> Option<fn([u8; 2]) -> u16> {
-    match head {
-        [0xff, 0xfe, ..] | [9..127, 0, 9..127, 0, 9..127, 0, ..] => Some(u16::from_le_bytes),
-        [0xfe, 0xff, ..] | [0, 9..127, 0, 9..127, 0, 9..127, ..] => Some(u16::from_be_bytes),
-        _ => None,
-    }
-}
-
 /// Whether `path` is a named pipe, whose opening would block until it has a writer. The pipes of a shell's process
 /// substitution (`<(zcat ...)`) do not count: they have a writer, and their path resolves to no file name.
 #[cfg(unix)]
@@ -209,9 +196,10 @@ mod tests {
         #![proptest_config(peerscope_test_support::seeded())]
 
         #[test]
-        fn every_encoding_gives_the_same_text(text in "\u{feff}?[ -~]{3}.*", zeros in 0..20_000_usize) {
-            let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect();
-            for bytes in [text.clone().into_bytes(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+        fn every_encoding_gives_the_same_text(text in "[ -~]{3}.*", zeros in 0..20_000_usize) {
+            let marked = format!("\u{feff}{text}");
+            let utf16 = |unit: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(unit).collect();
+            for bytes in [text.clone().into_bytes(), marked.clone().into_bytes(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
                 let members = [gzip(&bytes[..1]), gzip(&bytes[1..]), Vec::new()];
                 for file in [gzip(&bytes), members.concat(), members.join(&vec![0; zeros][..]), bytes] {
                     prop_assert_eq!(decode(&file, 1000), Ok((text.clone().into_bytes(), false)));

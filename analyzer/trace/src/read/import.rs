@@ -16,7 +16,7 @@ use peerscope_format::wire::{Image, Problem, ProblemKind};
 use peerscope_import::{ClockLogs, FORMATS, Format, Origin, Reader, Rule, VECTOR_CLOCKS};
 
 use super::Error;
-use super::content::{MARK, Opened};
+use super::content::{MARK, Opened, as_utf8};
 use super::progress::{Progress, Watched};
 use crate::model::UNKNOWN_FORMAT;
 
@@ -120,7 +120,7 @@ fn is_json_trace(head: &[u8]) -> bool {
 }
 
 fn buffered(file: impl Read) -> impl BufRead {
-    BufReader::with_capacity(1 << 20, file)
+    BufReader::with_capacity(1 << 20, as_utf8(file))
 }
 
 fn problem(kind: ProblemKind, detail: String) -> Problem {
@@ -148,7 +148,7 @@ fn clock_log(path: &Path) -> Option<String> {
         return None;
     }
     let mut bytes = Vec::new();
-    content.take(MAX_TEXT).read_to_end(&mut bytes).ok()?;
+    as_utf8(content).take(MAX_TEXT).read_to_end(&mut bytes).ok()?;
     Some(peerscope_import::strip_escapes(&String::from_utf8_lossy(&bytes)).into_owned())
 }
 
@@ -169,7 +169,7 @@ pub(super) fn notes<'a>(files: impl Iterator<Item = (&'a Path, &'a Imported)>) -
 
 fn unknown_format(head: &[u8], json_error: &str) -> String {
     let head = String::from_utf8_lossy(head);
-    let cause = match head.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '[']) {
+    let cause = match head.trim_start().starts_with(['{', '[']) {
         true if head.contains("\"peerscope\"") => return format!("invalid .jsonl file: {json_error}"),
         true if head.contains("\"fields\"") && head.contains("\"level\"") => {
             return "a JSON log needs one record per line; convert it with `jq -c .`, or an array with `jq -c '.[]'`"

@@ -126,6 +126,18 @@ fn files_are_known_by_their_content_and_folders_hold_files() {
 }
 
 #[test]
+fn traces_and_logs_are_read_in_utf16() {
+    let folder = tempfile::tempdir().unwrap();
+    let trace = "{\"peerscope\":1,\"unit\":\"ns\"}\r\n{\"ts\":1,\"kind\":\"log\",\"msg\":\"é\"}\r\n";
+    for (name, text) in [("a.jsonl", trace), ("go.log", "10:00:00.000123 raft.go:7: é\r\n"), ("bare.log", "é\r\n")] {
+        let path = folder.path().join(name);
+        fs::write(&path, Vec::from_iter(format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes))).unwrap();
+        let (trace, _) = read(&[path]).unwrap();
+        assert_eq!(Vec::from_iter(trace.events().map(|event| event.field::<&str>("msg"))), [Some("é")], "{name}");
+    }
+}
+
+#[test]
 fn an_empty_file_is_skipped_only_among_logs() {
     let folder = tempfile::tempdir().expect("a place for files");
     let paths = ["node1.log", "node2.log"].map(|name| folder.path().join(name));

@@ -10,6 +10,7 @@ use std::path::Path;
 
 use peerscope_detect::detect::finding::{Severity, Witness};
 use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::read::as_utf8;
 use serde::{Deserialize, Serialize};
 
 use super::{Error, Invariant, Violation, validate};
@@ -17,7 +18,6 @@ use crate::report::escape::clip;
 
 const SUFFIX: &str = "findings.json";
 const VERSION: u32 = 1;
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "an object with `version` and `invariants`")]
@@ -112,11 +112,7 @@ pub fn load(path: &Path, trace: &Trace) -> Result<Vec<Invariant>, Error> {
 
 fn read(path: &Path, trace: &Trace) -> Result<Vec<Invariant>, String> {
     let file = File::open(path).map_err(|error| format!("cannot be read: {error}"))?;
-    let mut file = BufReader::new(file);
-    if file.fill_buf().is_ok_and(|start| start.starts_with(BYTE_ORDER_MARK)) {
-        file.consume(BYTE_ORDER_MARK.len());
-    }
-    parse(file, trace)
+    parse(BufReader::new(as_utf8(file)), trace)
 }
 
 /// Reads the contents of a findings file.
