@@ -5,6 +5,7 @@
 pub mod directory;
 #[cfg(unix)]
 mod family;
+pub mod listing;
 pub mod paths;
 #[cfg(unix)]
 mod trap;

@@ -11,6 +11,7 @@ use peerscope_explore::change::Change;
 use peerscope_explore::evidence::Count;
 use peerscope_explore::schedule::{self, Schedule};
 use peerscope_report::report::twin;
+use peerscope_run::os::listing;
 use peerscope_run::os::paths::relative;
 use peerscope_run::session::Session;
 use peerscope_run::target::Run;
@@ -195,7 +196,7 @@ fn find_in(directory: &str, session: &Session) -> Result<Vec<Saved>, Error> {
 
     let mut all = Vec::new();
     for holder in holders {
-        for file in schedule_files(&holder.join(directory)) {
+        for file in schedule_files(&holder.join(directory))? {
             let schedule = located(schedules::load(&file)?, holder, root);
             let name = file.strip_prefix(root).unwrap_or(&file).display().to_string();
             all.push(Saved::new(name, schedule, None));
@@ -205,18 +206,11 @@ fn find_in(directory: &str, session: &Session) -> Result<Vec<Saved>, Error> {
 }
 
 /// Returns the schedule files in `directory`, sorted by name.
-fn schedule_files(directory: &Path) -> Vec<PathBuf> {
-    let mut files = Vec::new();
-    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-        let path = entry.path();
-        // macOS and some editors leave hidden files with the same extension.
-        let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-        if !is_hidden && path.extension().is_some_and(|extension| extension == "toml") {
-            files.push(path);
-        }
-    }
-    files.sort();
-    files
+fn schedule_files(directory: &Path) -> Result<Vec<PathBuf>, Error> {
+    let mut files = listing::entries(directory).map_err(Error::at(directory))?;
+    // macOS and some editors leave hidden files with the same extension.
+    files.retain(|file| !listing::is_hidden(file) && file.extension().is_some_and(|extension| extension == "toml"));
+    Ok(files)
 }
 
 /// Adapts a schedule whose paths are relative to `holder` to the current source, and to a command in `root`.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use peerscope_explore::plan::{self, Fired, Injection};
 use peerscope_explore::schedule::{DrawnAs, Schedule};
+use peerscope_report::project_files;
 use peerscope_report::report::Report;
 use peerscope_run::os::paths::relative;
 use peerscope_run::{Error, private};
@@ -75,23 +76,8 @@ pub fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Result<Fitt
 
 /// Returns the project's source files in the language of `file`.
 pub(crate) fn files_like(root: &Path, file: &str) -> Vec<String> {
-    let mut found = Vec::new();
-    let mut pending = vec![root.to_owned()];
-    while let Some(directory) = pending.pop() {
-        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-            let path = entry.path();
-            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-                let is_cache = path.join("CACHEDIR.TAG").exists();
-                if !is_hidden && !is_cache {
-                    pending.push(path);
-                }
-            } else if path.extension() == Path::new(file).extension() {
-                found.push(relative(root, &path));
-            }
-        }
-    }
-    found
+    let files = project_files::below(root).into_iter().filter(|path| path.extension() == Path::new(file).extension());
+    files.map(|path| relative(root, &path)).collect()
 }
 
 pub fn save(folder: &Path, schedule: &Schedule) -> Result<(), Error> {

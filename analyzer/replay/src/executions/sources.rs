@@ -33,22 +33,9 @@ impl Sources {
 
     /// The files below the root whose paths end with `name`, as paths from there.
     pub fn ending_with(&self, name: &str) -> Vec<String> {
-        const MAX_FOLDERS: usize = 2000;
-        let mut found = Vec::new();
-        let mut folders = vec![self.root.clone()];
-        for _ in 0..MAX_FOLDERS {
-            let Some(folder) = folders.pop() else { break };
-            for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-                let path = entry.path();
-                let is_of_tool = entry.file_name() == "target" || entry.file_name().to_string_lossy().starts_with('.');
-                if entry.file_type().is_ok_and(|it| it.is_dir()) && !is_of_tool {
-                    folders.push(path);
-                } else if let Some(below) = path.strip_prefix(&self.root).ok().filter(|it| it.ends_with(name)) {
-                    found.push(below.to_string_lossy().into_owned());
-                }
-            }
-        }
-        found
+        let files = project_files::below(&self.root);
+        let relative = files.iter().filter_map(|path| path.strip_prefix(&self.root).ok());
+        relative.filter(|path| path.ends_with(name)).map(|path| path.to_string_lossy().into_owned()).collect()
     }
 
     /// A number that changes with the text of `file`. During a search, that is the text which it has built.

@@ -14,6 +14,7 @@ use peerscope_trace::model::{Event, Trace};
 use peerscope_trace::read;
 use serde_json::{Value, json};
 
+use crate::os::listing;
 use crate::place::Place;
 use crate::processes::process_of;
 use crate::{Error, private};
@@ -37,9 +38,9 @@ pub(super) fn log_prefix(place: &Place) -> PathBuf {
 pub fn convert(place: &Place, root: Option<&Path>) -> Result<Vec<PathBuf>, Error> {
     let root = root.and_then(|root| fs::canonicalize(root).ok()).unwrap_or_default();
     let prefix = log_prefix(place);
-    let entries = prefix.parent().and_then(|directory| fs::read_dir(directory).ok()).into_iter().flatten().flatten();
-    let mut logs: Vec<_> = entries.map(|entry| entry.path()).filter(|path| path.with_extension("") == prefix).collect();
-    logs.sort();
+    let folder = prefix.parent().unwrap_or(&prefix);
+    let mut logs = listing::entries(folder).map_err(Error::at(folder))?;
+    logs.retain(|path| path.with_extension("") == prefix);
     let mut traces = Vec::new();
     for log in logs {
         let path = log.with_added_extension("jsonl");

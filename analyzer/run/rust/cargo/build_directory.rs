@@ -99,7 +99,8 @@ fn forget_packages(builds: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Resul
     let mut has_known_layout = false;
     for units in fs::read_dir(builds)?.flatten().flat_map(|profile| fs::read_dir(profile.path().join(".fingerprint"))) {
         has_known_layout = true;
-        for unit in units.flatten() {
+        for unit in units {
+            let unit = unit?;
             if unit.file_name().to_string_lossy().rsplit_once('-').is_some_and(|(package, _)| is_wanted(package)) {
                 fs::remove_dir_all(unit.path())?;
             }

@@ -7,10 +7,12 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_report::settings::Settings;
+use walkdir::DirEntry;
 
 use super::gaps::Gap;
 use super::toolchain::{OLDEST_FOR_LABS, Toolchain};
 use super::workspace::{Package, Workspace};
+use crate::os::listing;
 use crate::rust::lab::rewrite::{self, Course, Rewritten, Sources};
 use crate::{Error, Observer, cache, os};
 
@@ -34,17 +36,20 @@ fn depends_on(package: &Package, name: &str) -> bool {
 }
 
 /// Finds the solution of a lab, unless that uses one of the adapters.
-fn find_solution(workspace: &Workspace) -> Option<(&Package, Sources, Course)> {
+fn find_solution(workspace: &Workspace) -> Result<Option<(&Package, Sources, Course)>, Error> {
     let has_network = network(workspace).is_some_and(|network| !depends_on(network, "peerscope"));
-    workspace.packages.iter().find_map(|package| {
+    for package in &workspace.packages {
         let course = match depends_on(package, "madsim") {
             true => Course::MadRaft,
             false if has_network && depends_on(package, "labrpc") => Course::TalentPlan,
-            false => return None,
+            false => continue,
         };
-        let sources = read(workspace, package);
-        rewrite::is_plain_solution(&sources).then_some((package, sources, course))
-    })
+        let sources = read(workspace, package)?;
+        if rewrite::is_plain_solution(&sources) {
+            return Ok(Some((package, sources, course)));
+        }
+    }
+    Ok(None)
 }
 
 fn network(workspace: &Workspace) -> Option<&Package> {
@@ -54,7 +59,7 @@ fn network(workspace: &Workspace) -> Option<&Package> {
 /// The lines of `--print-mapping`.
 pub fn mapping(command: &[OsString], settings: &Settings) -> Result<Vec<String>, Error> {
     let workspace = Workspace::of(command).map_err(Error::at(command[0].as_ref()))?.map_err(Error::Other)?;
-    let Some((_, sources, course)) = find_solution(&workspace) else {
+    let Some((_, sources, course)) = find_solution(&workspace)? else {
         let why = "found no solution of talent-plan or MadRaft that is without an adapter";
         return Err(Error::Other(format!("{why}; declare the state of any other Raft with `peerscope::raft_state!`")));
     };
@@ -73,9 +78,9 @@ impl Copies {
     ) -> Result<Copies, Error> {
         let directory = builds.join("copies").join(cache::key(&workspace.root));
         let mut copies = Copies { directory, root: workspace.root.clone(), ..Copies::default() };
-        let Some((package, sources, course)) = find_solution(workspace) else {
+        let Some((package, sources, course)) = find_solution(workspace)? else {
             for package in workspace.packages.iter().filter(|package| depends_on(package, "peerscope")) {
-                let sources = read(workspace, package);
+                let sources = read(workspace, package)?;
                 if sources.iter().any(|(path, text)| path.ends_with(".rs") && text.contains("raft_state!")) {
                     copies.add(package, "declared", rewrite::with_declaration(&sources), sources)?;
                 }
@@ -97,7 +102,7 @@ impl Copies {
             sources,
         )?;
         if let Some(network) = network(workspace) {
-            let sources = read(workspace, network);
+            let sources = read(workspace, network)?;
             copies.add(network, "network", rewrite::network(&sources, &glue), sources)?;
         }
         Ok(copies)
@@ -165,27 +170,22 @@ pub(super) fn link_the_rest(original: &Path, copy: &Path) -> io::Result<()> {
 }
 
 /// Reads the text files that a package's code may consist of or include.
-fn read(workspace: &Workspace, package: &Package) -> Sources {
-    let (mut sources, root) = (Sources::new(), directory_of(package));
-    let mut folders = vec![root.clone()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
-            let path = entry.path();
-            let has_target = package.targets.iter().any(|target| target.src_path.starts_with(&path));
-            // The root may also have logs, which change with each run.
-            if folder == root && !has_target && path.extension().is_none_or(|it| it != "md" && it != "rs") {
-                continue;
-            }
-            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                folders.push(path);
-            } else if path.metadata().is_ok_and(|it| it.is_file() && it.len() <= MAX_FILE_BYTES)
-                && let (Ok(name), Ok(text)) = (path.strip_prefix(&workspace.root), fs::read_to_string(&path))
-            {
-                sources.insert(name.display().to_string(), text);
-            }
+fn read(workspace: &Workspace, package: &Package) -> Result<Sources, Error> {
+    let root = directory_of(package);
+    // The root may also have logs, which change with each run.
+    let is_wanted = |entry: &DirEntry| {
+        let has_target = package.targets.iter().any(|target| target.src_path.starts_with(entry.path()));
+        entry.depth() > 1 || has_target || entry.path().extension().is_some_and(|it| it == "md" || it == "rs")
+    };
+    let mut sources = Sources::new();
+    for path in listing::sources(&root, is_wanted).map_err(Error::at(&root))? {
+        if path.metadata().is_ok_and(|it| it.len() <= MAX_FILE_BYTES)
+            && let (Ok(name), Ok(text)) = (path.strip_prefix(&workspace.root), fs::read_to_string(&path))
+        {
+            sources.insert(name.display().to_string(), text);
         }
     }
-    sources
+    Ok(sources)
 }
 
 #[cfg(all(test, unix))]

@@ -23,6 +23,7 @@ use super::workspace::Workspace;
 use super::{build_directory, command, nextest, rustflags, unused};
 use crate::build_graph::BuildGraph;
 use crate::captured::{OUTPUT, Tail};
+use crate::os::listing;
 use crate::rust::lab::rewrite::Course;
 use crate::transcript::{Transcript, compiler};
 use crate::{Error, Observer, cache, private};
@@ -172,9 +173,12 @@ impl Suite {
         if !status.success() && suite.doc_tests.failed.is_empty() {
             return Ok(Suite { build_failure: Some(compiler::cargo_errors(calls.path()).0), ..suite });
         }
-        let files = fs::read_dir(calls.path()).into_iter().flatten().flatten().map(|entry| entry.path());
-        let files = files.filter(|file| file.file_name().is_some_and(|it| it.to_string_lossy().starts_with("tmp.")));
-        let mut all = Vec::from_iter(files.filter_map(|file| Call::parse(&fs::read(file).ok()?, &cargo)));
+        let mut files = listing::entries(calls.path()).map_err(Error::at(calls.path()))?;
+        files.retain(|file| file.file_name().is_some_and(|it| it.to_string_lossy().starts_with("tmp.")));
+        let mut all = Vec::new();
+        for file in files {
+            all.extend(Call::parse(&fs::read(&file).map_err(Error::at(&file))?, &cargo));
+        }
         // Nextest makes its calls in parallel.
         all.sort_by_cached_key(|call| call.words.clone());
         all.into_iter().try_for_each(|call| suite.add(call, &command, &target))?;

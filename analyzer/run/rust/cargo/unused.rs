@@ -7,12 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
+use peerscope_report::project_files::is_build;
 use serde::Deserialize;
 
 use super::command;
 use super::workspace::{Package, Target, Workspace};
+use crate::os::listing;
 
 /// The dependencies of each package, by name. All versions of a package count as one.
 type Graph = BTreeMap<String, Vec<String>>;
@@ -74,22 +76,12 @@ fn sources(package: &Package, command: &[OsString]) -> BTreeSet<PathBuf> {
     let (selected, others): (Vec<_>, Vec<_>) = package.targets.iter().partition(|it| is_selected(it, command));
     let mut files = BTreeSet::new();
     for directory in BTreeSet::from_iter(selected.iter().filter_map(|target| target.src_path.parent())) {
-        add_sources(directory, &mut files);
+        // A missing source only makes the guess wrong.
+        let all = listing::sources(directory, |entry| !is_build(entry.path())).unwrap_or_default();
+        files.extend(all.into_iter().filter(|file| file.extension().is_some_and(|it| it == "rs")));
     }
     files.retain(|file| others.iter().all(|target| target.src_path != *file));
     files
-}
-
-fn add_sources(directory: &Path, files: &mut BTreeSet<PathBuf>) {
-    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-        let path = entry.path();
-        // Cargo puts this file into a build directory.
-        if entry.file_type().is_ok_and(|it| it.is_dir()) && !path.join("CACHEDIR.TAG").exists() {
-            add_sources(&path, files);
-        } else if path.extension().is_some_and(|it| it == "rs") && path.is_file() {
-            files.insert(path);
-        }
-    }
 }
 
 /// Whether `command` compiles `target` with the dev-dependencies.

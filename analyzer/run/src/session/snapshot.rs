@@ -14,6 +14,7 @@ use peerscope_trace::read::pinned;
 pub(crate) use self::digests::{Built, Digests};
 pub(crate) use self::inputs::Language;
 
+use crate::os::listing;
 use crate::{Error, cache};
 
 /// How often a build is started before we give up on files that keep changing.
@@ -32,7 +33,9 @@ fn stamp(path: &Path) -> Stamp {
 fn new_files<T>(known: &BTreeMap<PathBuf, T>) -> BTreeSet<PathBuf> {
     let go_files = known.keys().filter(|path| path.extension().is_some_and(|it| it == "go"));
     let packages = BTreeSet::from_iter(go_files.filter_map(|path| path.parent()));
-    let new = packages.into_iter().flat_map(inputs::entries).filter(|path| !known.contains_key(path));
+    // The build reports a package that cannot be listed.
+    let all = packages.into_iter().flat_map(|package| listing::entries(package).unwrap_or_default());
+    let new = all.filter(|path| !known.contains_key(path) && !listing::is_hidden(path));
     new.filter(|path| Language::Go.compiles(path) && path.is_file()).collect()
 }
 
@@ -57,7 +60,7 @@ pub struct Snapshot {
 impl Snapshot {
     /// Reads the inputs of a build below these directories.
     pub fn take(language: Language, roots: &[PathBuf]) -> Result<Snapshot, Error> {
-        let all = inputs::below(roots);
+        let all = inputs::below(roots)?;
         let read = |path: &PathBuf| {
             let (canonical, stamp) = (path.canonicalize().ok()?, stamp(path));
             Some((path.clone(), File { canonical, stamp, content: fs::read(path).ok()?.into() }))

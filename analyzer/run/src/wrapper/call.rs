@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use peerscope_report::project_files::is_build;
+
+use crate::os::listing;
 use crate::rust::cargo;
-use crate::{Error, cache, go, os};
+use crate::{Error, cache, go, os, place};
 
 type Variables = BTreeMap<OsString, OsString>;
 
@@ -69,7 +72,8 @@ impl Call {
         let directory = self.directory.clone().or_else(|| env::current_dir().ok()).unwrap_or_default();
         let is_project = |folder: &&Path| ["go.mod", "Cargo.toml"].iter().any(|name| folder.join(name).exists());
         let root = directory.ancestors().filter(is_project).last().unwrap_or(&directory);
-        key_of_sources(root, false)
+        // With a key that equals no other, the call is searched again, and that search reports the error.
+        key_of_sources(root).unwrap_or_else(|_| place::mark())
     }
 
     /// Does `work` in the directory and the environment of the call. No other thread may be running.
@@ -93,23 +97,13 @@ impl Call {
     }
 }
 
-fn key_of_sources(folder: &Path, is_test_data: bool) -> String {
-    let mut keys = BTreeMap::new();
-    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-        let (name, path) = (entry.file_name(), entry.path());
-        let is_source = matches!(path.extension().and_then(|it| it.to_str()), Some("go" | "mod" | "rs" | "toml"));
-        if name.as_encoded_bytes().starts_with(b".") {
-            continue;
-        }
-        if entry.file_type().is_ok_and(|it| it.is_dir()) && !path.join("CACHEDIR.TAG").exists() {
-            keys.insert(name.clone(), key_of_sources(&path, is_test_data || name == "testdata"));
-        } else if (is_source || is_test_data) && path.is_file() {
-            keys.insert(name, cache::key(fs::read(path).ok()));
-        }
-    }
-    // A new folder without sources is no change.
-    keys.retain(|_, key| !key.is_empty());
-    if keys.is_empty() { String::new() } else { cache::key(keys) }
+fn key_of_sources(root: &Path) -> io::Result<String> {
+    let mut files = listing::sources(root, |entry| !listing::is_hidden(entry.path()) && !is_build(entry.path()))?;
+    files.retain(|file| {
+        let is_source = matches!(file.extension().and_then(|it| it.to_str()), Some("go" | "mod" | "rs" | "toml"));
+        is_source || file.strip_prefix(root).is_ok_and(|below| below.iter().any(|name| name == "testdata"))
+    });
+    Ok(cache::key(Vec::from_iter(files.iter().map(|file| (file, cache::key(fs::read(file).ok()))))))
 }
 
 /// Returns the previous environment.

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use peerscope_run::os::listing;
 use peerscope_run::outcome::CHILDREN;
 use peerscope_run::place::candidates;
 use peerscope_run::private;
@@ -62,21 +63,16 @@ pub(super) fn clean(root: &Path, records: &Records) {
     let _ = fs::remove_dir(root);
 }
 
-/// Whether any file in or below `folder` has the name of a trace but is not among `checked`.
+/// Whether any file in or below `folder` has the name of a trace but is not among `checked`, or may have one,
+/// because a folder cannot be listed.
 pub(super) fn has_unchecked(folder: &Path, checked: &[PathBuf]) -> bool {
     let is_checked = |file: &PathBuf| checked.iter().any(|checked_file| checked_file.file_name() == file.file_name());
     if !candidates(folder).iter().all(is_checked) {
         return true;
     }
 
-    let Ok(entries) = fs::read_dir(folder) else { return false };
-    for entry in entries.flatten() {
-        let is_directory = entry.file_type().is_ok_and(|kind| kind.is_dir());
-        // Of all subdirectories, only that of the child processes is checked.
-        let checked_there = if entry.file_name() == CHILDREN { checked } else { &[] };
-        if is_directory && has_unchecked(&entry.path(), checked_there) {
-            return true;
-        }
-    }
-    false
+    let Ok(entries) = listing::entries(folder) else { return true };
+    let mut directories = entries.iter().filter(|path| path.is_dir() && !path.is_symlink());
+    // Of all subdirectories, only that of the child processes is checked.
+    directories.any(|directory| has_unchecked(directory, if directory.ends_with(CHILDREN) { checked } else { &[] }))
 }

@@ -8,9 +8,11 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
+use peerscope_report::project_files::is_build;
 use peerscope_run::Error;
 use peerscope_run::cache::{self, CARGO_BOUNDARY};
 use peerscope_run::os::link;
+use walkdir::WalkDir;
 
 use super::redirect;
 
@@ -180,42 +182,27 @@ impl ProjectCopy {
     /// Everything below `root`, except for version control and builds.
     fn list(&self, root: &Path) -> io::Result<BTreeMap<PathBuf, Entry>> {
         let mut all = BTreeMap::new();
-        let mut pending = vec![PathBuf::new()];
-        while let Some(directory) = pending.pop() {
-            for entry in fs::read_dir(root.join(&directory))? {
-                let entry = entry?;
-                let metadata = entry.metadata()?;
-                if self.is_left_out(&entry) {
-                    continue;
-                }
-                let kind = match metadata.file_type() {
-                    kind if kind.is_symlink() => Entry::Link(fs::read_link(entry.path())?),
-                    kind if kind.is_dir() => Entry::Directory,
-                    kind if kind.is_file() && metadata.len() <= MAX_FILE => Entry::File,
-                    // A large or special file is linked, and not copied.
-                    _ => Entry::Link(entry.path()),
-                };
-                let path = directory.join(entry.file_name());
-                if kind == Entry::Directory {
-                    pending.push(path.clone());
-                }
-                all.insert(path, kind);
-                if all.len() > MAX_FILES {
-                    return Err(io::Error::other(format!("it has more than {MAX_FILES} files")));
-                }
+        for entry in WalkDir::new(root).min_depth(1).into_iter().filter_entry(|entry| !self.is_left_out(entry.path())) {
+            let entry = entry?;
+            let kind = match entry.file_type() {
+                kind if kind.is_symlink() => Entry::Link(fs::read_link(entry.path())?),
+                kind if kind.is_dir() => Entry::Directory,
+                kind if kind.is_file() && entry.metadata()?.len() <= MAX_FILE => Entry::File,
+                // A large or special file is linked, and not copied.
+                _ => Entry::Link(entry.path().into()),
+            };
+            all.insert(entry.path().strip_prefix(root).map_err(io::Error::other)?.into(), kind);
+            if all.len() > MAX_FILES {
+                return Err(io::Error::other(format!("it has more than {MAX_FILES} files")));
             }
         }
         Ok(all)
     }
 
     /// Whether an entry is no part of a copy: version control, a build, or the directory of the copies themselves.
-    fn is_left_out(&self, entry: &fs::DirEntry) -> bool {
-        let name = entry.file_name();
-        let path = entry.path();
-        let is_cargo_build = name == "target" && path.with_file_name("Cargo.toml").is_file();
-        let is_cache = path.join("CACHEDIR.TAG").is_file();
-        let holds_copies = name == cache::COPIES && self.base.starts_with(&path);
-        name == ".git" || is_cargo_build || is_cache || holds_copies
+    fn is_left_out(&self, path: &Path) -> bool {
+        let holds_copies = path.ends_with(cache::COPIES) && self.base.starts_with(path);
+        path.ends_with(".git") || is_build(path) || holds_copies
     }
 }
 

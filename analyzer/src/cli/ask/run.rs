@@ -10,6 +10,7 @@ use peerscope_report::report::escape::quoted;
 use peerscope_report::report::twin;
 use peerscope_report::words::names;
 use peerscope_run::launcher::detailed;
+use peerscope_run::os::listing;
 use peerscope_run::place;
 use peerscope_run::simulation::recipe::{Recipe, RecordedTest};
 
@@ -49,8 +50,7 @@ fn folder_around_or_below(path: &Path) -> Result<PathBuf, Failure> {
         return Ok(if folder.as_os_str().is_empty() { ".".into() } else { folder.into() });
     }
     let mut below = Vec::new();
-    collect_runs(path, MAX_DEPTH, &mut below);
-    below.sort();
+    collect_runs(path, MAX_DEPTH, &mut below)?;
     match &below[..] {
         [] => Err(cannot_replay(path)),
         [only] => Ok(only.clone()),
@@ -61,15 +61,16 @@ fn folder_around_or_below(path: &Path) -> Result<PathBuf, Failure> {
     }
 }
 
-fn collect_runs(folder: &Path, depth: usize, runs: &mut Vec<PathBuf>) {
+fn collect_runs(folder: &Path, depth: usize, runs: &mut Vec<PathBuf>) -> Result<(), Failure> {
     if Recipe::is_in(folder) {
         runs.push(folder.to_owned());
     } else if depth > 0 {
-        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-        for entry in entries.filter(|entry| entry.file_type().is_ok_and(|it| it.is_dir())) {
-            collect_runs(&entry.path(), depth - 1, runs);
+        let entries = listing::entries(folder).map_err(Failure::at(folder))?;
+        for entry in entries.iter().filter(|entry| entry.is_dir() && !entry.is_symlink()) {
+            collect_runs(entry, depth - 1, runs)?;
         }
     }
+    Ok(())
 }
 
 fn cannot_replay(path: &Path) -> Failure {

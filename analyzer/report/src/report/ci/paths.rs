@@ -7,10 +7,8 @@ use std::collections::HashMap;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use crate::project_files;
 use crate::report::{FindingNote, Options, excerpt};
-
-/// A larger source tree is not searched.
-const MAX_ENTRIES: usize = 200_000;
 
 pub(super) struct Paths {
     source_root: PathBuf,
@@ -54,7 +52,7 @@ impl Paths {
         bases.find_map(|base| self.relative(&base.join(file))).or_else(|| {
             let is_dots = |part: &Component<'_>| matches!(part, Component::CurDir | Component::ParentDir);
             let suffix: PathBuf = file.components().skip_while(is_dots).collect();
-            let files = self.files.get_or_init(|| list(&self.source_root).unwrap_or_default());
+            let files = self.files.get_or_init(|| project_files::below(&self.source_root));
             let mut matches = files.iter().filter(|path| path.ends_with(&suffix));
             self.relative(matches.next().filter(|_| matches.next().is_none())?)
         })
@@ -68,21 +66,4 @@ fn with_slashes(path: &Path) -> Option<String> {
         _ => None,
     });
     Some(parts.collect::<Option<Vec<_>>>()?.join("/")).filter(|path| !path.is_empty())
-}
-
-/// The files below `root`, except in hidden and build directories. Does not follow links.
-fn list(root: &Path) -> Option<Vec<PathBuf>> {
-    let (mut files, mut pending, mut budget) = (Vec::new(), vec![root.to_owned()], MAX_ENTRIES);
-    while let Some(directory) = pending.pop() {
-        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-            budget = budget.checked_sub(1)?;
-            let name = entry.file_name();
-            if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                files.push(entry.path());
-            } else if !(name.as_encoded_bytes().starts_with(b".") || name == "target" || name == "node_modules") {
-                pending.push(entry.path());
-            }
-        }
-    }
-    Some(files)
 }

@@ -48,8 +48,8 @@ impl<'p> Folders<'p> {
         echo: Option<&'static dyn Observer>,
     ) -> Result<Folders<'p>, Error> {
         let path = place.path().join(OUTPUT);
-        let mut file = private::file_options().open(&path).map_err(|error| unusable(&path, &error))?;
-        file.seek(SeekFrom::End(0)).map_err(|error| unusable(&path, &error))?;
+        let mut file = private::file_options().open(&path).map_err(Error::at(&path))?;
+        file.seek(SeekFrom::End(0)).map_err(Error::at(&path))?;
         // The lock protects a running test from the cleanup of old runs.
         let _ = os::try_lock(&file);
         let output = Output { file, ends: vec![None; count], written: 0, has_failed: false };
@@ -74,7 +74,7 @@ impl<'p> Folders<'p> {
         let mut output = self.output.lock().unwrap_or_else(PoisonError::into_inner);
         output.ends[index] = Some(end);
         while let Some(Some(end)) = output.ends.get(output.written).copied() {
-            self.append(&mut output, end).map_err(|error| unusable(&self.run.join(OUTPUT), &error))?;
+            self.append(&mut output, end).map_err(Error::at(&self.run.join(OUTPUT)))?;
             output.written += 1;
         }
         Ok(())
@@ -116,8 +116,9 @@ impl<'p> Folders<'p> {
                 None => self.run.join(&*name),
             }
         };
-        for entry in fs::read_dir(&folder).map_err(|error| unusable(&folder, &error))?.flatten() {
-            fs::rename(entry.path(), target(&entry.path())).map_err(|error| unusable(&entry.path(), &error))?;
+        for entry in fs::read_dir(&folder).map_err(Error::at(&folder))? {
+            let file = entry.map_err(Error::at(&folder))?.path();
+            fs::rename(&file, target(&file)).map_err(Error::at(&file))?;
         }
         outcome.files.iter_mut().chain(&mut outcome.races).for_each(|file| *file = target(file));
         for trace in outcome.reports.iter_mut().flat_map(|report| &mut report.traces) {
@@ -141,8 +142,4 @@ impl Drop for Folders<'_> {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(self.root());
     }
-}
-
-fn unusable(path: &Path, error: &io::Error) -> Error {
-    Error::Other(format!("{}: {error}", path.display()))
 }

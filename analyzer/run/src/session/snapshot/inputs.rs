@@ -1,13 +1,15 @@
 //! Finds the files from which a project is built.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
+use peerscope_report::project_files::is_build;
 use regex::Regex;
+use walkdir::DirEntry;
 
-use crate::cache;
+use crate::os::listing;
+use crate::{Error, cache};
 
 #[derive(Clone, Copy)]
 pub enum Language {
@@ -59,35 +61,22 @@ fn embed_pattern(word: &str) -> Option<Regex> {
     Regex::new(&format!("^{}(/|$)", literal.replace(r"\*", "[^/]*").replace(r"\?", "[^/]"))).ok()
 }
 
-/// Returns the entries of `directory` that are not hidden.
-pub(super) fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    let all = fs::read_dir(directory).into_iter().flatten().flatten();
-    all.filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b".")).map(|entry| entry.path())
-}
-
-/// Returns the regular files below these directories, except for those of builds and caches.
-pub(super) fn below(roots: &[PathBuf]) -> BTreeSet<PathBuf> {
+/// Returns the regular files below these directories, except for hidden ones and those of builds and caches.
+pub(super) fn below(roots: &[PathBuf]) -> Result<BTreeSet<PathBuf>, Error> {
     let cache = cache::directory("sources").ok().and_then(|it| Some(it.parent()?.to_owned()));
-    let is_generated = |path: &PathBuf| {
-        let is_target = path.ends_with("target") && path.with_file_name("Cargo.toml").exists();
-        is_target
-            || cache.as_ref() == Some(path)
-            || ["CACHEDIR.TAG", "peerscope-simulate"].iter().any(|it| path.join(it).exists())
+    let is_generated =
+        |path: &Path| is_build(path) || cache.as_deref() == Some(path) || path.join("peerscope-simulate").exists();
+    let roots = BTreeSet::from_iter(roots.iter().map(PathBuf::as_path));
+    let is_wanted = |entry: &DirEntry| {
+        // A root below another one has its own walk.
+        let is_left_out = entry.file_type().is_dir() && (roots.contains(entry.path()) || is_generated(entry.path()));
+        !is_left_out && !listing::is_hidden(entry.path())
     };
-    let (mut files, mut visited, mut pending) = (BTreeSet::new(), BTreeSet::new(), roots.to_vec());
-    while let Some(directory) = pending.pop() {
-        if !visited.insert(directory.clone()) {
-            continue;
-        }
-        for path in entries(&directory) {
-            if path.is_file() {
-                files.insert(path);
-            } else if !path.is_symlink() && !is_generated(&path) {
-                pending.push(path);
-            }
-        }
+    let mut files = BTreeSet::new();
+    for root in &roots {
+        files.extend(listing::sources(root, is_wanted).map_err(Error::at(root))?);
     }
-    files
+    Ok(files)
 }
 
 /// Whether `path` is where Go or Cargo expects the files of a package's tests.
