@@ -36,7 +36,7 @@ pub mod suite {
     pub const LOW_OUTLIER_FACTOR: u32 = 3;
     pub const OUTLIER_FACTOR: u32 = 10;
     pub(crate) const OUTLIER_SHARE: f64 = 0.125;
-    pub(crate) const MIN_OUTLIER: Duration = Duration::from_secs(1);
+    pub const MIN_OUTLIER: Duration = Duration::from_secs(1);
     /// A scenario ends by itself, and one that takes long has often found a livelock.
     pub const SCENARIO_OUTLIER: Duration = Duration::from_secs(10);
     /// Until a test has failed or had such a scenario, one may take this share of the time that is left.

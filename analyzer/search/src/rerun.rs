@@ -140,7 +140,7 @@ impl Failure<'_> {
                 }
                 Adaptation::RealTime(format!("{} ({failure})", blame.reason()))
             }
-            Blame::Recorder | Blame::Slowdown => {
+            Blame::Recorder | Blame::Slowdown | Blame::Unknown => {
                 note(format!("the failure of {name} may be our doing: {}", blame.reason()));
                 return Ok(false);
             }

@@ -44,7 +44,7 @@ pub enum Opinion {
 pub enum Shown {
     Pass,
     Skip,
-    /// A failure that the policy puts down to our injections.
+    /// A failure that the judge puts down to our injections.
     Excused,
     /// A failed assertion or a panic.
     Failure,
@@ -95,6 +95,8 @@ pub struct History {
     repeated_alone: u64,
     /// Whether a run had taken far too long when it was stopped, but not long enough to count as a hang.
     pub may_hang: bool,
+    /// Whether a simulated run has gone on for far longer than those that failed, without failing, until it was stopped.
+    pub(crate) has_outlasted_failures: bool,
     /// Whether the report could not wait for the check of a run.
     pub(crate) has_unchecked_run: bool,
 }

@@ -74,7 +74,7 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
 pub(crate) fn repeated(history: &History, situation: Situation) -> Option<Opinion> {
     let verdict = verdict(history);
     let opinion = situation.plain_opinion();
-    let is_blamed_on_us = matches!(verdict.blame, Some(Blame::Simulator | Blame::Recorder));
+    let is_blamed_on_us = matches!(verdict.blame, Some(Blame::Simulator | Blame::Recorder | Blame::Unknown));
     let is_too_slow = history.has(Purpose::Opinion(opinion), Shown::Nothing);
     let wanted_runs = tuning::REPEATS_PER_RUN * verdict.runs;
     let has_time = situation.repeats_in_real_time && !is_too_slow;

@@ -43,6 +43,8 @@ pub(crate) enum Blame {
     Simulator,
     Recorder,
     Slowdown,
+    /// The runs that would tell a race from an effect of the simulator have not finished.
+    Unknown,
 }
 
 impl Blame {
@@ -55,6 +57,7 @@ impl Blame {
             Blame::Slowdown => {
                 "it fails when the simulation slows it down for being busy; no run in real time has finished"
             }
+            Blame::Unknown => "it passes in real time, and its simulated runs with other schedules did not finish",
         }
     }
 }
@@ -129,6 +132,10 @@ pub fn verdict(history: &History) -> TestVerdict {
         || [Opinion::Again, Opinion::Calm, Opinion::OtherSeed].into_iter().any(passed_in);
     let passes_in_real_time = [Purpose::RealTime, Purpose::Plain].into_iter().any(passed)
         || [Opinion::InRealTime, Opinion::Plain].into_iter().any(passed_in);
+    // The simulator is the cause only if the test fails with every schedule. A run that was cut off does not show that.
+    let is_cut_off = |opinion| history.has(Purpose::Opinion(opinion), Shown::Nothing) && !failed_in(opinion);
+    let lacks_controls = [Opinion::Calm, Opinion::OtherSeed].into_iter().any(is_cut_off);
+    let clears_simulator = is_confirmed || history.has_outlasted_failures;
     let is_cleared_by = |opinion| passed_in(opinion) && !failed_in(opinion);
 
     // The first row that applies decides.
@@ -138,12 +145,13 @@ pub fn verdict(history: &History) -> TestVerdict {
         false if has_shown(Shown::Skip) => (TestResult::Skipped, None),
         false => (TestResult::Unfinished, None),
         // A pass in real time makes a test flaky only if its failure cannot be the simulator's doing.
-        true if passes_simulated || passes_in_real_time && is_confirmed => (TestResult::Flaky, None),
+        true if passes_simulated || passes_in_real_time && clears_simulator => (TestResult::Flaky, None),
         true if is_cleared_by(Opinion::Alone) => (TestResult::Passed, Some(Blame::Neighbors)),
         true if is_cleared_by(Opinion::InGroup) => (TestResult::Passed, Some(Blame::Isolation)),
         true if is_confirmed => (TestResult::Fails, None),
         // This failure has not confirmed anything, so the user's own command, without the recorder, has passed.
         true if failed_in(Opinion::InRealTime) => (TestResult::Undecided, Some(Blame::Recorder)),
+        true if passes_in_real_time && lacks_controls => (TestResult::Undecided, Some(Blame::Unknown)),
         true if passes_in_real_time => (TestResult::Undecided, Some(Blame::Simulator)),
         // It has failed only in runs that the simulator has slowed down.
         true if !has_shown(Shown::Failure) => (TestResult::Undecided, Some(Blame::Slowdown)),

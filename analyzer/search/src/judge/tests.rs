@@ -46,6 +46,19 @@ fn only_an_experiment_in_simulation_clears_a_test() {
     }
 }
 
+#[test]
+fn a_control_run_that_was_cut_off_does_not_blame_the_simulator() {
+    for control in [Calm, OtherSeed] {
+        let mut history = History::default();
+        history.add(Purpose::Sample, Shown::Failure);
+        history.add(Purpose::Opinion(control), Shown::Nothing);
+        history.add(Purpose::Opinion(Plain), Shown::Pass);
+        assert_eq!(verdict(&history).blame, Some(Blame::Unknown));
+        history.add(Purpose::Opinion(control), Shown::Failure);
+        assert_eq!(verdict(&history).blame, Some(Blame::Simulator));
+    }
+}
+
 fn purpose() -> impl Strategy<Value = Purpose> {
     let own = [Purpose::Sample, Purpose::Batch, Purpose::RealTime, Purpose::Saved, Purpose::Experiment];
     select([&own[..], &[Calm, OtherSeed, Plain, InRealTime].map(Purpose::Opinion)].concat())

@@ -82,6 +82,8 @@ pub struct Test {
     pub(crate) earlier: Tally,
     pub(crate) spent: Duration,
     pub failed: u64,
+    /// Whether a run in this search or an earlier one has had a failure that does not count.
+    pub(crate) has_excused_run: bool,
     pub(crate) sightings: Sightings,
     pub(crate) set_aside: u64,
     pub lost: LostRuns,

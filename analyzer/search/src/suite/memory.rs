@@ -23,6 +23,8 @@ pub(crate) struct Tally {
     /// Those that had a process of their own, and all checks.
     pub(crate) full: u64,
     pub(crate) failed: u64,
+    /// Those with a failure that does not count.
+    pub(crate) excused: u64,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -43,6 +45,7 @@ impl Remembered {
                 runs: self.tally.runs + later.tally.runs,
                 full: self.tally.full + later.tally.full,
                 failed: self.tally.failed + later.tally.failed,
+                excused: self.tally.excused + later.tally.excused,
             };
             *self = Remembered { tally, ..later.clone() };
         } else {

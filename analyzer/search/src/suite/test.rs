@@ -212,7 +212,8 @@ impl Searched {
         // A replay or a run in real time can have failed too, and so can a run that did not end.
         let has_other_failure = self.has_counting_failure() || self.history.may_hang;
         let failed = verdict.failed.max(u64::from(has_other_failure));
-        Tally { runs: verdict.runs, full, failed }
+        let excused = excuse::apply(&self.history).count(|_, shown| shown == Shown::Excused);
+        Tally { runs: verdict.runs, full, failed, excused }
     }
 
     /// Returns the number of batches and surveys in which it has passed.

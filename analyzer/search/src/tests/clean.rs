@@ -25,7 +25,7 @@ fn costing(ms: u64, name: &'static str) -> FakeTest {
 #[test]
 fn the_statement_counts_all_searches_of_the_build_and_only_what_each_run_has_checked() {
     let mut summary = searched(&[costing(100, TEST)], 30);
-    summary.tests[0].earlier = Tally { runs: 270, full: 30, failed: 0 };
+    summary.tests[0].earlier = Tally { runs: 270, full: 30, ..Tally::default() };
     let (status, text) = status_and_text(&summary);
     assert_eq!(status, 0);
     let statement = "No failure in 300 scenarios since the last edit. \
@@ -37,6 +37,15 @@ fn the_statement_counts_all_searches_of_the_build_and_only_what_each_run_has_che
     summary.tests[0].earlier.failed = 1;
     let (_, text) = status_and_text(&summary);
     assert!(!text.contains("No failure"), "{text}");
+}
+
+#[test]
+fn the_statement_admits_the_failures_that_do_not_count() {
+    let needs_long_pause = FakeTest::new("TestA", |now| (now.paused > Duration::from_millis(500)).then_some(10));
+    let (status, text) = status_and_text(&searched(&[needs_long_pause], 30));
+    assert_eq!(status, 0, "{text}");
+    assert!(text.contains("fails only with delays: TestA") && !text.contains("No failure"), "{text}");
+    assert!(text.contains("Apart from failures that do not count, none in "), "{text}");
 }
 
 #[test]
@@ -91,4 +100,16 @@ fn only_under_peerscope_needs_a_plain_run_that_passed() {
 
     let quick_in_real_time = FakeTest { real_cost: Some(TIME / 1000), ..busy };
     assert_eq!(status_and_text(&searched(&[quick_in_real_time], u64::MAX)).0, 1);
+}
+
+#[test]
+fn a_stress_test_whose_passing_runs_are_too_slow_to_simulate_is_flaky() {
+    let loses_race = FakeTest::new("A", |now| now.seed.map(|_| 10));
+    let stress = FakeTest { hangs: |seed| seed == peerscope_explore::order::calm_seed(seed), ..loses_race.clone() };
+    let (status, text) = status_and_text(&searched(&[stress], 5));
+    assert_eq!(status, 1, "{text}");
+    assert!(text.contains("1 flaky") && !text.contains("--accept"), "{text}");
+
+    let (status, text) = status_and_text(&searched(&[loses_race], 5));
+    assert!(status == 2 && text.contains("fails only under Peerscope"), "{text}");
 }

@@ -109,6 +109,7 @@ impl Summary {
             earlier: test.earlier,
             spent: share.spent,
             failed: verdict.failed,
+            has_excused_run: test.tally().excused + test.earlier.excused > 0 || !test.ledger.excused.is_empty(),
             sightings: test.sightings.clone(),
             set_aside: test.cut_off + test.lost.count_unusable(),
             lost: test.lost.clone(),

@@ -10,7 +10,7 @@ use peerscope_explore::tuning::suite as tuning;
 use peerscope_report::report::verdicts::Verdict;
 
 use crate::campaign::Done;
-use crate::judge::history::Shown;
+use crate::judge::history::{Opinion, Shown};
 use crate::suite::context::Context;
 use crate::suite::kind::RunKind;
 use crate::suite::lost::Loss;
@@ -31,6 +31,8 @@ pub(super) fn set_aside(context: &Context<'_>, state: &mut State, index: usize, 
     let test = &mut state.tests[owner];
     test.history.add(kind.purpose(), Shown::Nothing);
     test.history.may_hang |= may_hang(done) || test.is_scenario() && may_loop(done, usual);
+    let runs_only_this_test = !kind.is_shared() && kind != RunKind::Opinion(Opinion::InGroup);
+    test.history.has_outlasted_failures |= runs_only_this_test && outlasts_failures(test, done, usual);
     // The rest applies only to a test's own runs. The time of these others says nothing about how long the test takes.
     if kind.is_shared() || matches!(kind, RunKind::List | RunKind::Opinion(_)) {
         return Ending::Other;
@@ -80,6 +82,17 @@ fn may_hang(done: &Done) -> bool {
 /// Whether a scenario has taken so much longer than the `usual` ones that the system may have been in a loop.
 fn may_loop(done: &Done, usual: Option<Duration>) -> bool {
     usual.is_some_and(|usual| done.took >= tuning::SCENARIO_OUTLIER.max(usual * tuning::OUTLIER_FACTOR))
+}
+
+/// Whether a run of a `test` that has only failed has got far beyond those failures, which take the `usual` time.
+///
+/// A stress test ends at its first lost race, so only the runs that would have passed are slow enough to be cut off.
+fn outlasts_failures(test: &Searched, done: &Done, usual: Option<Duration>) -> bool {
+    let Some(usual) = usual.filter(|_| test.has_only_failed()) else { return false };
+    let is_simulated = done.run.seed.is_some();
+    // A delay can keep a run busy before it gets to the failure.
+    let has_delay = done.origin.iter().any(Injection::takes_time);
+    is_simulated && !has_delay && done.took >= tuning::MIN_OUTLIER.max(usual * tuning::OUTLIER_FACTOR)
 }
 
 /// Returns the index of the test that was running when a run of the entry at `index` was cut off, or else `index`.

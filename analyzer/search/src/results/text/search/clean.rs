@@ -56,7 +56,7 @@ fn write_scenarios(scenarios: &[&Test], least: &Test, names: Names<'_>, out: &mu
         let count = plural(all_runs(test), "scenario");
         counts.push(if scenarios.len() == 1 { count } else { format!("{count} of {}", names.of(&test.id)) });
     }
-    write!(out, "No failure in {} since the last edit. ", counts.join(" and "))?;
+    write!(out, "{} in {} since the last edit. ", none_in(scenarios), counts.join(" and "))?;
     write!(out, "{}", what_could_hide(all_runs(least), "scenarios"))?;
 
     let fewest_full = scenarios.iter().map(|test| full_runs(test)).min().unwrap_or_default();
@@ -92,7 +92,7 @@ fn write_tests<'s>(summary: &'s Summary, names: Names<'_>, out: &mut dyn Write) 
 
     let runs = plural(full_runs(least), "run");
     let alone = if least.batched > 0 { " by itself" } else { "" };
-    write!(out, "No failure in {runs} of {}{alone} since the last edit", names.of(&least.id))?;
+    write!(out, "{} in {runs} of {}{alone} since the last edit", none_in(&tests), names.of(&least.id))?;
     match tests.len() {
         1 => writeln!(out, ".")?,
         _ if has_both_kinds => writeln!(out, "; each other concurrent test has had at least as many.")?,
@@ -100,6 +100,12 @@ fn write_tests<'s>(summary: &'s Summary, names: Names<'_>, out: &mut dyn Write) 
     }
     write!(out, "{}", what_could_hide(full_runs(least), "runs"))?;
     Ok(Some(least))
+}
+
+/// Returns the opening of the statement about these `tests`.
+fn none_in(tests: &[&Test]) -> &'static str {
+    let has_any_failed = tests.iter().any(|test| test.has_excused_run);
+    if has_any_failed { "Apart from failures that do not count, none" } else { "No failure" }
 }
 
 fn what_could_hide(count: u64, unit: &str) -> String {

@@ -44,11 +44,11 @@ pub(super) fn write_undecided(summary: &Summary, names: Names<'_>, out: &mut dyn
     for test in summary.with(TestResult::Undecided) {
         let first_new = test.failures.iter().find(|found| found.standing == Standing::New);
         let Some(Found { run, .. }) = first_new else { continue };
-        let has_passed_plainly = test.blame != Some(Blame::Slowdown);
-        let label = if has_passed_plainly { "fails only under Peerscope" } else { "fails in simulation" };
+        let is_blamed_on_us = matches!(test.blame, Some(Blame::Simulator | Blame::Recorder));
+        let label = if is_blamed_on_us { "fails only under Peerscope" } else { "fails in simulation" };
         writeln!(out, "{label}: {}: {}", names.of(&test.id), title(run))?;
         writeln!(out, "  {}", headline(test, run))?;
-        if has_passed_plainly {
+        if is_blamed_on_us {
             writeln!(
                 out,
                 "  This may be a rare bug. If the test depends on a real machine instead, add --accept once."
