@@ -149,36 +149,8 @@ fn failure_message(event: Event<'_>) -> Option<String> {
     }
 }
 
-/// Whether there is a [`doubt`], when nothing is known beyond the trace.
-pub fn is_excused(trace: &Trace, finding: &FindingNote) -> bool {
-    doubt(trace, finding, &Baseline::default(), &|_| None).is_some()
-}
-
 /// How the delays in `trace` may explain `finding` in a correct program, if they can.
 pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources: Sources<'_>) -> Option<Doubt> {
-    doubt_of(trace, finding, (baseline, sources), is_pause)
-}
-
-/// The same for a search that measures margins.
-///
-/// Only a limit of time can make an assertion depend on the length of a delay, whether or not the trace shows that limit.
-/// So every delay is like a pause, unless it has made a check stale.
-pub fn doubt_with_margins(
-    trace: &Trace,
-    finding: &FindingNote,
-    baseline: &Baseline,
-    sources: Sources<'_>,
-) -> Option<Doubt> {
-    let is_like_pause = |it: &Event<'_>| is_pause(it) || end_of(*it) > it.ts() && !splits_critical_sections(*it);
-    doubt_of(trace, finding, (baseline, sources), is_like_pause)
-}
-
-fn doubt_of(
-    trace: &Trace,
-    finding: &FindingNote,
-    (baseline, sources): (&Baseline, Sources<'_>),
-    is_pause: fn(&Event<'_>) -> bool,
-) -> Option<Doubt> {
     let in_test = |event: &Event<'_>| finding.test.is_none() || test_name(*event) == finding.test;
     let delays: Vec<_> = delay_events(trace).filter(in_test).collect();
     let ends = || trace.events_of(&[Kind::TestEnd]).filter(|_| finding.test.is_some()).filter(in_test);
@@ -217,7 +189,21 @@ fn doubt_of(
         .or(changed)
         .or_else(|| rust_clock_reading(failure, delays[0], sources))
         .or(is_test_delayed.then_some(Doubt::TestDelayed))
-        .or((is_assertion(failure) && delays.iter().any(is_pause)).then_some(Doubt::Paused))
+        .or(may_have_hidden_limit(failure, &delays).then_some(Doubt::Paused))
+}
+
+/// Whether the `delays` may have exceeded a limit of time that the trace does not show.
+fn may_have_hidden_limit(failure: Event<'_>, delays: &[Event<'_>]) -> bool {
+    // A pause can hold up the test itself between any two statements, and a stall holds up all tasks.
+    let has_paused_test = is_assertion(failure) && delays.iter().any(is_pause);
+    let has_taken_time = delays.iter().any(|delay| end_of(*delay) > delay.ts());
+    has_paused_test || has_taken_time && may_be_watchdog(failure)
+}
+
+/// Whether a failure is a panic in a goroutine of uninstrumented code, whose timers are not recorded.
+fn may_be_watchdog(failure: Event<'_>) -> bool {
+    let is_adopted = |task| failure.trace().tasks().name(task) == ADOPTED_GOROUTINE;
+    failure.topic() == Some(PANIC_TOPIC) && failure.task().is_some_and(is_adopted)
 }
 
 /// The same for a violation of a project's own rule.
@@ -294,14 +280,13 @@ pub fn reports_wait(finding: &FindingNote) -> bool {
 
 /// Whether a failure is the test's own verdict, and not a crash of the program. In Rust, both are panics.
 ///
-/// A panic after the last test is its verdict on a task that was late. One in a goroutine of uninstrumented code may be
-/// that of a watchdog.
+/// A panic after the last test is its verdict on a task that was late. A watchdog's panic is a verdict too.
 fn is_assertion(failure: Event<'_>) -> bool {
     let trace = failure.trace();
     let is_over = |end: Event<'_>| end.id() < failure.id() && end.field("verdict") == Some("pass");
     let is_child = |spawn: Event<'_>| spawn.field("child").and_then(|it| trace.task_of(spawn, it)) == failure.task();
     let is_of_program = match trace.source(failure.source()).is_go() {
-        true => failure.task().is_none_or(|task| trace.tasks().name(task) != ADOPTED_GOROUTINE),
+        true => !may_be_watchdog(failure),
         false => trace.events_of(&[Kind::TaskSpawn]).any(is_child),
     };
     failure.topic() != Some(PANIC_TOPIC)

@@ -241,7 +241,7 @@ impl Schedule {
             match anchor.exact(&source) {
                 Some(line) => Ok(Rule { at: Some(format!("{file}:{line}")), ..rule.clone() }),
                 None => Err(format!(
-                    "expected {occurrences} of the line `{}` in `{}` of {file}, found {}; search again with --provoke",
+                    "expected {occurrences} of the line `{}` in `{}` of {file}, found {}; run `peerscope search` again",
                     clip(text, 100),
                     clip(function, 100),
                     anchor.matching(&source).len()

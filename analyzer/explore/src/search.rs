@@ -1,7 +1,6 @@
-//! The stages of a search: one plain run, then preemptions, then delays and network faults.
+//! The turns of a search: one plain run, and then preemptions, pauses, delays and network faults in rotation.
 //!
-//! Preemptions come first because every failure that they show is real, while one that needs a delay may not be. They
-//! need a simulation, so a search in real time begins with delays.
+//! Preemptions need a simulation, so a search in real time has only delays.
 
 use peerscope_report::report::Report;
 use peerscope_trace::model::Trace;
@@ -11,25 +10,8 @@ use super::network::{Fault, Network};
 use super::order;
 use super::pauses::{Pauses, Tried};
 use super::plan::{self, Injection};
-use super::steering::{Random, Steering, Strategy};
+use super::steering::{Random, Steering};
 use super::tuning::suite::LONGEST_DELAY_IN_COURSE;
-
-/// The first stage covers about this many events, so a small test gets many runs, and a long one leaves time for delays.
-const FIRST_STAGE_EVENTS: u64 = 100_000;
-/// Even the longest test gets two orders. The upper limit leaves a short search most of its runs for delays.
-const FIRST_STAGE_RUNS: std::ops::RangeInclusive<u64> = 2..=100;
-
-/// What a search may inject.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Means {
-    /// Preemptions, and then delays too.
-    Both,
-    /// Preemptions alone.
-    Order,
-    /// Delays alone.
-    Delays,
-}
 
 /// What one run injects. Some failures need a delay to bring two tasks together, and then a preemption.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,7 +28,7 @@ enum Turn {
     OrderAndDelays,
 }
 
-/// Each round has every stage, so that a few runs reach them all.
+/// Each round has every kind of turn, so that a few runs reach them all.
 const TURNS: [[Turn; 8]; 4] = {
     use Turn::*;
     [
@@ -58,50 +40,26 @@ const TURNS: [[Turn; 8]; 4] = {
 };
 
 /// What a search has learned from its runs.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Search {
-    means: Means,
     steering: Steering,
     network: Network,
     seen: Seen,
     pauses: Pauses,
     /// The testers of the labs assume that peers are fast, so a pause shows nothing there.
     is_lab: bool,
-    /// The size of the first trace.
-    events: Option<u64>,
-    /// How many runs there will be at most.
-    runs: u64,
 }
 
 impl Search {
-    /// Before any run.
-    pub fn new(means: Means, strategy: Strategy) -> Search {
-        Search {
-            means,
-            steering: Steering::new(strategy),
-            network: Network::default(),
-            seen: Seen::default(),
-            pauses: Pauses::default(),
-            is_lab: false,
-            events: None,
-            runs: u64::MAX,
-        }
-    }
-
-    /// Also tries these faults, which a healthy test may assume never happen.
-    pub fn with_faults(mut self, faults: Vec<Fault>) -> Search {
-        self.network.requested = faults;
-        self
-    }
-
-    /// Shortens the first stage, so that most of this many runs are left for the second.
-    pub fn limit(&mut self, runs: u64) {
-        self.runs = runs;
+    /// Before any run. It also tries these `faults`, which a healthy test may assume never happen.
+    pub fn new(faults: Vec<Fault>) -> Search {
+        let mut search = Search::default();
+        search.network.requested = faults;
+        search
     }
 
     /// Learns from a run.
     pub fn learn(&mut self, trace: &Trace, report: &Report) {
-        self.events.get_or_insert(trace.len() as u64);
         self.network.learn(trace);
         self.seen.add(trace);
         self.seen.add_gaps(report);
@@ -111,31 +69,9 @@ impl Search {
     }
 
     /// The plan of the run at this position in the search, from 0.
-    pub fn plan(&mut self, position: u64, seed: u64) -> Vec<Injection> {
-        let mut random = Random(!seed);
-        let first_stage = (FIRST_STAGE_EVENTS / self.events.unwrap_or(0).max(1)).min(self.runs / 3);
-        let is_first_stage = position <= first_stage.clamp(*FIRST_STAGE_RUNS.start(), *FIRST_STAGE_RUNS.end());
-        let turn = match self.means {
-            Means::Delays => Turn::Delays,
-            _ if position == 0 => Turn::Nothing,
-            Means::Order => Turn::Order,
-            Means::Both if is_first_stage || self.events.is_none() => Turn::Order,
-            Means::Both if random.below(2) == 0 => Turn::OrderAndDelays,
-            Means::Both => Turn::Delays,
-        };
-        self.injections(turn, &mut random, seed, 0)
-    }
-
-    /// The same for the search of a suite, which follows `TURNS` from the start.
     ///
     /// Pauses last `pause_ns`. Once a test has a margin, most last `shorter_ns`, to look for a smaller one.
-    pub fn plan_in_turns(
-        &mut self,
-        position: u64,
-        seed: u64,
-        pause_ns: u64,
-        shorter_ns: Option<u64>,
-    ) -> Vec<Injection> {
+    pub fn plan(&mut self, position: u64, seed: u64, pause_ns: u64, shorter_ns: Option<u64>) -> Vec<Injection> {
         let turns = TURNS.as_flattened();
         let turn = if position == 0 { Turn::Nothing } else { turns[position as usize % turns.len()] };
         let length_ns = match shorter_ns {
@@ -160,7 +96,7 @@ impl Search {
         let injections = match position % 10 {
             0..4 => Vec::new(),
             4..8 => self.steering.widen_windows(&mut random),
-            8 => self.second_stage(&mut random, seed),
+            8 => self.delays_or_fault(&mut random, seed),
             _ => order::sample(),
         };
         [injections, super::choices::all(seed)].concat()
@@ -170,6 +106,11 @@ impl Search {
     pub fn plan_in_real_time(&mut self, position: u64, seed: u64, pause_ns: u64) -> Vec<Injection> {
         let has_delay = position % 3 != 1 && pause_ns > 0 && !self.is_lab;
         Vec::from_iter(has_delay.then(|| self.steering.one_delay(&mut Random(!seed), pause_ns / 2)).flatten())
+    }
+
+    /// The same for a whole program in real time. Its delays are as long as the program's own timers.
+    pub fn plan_delays(&mut self, seed: u64) -> Vec<Injection> {
+        self.steering.injections(seed)
     }
 
     /// Returns the plan for one turn of any search. Delays take the place of pauses that are not possible.
@@ -185,9 +126,11 @@ impl Search {
             Turn::Order | Turn::Census => order::sample(),
             Turn::OrderWithTest => order::sample_with_test(),
             Turn::Pause | Turn::LongPause if !pauses.is_empty() => pauses,
-            Turn::Pause | Turn::LongPause | Turn::Delays => self.second_stage(random, seed),
+            Turn::Pause | Turn::LongPause | Turn::Delays => self.delays_or_fault(random, seed),
             Turn::OrderAndPause if !pauses.is_empty() => [order::sample(), pauses].concat(),
-            Turn::OrderAndPause | Turn::OrderAndDelays => [order::sample(), self.second_stage(random, seed)].concat(),
+            Turn::OrderAndPause | Turn::OrderAndDelays => {
+                [order::sample(), self.delays_or_fault(random, seed)].concat()
+            }
         }
     }
 
@@ -212,7 +155,7 @@ impl Search {
         // A change can move the bug far from the known lines, so a quarter of the runs use the general search.
         aim.with_steps(match random.below(8) {
             0 => order::sample(),
-            1 => self.second_stage(&mut random, seed),
+            1 => self.delays_or_fault(&mut random, seed),
             _ => aim.plan(&mut random, usual_ns, &self.seen),
         })
     }
@@ -246,7 +189,7 @@ impl Search {
         &self.seen
     }
 
-    fn second_stage(&mut self, random: &mut Random, seed: u64) -> Vec<Injection> {
+    fn delays_or_fault(&mut self, random: &mut Random, seed: u64) -> Vec<Injection> {
         if !self.network.is_used() || random.below(2) == 0 {
             return self.steering.injections(seed);
         }
@@ -260,18 +203,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_plain_run_is_followed_by_preemptions_and_then_by_delays() {
+    fn a_plain_run_is_followed_by_rounds_with_preemptions_and_delays() {
         let trace = crate::trace_of(&[r#""kind":"lock.acquire","task":2,"lock":1,"src":"a.go:3""#]);
-        let mut search = Search::new(Means::Both, Strategy::Steered);
-        assert_eq!(search.plan(0, 1), []);
+        let mut search = Search::new(Vec::new());
+        assert!(search.plan(0, 1, 0, None).iter().all(Injection::is_choice));
         search.learn(&trace, &Report::default());
-        for position in 1..200 {
-            let plan = search.plan(position, position);
-            assert!(!plan.is_empty());
-            assert_eq!(plan.iter().all(Injection::is_preemption), position <= 100, "{position}");
-        }
-        search.limit(30);
-        assert!(search.plan(10, 1).iter().all(Injection::is_preemption));
-        assert!(!search.plan(11, 1).iter().all(Injection::is_preemption));
+        let round = Vec::from_iter((1..=8).flat_map(|position| search.plan(position, position, 0, None)));
+        assert!(round.iter().any(Injection::is_preemption) && round.iter().any(Injection::takes_time));
     }
 }

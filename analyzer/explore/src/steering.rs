@@ -21,16 +21,6 @@ const MILLISECOND: u64 = 1_000_000;
 /// Longer timers are deadlines of the test, not the program's rhythm.
 const MAX_TIMER: u64 = 2_000 * MILLISECOND;
 
-/// How points are chosen.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Strategy {
-    /// From earlier runs.
-    #[default]
-    Steered,
-    /// One arrival in 50 at every point, for up to a second: the baseline of the benchmark.
-    Uniform,
-}
-
 /// What is known about one point of one test.
 #[derive(Clone, Debug, Default)]
 struct Place {
@@ -80,7 +70,6 @@ struct Observed<'t> {
 /// What earlier runs have shown.
 #[derive(Debug, Default)]
 pub struct Steering {
-    strategy: Strategy,
     tests: BTreeMap<Option<String>, Test>,
     /// The lines of predicted findings.
     predicted: BTreeSet<String>,
@@ -93,16 +82,8 @@ pub struct Steering {
 }
 
 impl Steering {
-    /// Before any run.
-    pub fn new(strategy: Strategy) -> Steering {
-        Steering { strategy, ..Steering::default() }
-    }
-
     /// Learns from a trace, in which `delays` happened.
     pub fn learn(&mut self, trace: &Trace, report: &Report, delays: &[Delay]) {
-        if self.strategy == Strategy::Uniform {
-            return;
-        }
         let predictions = report.findings.iter().filter(|finding| finding.class == Class::Predicted);
         self.predicted.extend(predictions.flat_map(|it| &it.witnesses).filter_map(|witness| witness.src.clone()));
         // Go numbers arrivals differently, because a test's own goroutine counts for itself.
@@ -141,7 +122,7 @@ impl Steering {
         }
     }
 
-    /// The rules of the next run, except for a Go test's own goroutine. A steered search has none until it has seen a run.
+    /// The rules of the next run, except for a Go test's own goroutine. There are none until it has seen a run.
     pub fn plan(&mut self, seed: u64) -> Vec<Rule> {
         self.injections(seed).into_iter().filter(|it| it.effect == Effect::Delay).map(|it| it.rule).collect()
     }
@@ -195,12 +176,6 @@ impl Steering {
         }
         let mut random = Random(seed);
         let mut rules = Vec::new();
-        if self.strategy == Strategy::Uniform {
-            for (point, ..) in Point::ALL.iter().flat_map(|point| [*point; 4]) {
-                let duration_ns = (1 + random.below(1000)) * MILLISECOND;
-                rules.push(Rule { point, per_million: Some(5_000), duration_ns, ..Rule::default() }.into());
-            }
-        }
         for (name, test) in self.tests.iter_mut() {
             // A line of a predicted finding outweighs the best other kind of point, which has the weight 6.
             let boost = |src: &String| if self.predicted.contains(src) { 8.0 } else { 1.0 };

@@ -101,7 +101,7 @@ def soak(
                 for run in batch:
                     _make_room(folder, run, resume)
                 own = ["--keep"] if keep else [f"--keep-passing={max(keep_passing - kept, 0)}"]
-                own += [f"--searched={batch.start - first}", *["--until-failure"] * until_failure]
+                own += ["--until-failure"] * until_failure
                 yield partial(_soak_batch, words, batch, [*own, *options], os.path.abspath(cwd), folder.absolute())
 
         printed: set[str] = set()
@@ -433,7 +433,7 @@ def _parser() -> argparse.ArgumentParser:
     checking.add_argument("path", metavar="DIR")
     for name, action, forwarded in (
         ("search", searching, ["for", "seed", "go", "faults"]),
-        ("soak", soaking, ["stall", "time-limit", "go", "faults"]),
+        ("soak", soaking, ["stall", "time-limit", "go", "pause", "faults"]),
         ("confirm", confirming, ["against", "patch", "for", "schedule", "stall", "time-limit", "go", "faults"]),
         ("check", checking, []),
     ):

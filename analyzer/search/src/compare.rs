@@ -28,8 +28,6 @@ use peerscope_explore::change::Change;
 use peerscope_explore::network::Fault;
 use peerscope_explore::scenario::generate::Part;
 use peerscope_explore::schedule::{Failure, Schedule};
-use peerscope_explore::search::Means;
-use peerscope_explore::steering::Strategy;
 use peerscope_explore::tuning::confirm as tuning;
 use peerscope_explore::tuning::experiment::longest_pause_ns;
 use peerscope_run::Error;
@@ -39,7 +37,6 @@ use peerscope_run::target::{Run, Target, TestId};
 
 use super::campaign::Done;
 use super::identity::Owner;
-use super::judge::Policy;
 use super::judge::test::TestResult;
 use super::ledger::SetAside;
 use super::provoker::Provoker;
@@ -92,6 +89,8 @@ pub struct Evidence {
     pub(crate) has_same_program: bool,
     /// How many runs the general search of the new version had.
     pub(crate) suite_runs: u64,
+    /// Whether one of them has had a failure that does not count.
+    pub(crate) has_excused_suite_run: bool,
     /// How many runs it has passed that reorder tasks near the flaky failures.
     pub(crate) reordered_runs: u64,
     /// Whether the time was over during the one run of all its tests. One of them may hang.
@@ -208,12 +207,15 @@ struct TestRuns {
     runs: u64,
     /// Whether every seed gives the same run, so that more would show nothing.
     is_deterministic: bool,
+    /// Whether one has had a failure that does not count.
+    has_excused_run: bool,
 }
 
 impl TestRuns {
     fn add(&mut self, more: TestRuns) {
         self.runs += more.runs;
         self.is_deterministic |= more.is_deterministic;
+        self.has_excused_run |= more.has_excused_run;
     }
 }
 
@@ -265,16 +267,9 @@ impl Comparison {
         Comparison { directory: self.directory.join(name), ..self.clone() }
     }
 
-    /// Returns a provoker, which plans and judges the runs of `target`. `aims` are the failures that this version is meant to
-    /// fix.
-    fn provoker(&self, target: &dyn Target, aims: &[Aim]) -> Provoker {
-        let provoker = Provoker::new(
-            target.session(),
-            Policy::Survive(self.pause),
-            Means::Both,
-            Strategy::Steered,
-            self.faults.clone(),
-        );
+    /// Returns a provoker, which plans and judges the runs of a version. `aims` are the failures that it is meant to fix.
+    fn provoker(&self, aims: &[Aim]) -> Provoker {
+        let provoker = Provoker::new(self.pause, self.faults.clone());
         let provoker = provoker.shrinking_for(self.time.mul_f64(tuning::SHRINK_SHARE));
         provoker.expecting(aims)
     }
@@ -323,7 +318,9 @@ impl Comparison {
         for test in tests {
             let Some(name) = &test.id.name else { continue };
             if by_test.get(name).is_none_or(|other| test.runs() < other.runs) {
-                by_test.insert(name.clone(), TestRuns { runs: test.runs(), is_deterministic: !test.has_choices });
+                let has_excused_run = test.tally().excused > 0;
+                let runs = TestRuns { runs: test.runs(), is_deterministic: !test.has_choices, has_excused_run };
+                by_test.insert(name.clone(), runs);
             }
         }
         Ok(Searched { failures, runs, by_test, unfinished })

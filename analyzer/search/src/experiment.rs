@@ -14,7 +14,7 @@ pub(crate) mod leftovers;
 mod limits;
 pub(crate) mod lost_write;
 pub(crate) mod other_tests;
-pub(crate) mod passing_setup;
+mod passing_setup;
 mod preemptions;
 mod prevention;
 pub(crate) mod probes;
@@ -73,8 +73,8 @@ const EXPERIMENTS: &[Experiment] = &[
 const OF_TESTS: &[Experiment] = EXPERIMENTS.split_at(1).0;
 const OF_CHOICES: &[Experiment] = EXPERIMENTS.split_at(1).1;
 
-/// Shrinks the failure of `best`: first to the tests that it needs, and then to the injections. Returns its cause, if the
-/// policy asks for one and an experiment finds it.
+/// Shrinks the failure of `best`: first to the tests that it needs, and then to the injections. Returns its cause, if an
+/// experiment finds it.
 pub(crate) fn examine(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<Option<Claim>, Error> {
     // Tests that the search has put into one process on purpose are left to the experiments `OF_TESTS`.
     if best.setup.others.is_empty() {
@@ -87,10 +87,6 @@ pub(crate) fn examine(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
         return Ok(claim);
     }
     shrink::injections(attempts, best)?;
-    // `--provoke` only shrinks a failure, and does not look for the choice that decides it.
-    if !attempts.judge.policy.measures_margins() {
-        return Ok(None);
-    }
     first_claim(attempts, OF_CHOICES, best)
 }
 

@@ -1,6 +1,6 @@
 //! The ledger of runs: which of them keep their files for the report, and what the others add up to.
 //!
-//! A search has a ledger for each test. `confirm` and `test --provoke` have one for each series of runs.
+//! A search has a ledger for each test. `confirm` has one for each series of runs.
 
 use std::{fs, mem};
 
@@ -13,9 +13,6 @@ pub struct Ledger {
     pub failures: Vec<Done>,
     /// The first run of each failure that our delays may have caused.
     pub excused: Vec<Done>,
-    /// The preemptions and delays of all runs.
-    pub preemptions: usize,
-    pub delays: usize,
     pub(crate) set_aside: SetAside,
     /// Whether all runs are of one test. Otherwise one root cause can be a different bug in each test.
     is_of_one_test: bool,
@@ -43,13 +40,10 @@ impl Ledger {
 
     /// Enters a finished run. Returns it if the report does not need it, and the caller then removes its files.
     pub fn enter(&mut self, mut done: Done) -> Option<Done> {
-        let provocation = &done.verdict.provocation;
-        self.preemptions += provocation.preempted;
-        self.delays += provocation.injected;
         if done.verdict.has_failed() {
             return self.keep_failure(done);
         }
-        if !provocation.is_first_excused() {
+        if !done.verdict.provocation.is_first_excused() {
             return Some(done);
         }
         // A report only names its folder.

@@ -22,11 +22,9 @@ use peerscope_explore::fairness::Baseline;
 use peerscope_explore::network::Fault;
 use peerscope_explore::plan::Injection;
 use peerscope_explore::schedule::DrawnAs;
-use peerscope_explore::search::{Means, Search};
-use peerscope_explore::steering::Strategy;
+use peerscope_explore::search::Search;
 use peerscope_run::Error;
 use peerscope_run::outcome::Outcome;
-use peerscope_run::session::Session;
 use peerscope_run::supervisor::End;
 use peerscope_run::target::{Run, Target};
 use peerscope_trace::parallel::lock;
@@ -45,7 +43,6 @@ use super::experiment::probes::Probes;
 use super::experiment::single;
 use super::experiment::trial::{Setup, Trial};
 use super::identity::Sought;
-use super::judge::Policy;
 use super::judge::history::Shown;
 use super::judge::run::{Judge, shown_by};
 use super::verdict::{Provocation, Recording, Verdict};
@@ -71,8 +68,6 @@ pub struct Provoker {
     effort: Arc<Effort>,
     /// The failures that need no explanation.
     accepted: Vec<Aim>,
-    /// Whether a failure that a seed has by itself is replaced by one that needs preemptions, which say where it lies.
-    needs_schedule: bool,
     /// Whether the caller only wants the outcome of the first execution.
     is_screening: bool,
 }
@@ -130,10 +125,9 @@ impl Executed {
 }
 
 impl Provoker {
-    /// Starts a search. `means` applies to a simulation. In real time there are only delays.
-    pub fn new(session: &Session, policy: Policy, means: Means, strategy: Strategy, faults: Vec<Fault>) -> Provoker {
-        let means = if session.options.simulate { means } else { Means::Delays };
-        let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
+    /// Starts a search, in which a test must survive any pause shorter than `pause`.
+    pub fn new(pause: Duration, faults: Vec<Fault>) -> Provoker {
+        let search = Mutex::new(Search::new(faults));
         let effort = Effort::new(effort::LONGEST, Duration::MAX).into();
         Provoker {
             search,
@@ -143,17 +137,16 @@ impl Provoker {
             batching: Mutex::default(),
             long_waits: Mutex::default(),
             stubs: Mutex::default(),
-            judge: Judge::new(policy),
+            judge: Judge::new(pause),
             has_passed: false.into(),
             examines: true.into(),
             effort,
             accepted: Vec::new(),
-            needs_schedule: false,
             is_screening: false,
         }
     }
 
-    /// Counts these saved failures, even if its own policy would not.
+    /// Counts these saved failures, even if they need a longer pause.
     pub fn knowing(mut self, saved: Vec<Aim>) -> Provoker {
         self.judge.saved = saved;
         self
@@ -167,11 +160,6 @@ impl Provoker {
 
     pub(crate) fn assume_passing(&self) {
         self.has_passed.store(true, Relaxed);
-    }
-
-    /// Reports a failure with the preemptions that bring it about, even if a seed has had it without any.
-    pub fn locating(self) -> Provoker {
-        Provoker { needs_schedule: true, ..self }
     }
 
     /// Neither learns from a run nor judges it.
@@ -226,18 +214,10 @@ impl Provoker {
         lock(&self.search)
     }
 
-    /// Plans for a search of at most this many runs.
-    pub fn limited(mut self, runs: usize) -> Provoker {
-        if let Ok(search) = self.search.get_mut() {
-            search.limit(runs as u64);
-        }
-        self
-    }
-
     /// Returns the plan of the run at this position in the search of one test.
     pub fn plan(&self, position: u64, seed: u64) -> Vec<Injection> {
         let shorter_ns = self.examined.shorter_pause_ns();
-        self.search().plan_in_turns(position, seed, self.judge.policy.pause_ns(), shorter_ns)
+        self.search().plan(position, seed, self.judge.pause_ns, shorter_ns)
     }
 
     /// Whether another run with this failure would be examined for a better cause.

@@ -1,6 +1,7 @@
-//! The numbered runs of one search of a whole command, each in a directory of its own.
+//! The numbered runs of one command, each in a directory of its own.
 //!
-//! It counts their results, and keeps the first run of each failure. `test --provoke` and `confirm` consist of these.
+//! It counts their results, and keeps the first run of each failure. `confirm` consists of these, and `test`
+//! uses one for the saved failures.
 
 mod directed;
 pub mod retry;
@@ -11,7 +12,6 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Duration;
 
 use peerscope_explore::aim::Aim;
 use peerscope_explore::choices;
@@ -21,7 +21,7 @@ use peerscope_run::Error;
 use peerscope_run::target::{Allowance, Run, Target};
 use peerscope_trace::parallel::lock;
 
-use super::campaign::{Campaign, Done, Job, Next, Plan, Sought, Strategy};
+use super::campaign::{Done, Job, Plan, Sought};
 use super::causes::{self, Cause};
 use super::identity;
 use super::ledger::{Ledger, SetAside};
@@ -32,8 +32,8 @@ pub use self::tally::Tally;
 /// What a run tries.
 #[derive(Clone, Copy)]
 pub enum Try<'a> {
-    /// The next plan of the general search, on all tests.
-    Search,
+    /// All tests, without injections.
+    Whole,
     /// All tests, without the simulator.
     InRealTime,
     /// The seed and the schedule of a known failure.
@@ -48,14 +48,14 @@ impl<'a> Try<'a> {
     /// Returns the known failure that the run is about, if there is one.
     fn aim(self) -> Option<&'a Aim> {
         match self {
-            Try::Search | Try::InRealTime => None,
+            Try::Whole | Try::InRealTime => None,
             Try::Exact(aim) | Try::Around(aim, _) | Try::Fresh(aim, _) => Some(aim),
         }
     }
 
     fn is_simulated(self) -> bool {
         match self {
-            Try::Search => true,
+            Try::Whole => true,
             Try::InRealTime => false,
             Try::Exact(aim) | Try::Around(aim, _) | Try::Fresh(aim, _) => aim.is_simulated,
         }
@@ -87,13 +87,11 @@ pub struct Series<'t> {
     /// The options of the first run. Each later run has the next seed.
     first: Run<'static>,
     workers: usize,
-    /// The limit of each search or measurement.
+    /// The limit of each measurement.
     most_runs: usize,
     /// Whether a directed run that cannot be simulated is counted and set aside. Otherwise it is an error.
     sets_aside: bool,
     begun: AtomicU64,
-    /// How many of the runs belong to the general search.
-    searched: AtomicU64,
     ledger: Mutex<Ledger>,
 }
 
@@ -108,7 +106,6 @@ impl<'t> Series<'t> {
             most_runs: usize::MAX,
             sets_aside: false,
             begun: AtomicU64::default(),
-            searched: AtomicU64::default(),
             ledger: Mutex::default(),
         }
     }
@@ -129,10 +126,6 @@ impl<'t> Series<'t> {
 
     pub fn begun(&self) -> u64 {
         self.begun.load(Relaxed)
-    }
-
-    pub fn searched(&self) -> u64 {
-        self.searched.load(Relaxed)
     }
 
     pub fn ledger(&self) -> MutexGuard<'_, Ledger> {
@@ -213,8 +206,7 @@ impl<'t> Series<'t> {
             return aim.exact();
         }
         match next {
-            Try::InRealTime => Vec::new(),
-            Try::Search => self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), seed),
+            Try::Whole | Try::InRealTime => Vec::new(),
             Try::Exact(aim) => aim.exact(),
             Try::Fresh(_, plan) => plan.to_vec(),
             Try::Around(aim, recipe) => {
@@ -289,29 +281,5 @@ impl<'t> Series<'t> {
     /// Does `work`, and shows the name of that `phase` with the number of runs so far.
     pub(crate) fn showing<R>(&self, phase: &str, work: impl FnOnce() -> R) -> R {
         self.target.session().options.observer.following(|| format!("{phase}; runs: {}", self.begun()), work)
-    }
-
-    /// Searches all tests until one fails, or until the general search has had `most` runs.
-    pub fn search(&self, until: Duration, most: u64) -> Result<(), Error> {
-        Campaign::new(self.target).workers(self.workers).until(until).run(&Searching { series: self, most }, &|| {})
-    }
-}
-
-struct Searching<'a> {
-    series: &'a Series<'a>,
-    most: u64,
-}
-
-impl Strategy for Searching<'_> {
-    type Key = ();
-
-    fn next(&self, turn: usize) -> Result<Next<()>, Error> {
-        let series = self.series;
-        let is_due = turn < series.most_runs && series.searched() < self.most && series.ledger().failures.is_empty();
-        Ok(if is_due { Next::Run((), series.job(Try::Search).into()) } else { Next::End })
-    }
-
-    fn finished(&self, (): (), done: Result<Done, Error>) -> Result<(), Error> {
-        done.map(|done| self.series.add(done))
     }
 }

@@ -31,8 +31,6 @@ pub struct Plan {
     pub runs: Option<usize>,
     pub budget: Option<Duration>,
     pub provoker: Option<Arc<Provoker>>,
-    /// How many runs of the search come before this soak's first.
-    pub searched: u64,
     /// The number of its first run. The number of a run is also its seed.
     pub first: usize,
     pub resume: bool,
@@ -230,9 +228,11 @@ impl<'p> Soak<'p> {
     /// Returns the run with this `number`, which is also its seed. In a provoked soak, the search plans its injections.
     fn job(&self, number: usize, folder: PathBuf) -> Job {
         let seed = number as u64;
-        let position_in_search = self.plan.searched.saturating_add((number - self.plan.first) as u64);
+        // The number alone decides the kind of plan, so that a soak can be resumed, or divided among machines.
+        let position = seed.saturating_sub(1);
         let plan = self.plan.provoker.clone().map(|provoker| {
-            let injections = provoker.search().plan(position_in_search, seed);
+            let injections =
+                if self.is_simulated() { provoker.plan(position, seed) } else { provoker.search().plan_delays(seed) };
             campaign::Plan::new(provoker, seed, injections)
         });
         let run = Run { number: Some(number), seed: self.is_simulated().then_some(seed), ..Run::default() };

@@ -165,6 +165,16 @@ fn a_few_runs_reach_the_delays() {
 }
 
 #[test]
+fn a_failure_that_no_clock_decided_counts_beyond_the_pause() {
+    let target = Fake::new(&[FakeTest::new("A", |now| now.delayed.contains(&3).then_some(10))]);
+    let directory = tempfile::tempdir().unwrap();
+    let options = Options { pause: Duration::ZERO, until_failure: true, ..options(directory.path()) };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    assert_eq!(results(&Vec::from_iter(&suite.conclude().tests)), ["A flaky"]);
+}
+
+#[test]
 #[ignore = "heavy; .ci/run runs it"]
 fn two_slow_tests_meet() {
     let tests = [FakeTest::new("A", passes), FakeTest::new("B", |now| now.earlier.contains(&"A").then_some(10))];

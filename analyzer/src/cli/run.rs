@@ -69,7 +69,7 @@ pub(super) struct Args {
     /// Kill the program if it takes longer than this
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     time_limit: Option<Duration>,
-    /// Repeat the preemptions and delays in this file from --provoke; its seed, date and mode are the defaults
+    /// Repeat the preemptions and delays in this file from a search; its seed, date and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
     /// Start a simulated Rust program or test in gdb

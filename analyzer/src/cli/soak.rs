@@ -5,12 +5,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use peerscope_explore::schedule::Date;
-use peerscope_explore::search::Means;
-use peerscope_explore::steering::Strategy;
+use peerscope_run::go;
 use peerscope_run::launcher::Launcher;
+use peerscope_run::rust::cargo;
 use peerscope_run::session::Options;
 use peerscope_search::Provoker;
-use peerscope_search::judge::Policy;
 use peerscope_search::results::soak::Summary;
 use peerscope_search::results::{self, Exit, Results};
 use peerscope_search::soak::{self, Plan};
@@ -67,20 +66,15 @@ pub(super) struct Args {
     /// Replay each simulated run that passes, and count it as failed if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
-    /// Search for failures by reordering tasks under --simulate, and by delaying them; shrink each failure
+    /// Delay the tasks of a program that is no test, and reorder them under --simulate; shrink each failure
     #[arg(long, conflicts_with = "verify")]
     provoke: bool,
+    /// Count a failure that a timeout decided, if a delay shorter than this causes it
+    #[arg(long, value_name = "TIME", default_value = args::launch::DEFAULT_PAUSE, value_parser = args::launch::pause)]
+    #[arg(requires = "provoke")]
+    pause: Duration,
     #[command(flatten)]
     search: args::launch::Faults,
-    /// Choose the delays uniformly at random, for the benchmark
-    #[arg(long, hide = true, requires = "provoke")]
-    uniform: bool,
-    /// Use only one stage of the search, for the benchmark
-    #[arg(long, hide = true, requires = "provoke", value_parser = ["order", "delays"])]
-    stage: Option<String>,
-    /// Continue a search whose first N runs are done elsewhere, as a cluster's worker does
-    #[arg(long, hide = true, value_name = "N", default_value = "0")]
-    searched: u64,
     /// Execute N runs in parallel [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = args::count)]
     jobs: Option<usize>,
@@ -132,18 +126,16 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 
 fn execute(args: Args) -> Result<Summary, Failure> {
     let Args { budget, resume, keep_passing, until_failure, stall, time_limit, keep, simulate, verify, .. } = args;
+    if args.provoke && (go::is_test(&args.command) || cargo::command::is_test(&args.command)) {
+        let remedy = "use `peerscope search` with the same command";
+        return Err(Failure::Usage(format!("--provoke is only for a program that is no test; {remedy}")));
+    }
     let first = args.seed.unwrap_or(args.first);
     let runs = args.runs.or(budget.is_none().then_some(100));
     let command = args.command.clone();
     let repeated = args.selection.words();
     let mut settings = args.selection.settings()?;
     settings.options.predict |= args.provoke && args.go.project(&args.command).is_none();
-    let strategy = if args.uniform { Strategy::Uniform } else { Strategy::Steered };
-    let means = match args.stage.as_deref() {
-        Some("order") => Means::Order,
-        None if !args.uniform => Means::Both,
-        _ => Means::Delays,
-    };
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(args::cores);
     let earlier = resume.then(|| soak::date(&folder)).flatten();
@@ -161,12 +153,7 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     let plan = Plan {
         runs,
         budget,
-        provoker: args.provoke.then(|| {
-            Provoker::new(launcher.session(), Policy::Lenient, means, strategy, args.search.faults)
-                .limited(runs.unwrap_or(usize::MAX))
-                .into()
-        }),
-        searched: args.searched,
+        provoker: args.provoke.then(|| Provoker::new(args.pause, args.search.faults).into()),
         first,
         resume,
         command,

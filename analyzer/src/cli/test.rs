@@ -2,7 +2,8 @@
 
 mod passed;
 mod printed;
-mod provoked;
+mod retries;
+mod scheduled;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -33,7 +34,8 @@ use peerscope_search::results::run::RunResults;
 use peerscope_search::{identity, rerun, saved, schedules};
 
 use self::printed::{Printed, Wanted};
-use self::provoked::Applied;
+use self::retries::Retries;
+use self::scheduled::Applied;
 use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
 use super::live::printer::{self, Printer, Stream};
@@ -63,7 +65,7 @@ Exit status:
   1    the command failed or hung, or there are errors or denied findings
   2    invalid arguments, the tests could not be built, started or simulated, or a test was not recorded, is undecided
        or has a part that could not be checked
-  130  interrupted before any error, also during a search";
+  130  interrupted before any error, also while saved failures are tried";
 
 /// Run Go or Rust tests with tracing enabled, and check each test
 #[derive(clap::Args)]
@@ -93,20 +95,13 @@ pub(super) struct Args {
     print_mapping: bool,
     #[command(flatten)]
     simulation: args::launch::Simulation,
-    /// Simulate N processes at a time; unless N is 1, each test of a Go lab has its own. With --provoke, execute N runs at
-    /// a time [default: the number of CPUs; with --provoke, one run]
+    /// Simulate N processes at a time; unless N is 1, each test of a Go lab has its own [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = args::count, requires = "simulate")]
     #[arg(conflicts_with = "schedule")]
     jobs: Option<usize>,
     /// Replay a simulated run even if it passes, and fail if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
-    /// Search for a failure for up to 30 seconds: by reordering tasks under --simulate, and by delaying them
-    #[arg(long, conflicts_with_all = ["verify", "schedule"])]
-    provoke: bool,
-    /// Search for this long instead, not counting the build
-    #[arg(long = "for", value_name = "TIME", requires = "provoke", value_parser = args::duration)]
-    budget: Option<Duration>,
     /// Save a simulated failure in peerscope-failures/, so that later runs try it first
     #[arg(long)]
     save: bool,
@@ -116,9 +111,7 @@ pub(super) struct Args {
     /// Select the output format
     #[arg(long, value_enum, default_value_t)]
     pub(super) format: ReportFormat,
-    #[command(flatten)]
-    search: args::launch::Faults,
-    /// Repeat the preemptions and delays in this file from --provoke; its seed, date and mode are the defaults
+    /// Repeat the preemptions and delays in this file from a search; its seed, date and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
     /// Run CMD in place of the test command inside this shell command, such as `make test`, with what that sets up
@@ -181,7 +174,7 @@ fn enter(args: Args, instead: Option<Instead<'_>>) -> Result<Exit, Failure> {
 /// `inside` has the options with which a replay gets to the same call of a wrapper.
 fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_>>) -> Result<Exit, Failure> {
     let repeated = [args.selection.words(), inside].concat();
-    let mut settings = args.selection.settings()?;
+    let settings = args.selection.settings()?;
     if args.print_mapping {
         if args.command.is_empty() && std::path::Path::new("Cargo.toml").is_file() {
             args.command = vec!["cargo".into(), "test".into()];
@@ -194,12 +187,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     }
     let stream = if args.format == ReportFormat::Text { Stream::Stdout } else { Stream::Stderr };
     let printer = args.live.selection()?.map(|selection| Printer::new(selection, stream));
-    if printer.is_some() && args.provoke {
-        let remedy = "add it to the `replay:` command that the search prints";
-        return Err(Failure::Usage(format!("--log shows one run, but --provoke makes many; {remedy}")));
-    }
     let program = PathBuf::from(&args.command[0]);
-    settings.options.predict |= args.provoke && args.go.project(&args.command).is_none();
     let schedule = args.schedule.as_deref().map(|path| schedules::load(path).map(|it| (path, it))).transpose()?;
     if let Some((_, schedule)) = &schedule {
         args.simulation.follow(schedule);
@@ -209,7 +197,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     }
     let options = Options {
         stall: args.stall,
-        time_limit: args.time_limit.or(args.provoke.then_some(provoked::TIME_LIMIT)),
+        time_limit: args.time_limit,
         first: None,
         simulate: args.simulation.simulate,
         date: args::launch::date_or_next(args.simulation.date)?,
@@ -226,7 +214,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     }
     let seed = args.simulation.choose_seed();
     // The rules of a schedule were found in one process.
-    let may_split = args.simulation.simulate && args.jobs != Some(1) && !args.provoke && schedule.is_none();
+    let may_split = args.simulation.simulate && args.jobs != Some(1) && schedule.is_none();
     let jobs = may_split.then(|| args.jobs.unwrap_or_else(args::cores));
     if may_split && instead.is_none() {
         launcher.prepare_parts();
@@ -239,18 +227,9 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     let Args { verbose, values, save, format, .. } = args;
     let wanted = Wanted { keep: args.keep || args.output.is_some(), verbose, values, save, format };
     let mut printed = Printed::default();
-    if args.provoke || !saved.is_empty() {
-        let search = provoked::Search {
-            saved: &saved,
-            pause: args.pause,
-            provokes: args.provoke,
-            time: args.budget,
-            faults: args.search.faults,
-            jobs: args.jobs,
-            seed,
-            directory: &directory,
-        };
-        match search.run(&launcher, &wanted)? {
+    if !saved.is_empty() {
+        let retries = Retries { saved: &saved, pause: args.pause, jobs: args.jobs, seed, directory: &directory };
+        match retries.run(&launcher, &wanted)? {
             ControlFlow::Break(exit) => return Ok(exit),
             ControlFlow::Continue(earlier) => printed = earlier,
         }
@@ -336,7 +315,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
     }
     let is_repeated = applied.is_complete() && outcome.has_failed(launcher.session().checks());
     if let Some((path, schedule)) = schedule.as_ref().filter(|_| is_repeated) {
-        provoked::write_cause(&mut printed.before, (path, schedule), &mut outcome.reports)?;
+        scheduled::write_cause(&mut printed.before, (path, schedule), &mut outcome.reports)?;
         if let Some(folder) = path.parent().filter(|_| path.ends_with(schedules::SCHEDULE)) {
             peerscope_search::causes::add_proved(&mut outcome, folder, launcher.session().checks());
         }

@@ -38,7 +38,6 @@ fn a_filter_implies_the_log_and_silence_is_explained() {
     expect(&mut stage.run(&["--log=columns", "-o", "c"], "leads"), 0, &["│t3 leader\n"]);
     expect(&mut stage.run(&["--log=vote=loud"], "leads"), 125, &["invalid level `loud`"]);
     expect(&mut stage.run(&["--where", ">5ms"], "leads"), 125, &["--log cannot filter by duration"]);
-    expect(&mut stage.below("test", &["--log", "--provoke"], "leads"), 2, &["--log shows one run"]);
 }
 
 fn counts(stage: &Stage, options: &[&str]) -> Command {

@@ -1,5 +1,4 @@
-//! Tests the options that search for rare failures and replay them: `--provoke`, `--schedule` and `--for`. A shell
-//! script stands in for Go.
+//! Tests `soak --provoke`, `soak --for` and `test --schedule`. A shell script stands in for Go.
 
 use std::fs;
 
@@ -9,7 +8,7 @@ use crate::common::Stage;
 use crate::test_command::{expect, with_go};
 
 /// Records `delayed.jsonl` if the plan has a delay, and `plain.jsonl` otherwise.
-const SCRIPT: &str = r#"if grep -v preempt "$PEERSCOPE_PLAN" | grep -q point; then name=delayed; else name=plain; fi
+const SCRIPT: &str = r#"if grep -v effect= "$PEERSCOPE_PLAN" | grep -q point; then name=delayed; else name=plain; fi
 record $name.jsonl 1; ! grep -q fail $name.jsonl"#;
 
 /// Writes a test in which a task takes a lock, and which fails with `why` unless that is empty.
@@ -44,22 +43,22 @@ fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
     let stage = stage("wrong value");
     let parts = [
         "fails when the lock acquisition at lab.go:2 is delayed by 7 ms (arrival 1)",
-        "replay: peerscope test --date 2027-03-01 --simulate --seed 2 --schedule runs/2/schedule.toml -- go test",
+        "replay: peerscope test --date 2027-03-01 --simulate --seed 3 --schedule runs/3/schedule.toml -- go run .",
     ];
-    expect(
-        &mut with_go(&stage, "soak --simulate --provoke --stage delays -j 1 -n 2 -o runs go test", SCRIPT),
-        1,
-        &parts,
-    );
+    expect(&mut with_go(&stage, "soak --simulate --provoke -j 1 -n 3 -o runs go run .", SCRIPT), 1, &parts);
     expect(&mut stage.peerscope(&["soak", "--summary", "runs"]), 1, &parts);
-    expect(&mut with_go(&stage, "test --provoke go test", SCRIPT), 1, &["failed again in 5 of 5 runs"]);
+    expect(
+        &mut with_go(&stage, "soak --provoke -j 1 -n 2 -o real go run .", SCRIPT),
+        1,
+        &["failed again in 5 of 5 runs"],
+    );
 
-    let replay = |script| with_go(&stage, "test --schedule runs/2/schedule.toml go test", script);
-    expect(&mut replay(SCRIPT), 1, &["injected: the lock acquisition at lab.go:2", "--seed 2 --schedule"]);
+    let replay = |script| with_go(&stage, "test --schedule runs/3/schedule.toml go run .", script);
+    expect(&mut replay(SCRIPT), 1, &["injected: the lock acquisition at lab.go:2", "--seed 3 --schedule"]);
     expect(&mut replay("record plain.jsonl 1"), 2, &["delay 1 of the schedule never fired"]);
     fs::write(stage.path("lab.go"), "func write() {\n}\n").unwrap();
     expect(&mut replay(SCRIPT), 2, &["schedule.toml: delay 1 does not fit the source"]);
-    fs::write(stage.path("runs/2/schedule.toml"), "version = 99").unwrap();
+    fs::write(stage.path("runs/3/schedule.toml"), "version = 99").unwrap();
     expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 99 is newer"]);
 }
 
@@ -67,26 +66,24 @@ fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
 fn a_timing_assertion_is_shown_and_counts_only_if_it_needs_no_delay() {
     let why = "expected one leader, got none";
     let stage = stage(why);
-    let soak = |out: &str, script| {
-        with_go(&stage, &format!("soak --simulate --provoke --stage delays -j 1 -n 3 -o {out} go test"), script)
-    };
+    let soak =
+        |out: &str, script| with_go(&stage, &format!("soak --simulate --provoke -j 1 -n 5 -o {out} go run ."), script);
     let parts =
-        ["none failed", "2 runs: fails only with delays", why, "delayed by 7 ms", "--schedule runs/2/schedule.toml"];
+        ["none failed", "2 runs: fails only with delays", why, "delayed by 7 ms", "--schedule runs/3/schedule.toml"];
     expect(&mut soak("runs", SCRIPT), 0, &parts);
-    expect(&mut stage.peerscope(&["check", "runs/2"]), 1, &[why]);
-    expect(&mut with_go(&stage, "test --provoke go test", SCRIPT), 0, &["fails only with delays", why, "replay: "]);
+    expect(&mut stage.peerscope(&["check", "runs/3"]), 1, &[why]);
     write(&stage, "slow", why);
     let script =
-        SCRIPT.replace("else name=plain", r#"elif [ "$PEERSCOPE_SEED" = 3 ]; then name=slow; else name=plain"#);
+        SCRIPT.replace("else name=plain", r#"elif [ "$PEERSCOPE_SEED" = 5 ]; then name=slow; else name=plain"#);
     expect(&mut soak("more", &script), 1, &["1 failed", "1 run: fails only with delays", "fails with no delay at all"]);
 }
 
 #[test]
-fn an_interrupted_search_does_not_pass() {
-    // The second run interrupts the search, which is its parent.
-    let script = r#"record plain.jsonl 1; if [ "$PEERSCOPE_SEED" = 2 ]; then kill -INT $PPID; fi"#;
-    let command = "test --simulate --provoke --seed 1 go test";
-    expect(&mut with_go(&stage(""), command, script), 130, &["the search was interrupted"]);
+fn only_a_search_delays_tests() {
+    let stage = Stage::new();
+    for tests in ["go test", "cargo test", "cargo nextest run"] {
+        expect(&mut with_go(&stage, &format!("soak --provoke {tests}"), ""), 2, &["use `peerscope search`"]);
+    }
 }
 
 #[test]
@@ -105,7 +102,7 @@ fn a_failure_under_madsim_prints_the_command_with_its_seed() {
     fs::write(stage.path("plain.jsonl"), trace).unwrap();
     fs::write(stage.path("run.sh"), r#"cp plain.jsonl "$(dirname "$PEERSCOPE_TRACE")"; exit 101"#).unwrap();
     let replay = ["replay: MADSIM_TEST_SEED=41 MADSIM_TEST_NUM=1 peerscope test -- sh run.sh"];
-    for command in ["test", "test --provoke", "soak -n 1"] {
+    for command in ["test", "soak --provoke -n 1", "soak -n 1"] {
         expect(&mut with_go(&stage, &format!("{command} sh run.sh"), ""), 1, &replay);
     }
 }

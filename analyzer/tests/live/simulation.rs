@@ -205,17 +205,15 @@ fn tests_that_cannot_be_simulated_run_in_real_time() {
 
 #[test]
 #[ignore = "slow; .ci/long runs it"]
-fn a_search_leaves_out_tests_that_cannot_be_simulated_and_does_not_pass() {
-    for search in ["soak -n 3 -j 1", "test --provoke"] {
-        for (verdict, status) in [("pass", 2), ("fail", 1)] {
-            let stage = Stage::new();
-            write(&stage, "a.jsonl", &test("TestA", 1, 5, verdict));
-            let mut command = refusing(&stage, search);
-            expect(&mut command, status, &["2 tests (TestB, TestC): cannot simulate: a socket; run it in real time"]);
-            // A second opinion on `TestA` is in real time, and needs no rules.
-            let later = Vec::from_iter(calls(&stage, "rules").into_iter().skip(3).filter(|rules| rules != "rules "));
-            assert!(later.iter().all(|rules| rules == "rules except:TestB TestC:/;"), "{later:?}");
-        }
+fn a_soak_leaves_out_tests_that_cannot_be_simulated_and_does_not_pass() {
+    for (verdict, status) in [("pass", 2), ("fail", 1)] {
+        let stage = Stage::new();
+        write(&stage, "a.jsonl", &test("TestA", 1, 5, verdict));
+        let mut command = refusing(&stage, "soak -n 3 -j 1");
+        expect(&mut command, status, &["2 tests (TestB, TestC): cannot simulate: a socket; run it in real time"]);
+        // A second opinion on `TestA` is in real time, and needs no rules.
+        let later = Vec::from_iter(calls(&stage, "rules").into_iter().skip(3).filter(|rules| rules != "rules "));
+        assert!(later.iter().all(|rules| rules == "rules except:TestB TestC:/;"), "{later:?}");
     }
 }
 

@@ -21,6 +21,8 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+const SEARCH: &str = "peerscope search -o \"$OUT\" --seed 1 -j 1 --until-failure --for 60min";
+
 fn sample() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/flaky")
 }
@@ -71,6 +73,11 @@ fn shell(line: &str, variables: &[(&str, &str)]) -> Done {
 
 fn simulate(options: &str, cargo: &str) -> Done {
     shell(&format!("peerscope test -o \"$OUT\" --simulate --seed 1 {options} -- cargo test {cargo}"), &[])
+}
+
+/// Searches until the first failure. The number of runs is the only limit, so every machine gets the same result.
+fn search(options: &str, cargo: &str) -> Done {
+    shell(&format!("{SEARCH} {options} -- cargo test {cargo}"), &[])
 }
 
 /// "file:line" of the line that ends with a comment.
@@ -128,25 +135,23 @@ fn a_fork_of_a_template_runs_as_a_new_process_does() {
 #[test]
 fn a_race_is_found_described_and_replayed() {
     let (check, update) = (marked("src/lib.rs", "the check"), marked("src/lib.rs", "the update"));
-    let search = "peerscope test -o \"$OUT\" --simulate --seed 1 --provoke -- cargo test --lib";
-    let replay = "sed -n 's/^replay: //p' \"$OUT.txt\" | sh";
+    let search = format!("{SEARCH} -n 500 -- cargo test --lib");
+    let replay = "sed -n 's/^ *replay: //p' \"$OUT.txt\" | sh";
     let done = shell(&format!("{search} | tee \"$OUT.txt\"; {replay}"), &[]);
     let done = done.expect(1, &["verified: a replay gave the same events", "injected: "]);
-    let order = done.line("fails when the critical section at ");
-    assert!(order.contains("runs before") && (order.contains(&check) || order.contains(&update)), "{order}");
-    assert_eq!(done.text.matches("FAIL  tests::is_never_overdrawn").count(), 2, "{}", done.text);
+    let order = done.line("flaky, order: ");
+    assert!(order.contains(&check) || order.contains(&update), "{order}");
+    assert!(done.text.contains("FAIL  tests::is_never_overdrawn"), "{}", done.text);
 }
 
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
 fn a_search_finds_races_of_atomics_and_of_locks() {
     let line = marked("tests/failures.rs", "rare_lost_update");
-    simulate("--provoke", "--test failures rare_lost_update")
-        .expect(1, &[&format!("at {line} runs before "), "verified"]);
-    simulate("--provoke -j 2", "--test failures rare_lost_update").expect(1, &["verified"]);
+    search("-n 2000", "--test failures rare_lost_update").expect(1, &["flaky, order: ", &line, "verified"]);
     let line = marked("tests/failures.rs", "rare_lock_order");
-    let cause = format!("root cause: deadlock-cycle at {line}");
-    simulate("--provoke", "--test failures rare_lock_order").expect(1, &[&cause, "acquires lock", "verified"]);
+    let cause = format!("deadlock-cycle at {line}");
+    search("-n 2000", "--test failures rare_lock_order").expect(1, &[&cause, "acquires lock", "verified"]);
 }
 
 #[test]
@@ -177,10 +182,9 @@ fn a_search_sets_aside_a_test_that_does_not_finish_and_ends_on_a_signal() {
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
 fn a_thread_is_overtaken_after_equal_sleeps_and_after_a_long_lead() {
-    let search = "peerscope soak -o \"$OUT\" -j 1 -n 500 --until-failure --simulate --provoke --stage order";
     for test in ["rare_race_after_equal_sleeps", "rare_race_after_a_long_lead"] {
         let line = marked("tests/failures.rs", test);
-        shell(&format!("{search} -- cargo test --test failures {test}"), &[]).expect(1, &[&line]);
+        search("-n 2000 --pause 0", &format!("--test failures {test}")).expect(1, &[&line]);
     }
 }
 
@@ -194,9 +198,9 @@ fn a_yield_does_not_always_let_another_thread_run() {
 
 #[test]
 #[ignore = "heavy; .ci/run runs it"]
-fn a_failure_that_needs_a_delay_does_not_count() {
-    let search = "peerscope soak -o \"$OUT\" -j 1 -n 20 --simulate --provoke --stage delays";
-    shell(&format!("{search} -- cargo test --test time a_reply"), &[]).expect(0, &["fails only with delays"]);
+fn a_failure_that_a_sleep_decides_counts_only_up_to_the_pause() {
+    search("-n 40 --pause 0", "--test time a_reply").expect(0, &["fails only with delays"]);
+    search("-n 40", "--test time a_reply").expect(1, &["flaky"]);
 }
 
 #[test]
@@ -237,7 +241,8 @@ fn tests_that_cannot_be_simulated_run_in_real_time() {
     let line = "peerscope test -o \"$OUT\" --simulate -- cargo test --test outside";
     let causes = ["starts a child process, at tests/outside.rs:", "address outside", &port, "blocks in a system call"];
     shell(line, &[("FLAKY_SERVER", &address)]).expect(0, &causes).expect(0, &["4 passed"]);
-    simulate("--provoke", "--test outside child_process").expect(2, &["cannot simulate: the program starts"]);
+    let soak = "peerscope soak -o \"$OUT\" -n 1 --simulate -- cargo test --test outside child_process";
+    shell(soak, &[]).expect(2, &["cannot simulate: the program starts"]);
 }
 
 #[test]
@@ -246,7 +251,7 @@ fn a_test_that_fails_only_in_simulation_is_undecided() {
     let line = marked("tests/differences.rs", "computing_takes_time");
     simulate("", "--test differences computing")
         .expect(2, &["2 undecided", "passes in real time", &line, "computes for long"]);
-    simulate("--provoke", "--test differences computing_takes").expect(2, &["cannot simulate", &line]);
+    search("-n 5", "--test differences computing_takes").expect(2, &["fails only under Peerscope"]);
 }
 
 #[test]
@@ -357,9 +362,8 @@ fn each_test_of_a_soak_has_its_own_time_limit() {
 fn the_users_compiler_flags_do_not_hide_a_race() {
     let flags =
         "RUSTFLAGS=\"-Ctarget-feature=+crt-static --remap-path-prefix=$(pwd -P)=/x\" CARGO_PROFILE_RELEASE_LTO=fat";
-    let search = "peerscope test -o \"$OUT\" --simulate --seed 1 --provoke -- cargo test --release --lib";
-    shell(&format!("{flags} {search}"), &[])
-        .expect(1, &["FAIL  tests::is_never_overdrawn", "at src/lib.rs:", "runs before"]);
+    shell(&format!("{flags} {SEARCH} -n 500 -- cargo test --release --lib"), &[])
+        .expect(1, &["flaky, order: ", "tests::is_never_overdrawn", "at src/lib.rs:"]);
 }
 
 #[test]
@@ -372,7 +376,7 @@ fn doc_tests_run_in_real_time() {
 #[ignore = "heavy; .ci/run runs it"]
 fn a_run_that_tests_nothing_is_an_error() {
     simulate("", "--lib no_such_test").expect(2, &["no test matches the filter"]);
-    for options in ["", "--simulate", "--simulate --provoke"] {
+    for options in ["", "--simulate"] {
         let soak = format!("peerscope soak -o \"$OUT\" --for 60min {options} -- cargo test --test system no_such_test");
         shell(&soak, &[]).expect(2, &["no test matches the filter"]);
     }
@@ -404,10 +408,9 @@ fn without_atomics_it_still_simulates_and_reports_that() {
 fn libraries_need_no_edits() {
     let tests = "--features libraries --test libraries";
     simulate("--verify", &format!("{tests} correct")).expect(0, &["3 passed in 12 h", "verified"]);
-    let search = "peerscope soak -o \"$OUT\" -j 1 -n 20 --simulate --provoke --stage delays";
-    shell(&format!("{search} -- cargo test {tests} correct_if"), &[]).expect(0, &["fails only with delays"]);
+    search("-n 40 --pause 0", &format!("{tests} correct_if")).expect(0, &["fails only with delays"]);
     let line = marked("tests/libraries.rs", "rare_lost_notification");
-    simulate("--provoke", &format!("{tests} rare")).expect(1, &[&format!("runs before `Notify::notified` at {line}")]);
+    search("-n 2000", &format!("{tests} rare")).expect(1, &["flaky, order: ", &line]);
     let line = marked("tests/libraries.rs", "write_while_reading");
     simulate("", &format!("{tests} write_while_reading")).expect(1, &["self-deadlock", &line]);
 }
@@ -426,8 +429,7 @@ fn an_async_hang_shows_each_await() {
 fn a_program_that_records_itself_gets_one_trace() {
     let tests = "--features recorded --test recorded";
     let cause = format!("double-vote at {}", marked("tests/recorded.rs", "one_vote"));
-    simulate("--provoke", &format!("{tests} one_vote"))
-        .expect(1, &[&cause, "fails when the critical section", "at 60000.", "verified"]);
+    search("-n 2000", &format!("{tests} one_vote")).expect(1, &[&cause, "flaky, order: ", "verified"]);
     simulate("", &format!("{tests} untracked_lock")).expect(1, &["root cause: deadlock-cycle", "verified"]);
     let quiet = choices(&format!("{tests} choices"), 1, &[]);
     assert_eq!(quiet, choices(&format!("{tests} choices"), 1, &[("FLAKY_VERBOSE", "1")]), "`dprintf!` changed the run");
@@ -436,10 +438,13 @@ fn a_program_that_records_itself_gets_one_trace() {
 #[test]
 #[ignore = "slow; .ci/long runs it"]
 fn the_recorder_delays_in_virtual_time_beside_tokio() {
-    let search = "peerscope soak -o \"$OUT\" -j 1 -n 5 --simulate --provoke --stage delays";
-    for (test, has_delays) in [("choices", true), ("paused_clock", false)] {
-        let done = shell(&format!("{search} -- cargo test --all-features --test recorded {test}"), &[]);
-        assert_eq!(done.expect(0, &["none failed"]).line("delays injected: ") != "0", has_delays, "{test}");
+    let schedule = r#"version = 1\nseed = 1\nsimulated = true\n[[delay]]\npoint = "POINT"\nduration = "5ms"\n"#;
+    for (test, point, status, words) in
+        [("choices", "lock", 0, "injected: "), ("paused_clock", "start", 2, "never fired")]
+    {
+        let write = format!("printf '{}' >\"$OUT.toml\"", schedule.replace("POINT", point));
+        let run = "peerscope test -o \"$OUT\" --schedule \"$OUT.toml\" -- cargo test --all-features --test recorded";
+        shell(&format!("{write}; {run} {test}"), &[]).expect(status, &[words]);
     }
 }
 

@@ -56,7 +56,7 @@ fn tests_share_a_static_also_beside_one_that_cannot_be_simulated() {
     };
     run("test --simulate")
         .expect(1, &["FAIL  second", "3 passed, 1 skipped, 1 failed", "in real time: 1 test", "verified"]);
-    for command in ["soak --simulate -n 1", "soak --simulate --provoke -n 1", "search -j 1 -n 1 --for 60min"] {
+    for command in ["soak --simulate -n 1", "search -j 1 -n 1 --for 60min"] {
         run(command).expect(1, &["taken twice"]);
     }
 }

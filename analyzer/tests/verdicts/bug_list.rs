@@ -101,11 +101,11 @@ fn a_run_that_breaks_two_rules_shows_two_bugs() {
 fn a_test_command_keeps_each_bug_of_its_run() {
     let project = Project::new(folder("two_rules"));
     let test = "peerscope test --simulate --seed 1 --values never --save";
-    let saved = "cat peerscope-failures/* && rm -r peerscope-failures";
     project.expect(&format!("{test} -- $TESTS -run Always"), 1, "");
-    project.expect(saved, 0, "greets-once\none-value");
-    project.expect(&format!("{test} --provoke -- $TESTS -run Always"), 1, "^also failed: one-value.*\n^  replay: ");
-    project.expect(saved, 0, "greets-once\none-value");
+    project.expect("cat peerscope-failures/*", 0, "greets-once\none-value");
+    // Without a seed, the saved failures come first.
+    let retry = "peerscope test --simulate --values never -- $TESTS -run Always";
+    project.expect(retry, 1, "^also failed: .*\n^  replay: ");
     project.expect("peerscope bugs", 0, "greets-once\none-value");
 
     let project = Project::new(folder("bug_list"));

@@ -56,7 +56,7 @@ func TestSnapshot(t *testing.T) {
 }
 
 // LAB_BUG=truncate drops the entries after a request's own. That is harmless while requests arrive in order, as they
-// do here: only `--provoke` makes this test fail.
+// do here: only the delays of a search make this test fail.
 func TestAgreement(t *testing.T) {
 	cfg := make_config(t, 3)
 	defer cfg.cleanup()

@@ -30,12 +30,6 @@ fn trace(meta: &str, steps: &[Step<'_>]) -> Trace {
 
 /// The doubt about a test that does `steps` and fails at 700 ms, and that does `plain` without delays.
 fn doubt_in(meta: &str, steps: &[Step<'_>], plain: &[Step<'_>], message: &str) -> Option<Doubt> {
-    doubt_by(doubt, meta, [steps, plain], message)
-}
-
-type Doubter = fn(&Trace, &FindingNote, &Baseline, Sources<'_>) -> Option<Doubt>;
-
-fn doubt_by(doubt: Doubter, meta: &str, [steps, plain]: [&[Step<'_>]; 2], message: &str) -> Option<Doubt> {
     let (topic, src) = if meta.contains("go") { ("test", "a_test.go:3") } else { ("panic", "a.rs:3") };
     let log = format!(r#""kind":"log","task":1,"topic":"{topic}","level":"error","msg":"{message}","src":"{src}""#);
     let end = format!(r#""kind":"test.end","task":1,"name":"T","verdict":"fail","why":"{message}""#);
@@ -200,20 +194,19 @@ fn a_timeout_is_ours_if_another_wait_at_its_line_expires_without_delays() {
 }
 
 #[test]
-fn with_margins_a_delay_is_like_a_pause_unless_it_makes_a_check_stale() {
-    let with_margins = |steps: &[Step<'_>]| {
-        doubt_by(doubt_with_margins, r#""language":"go""#, [&[steps, &[WAIT, JOINED]].concat(), &[]], "wrong")
+fn a_pause_or_a_crash_in_uninstrumented_code_may_hide_its_limit() {
+    let pause = DELAY.1.replace(r#""what":"delay""#, r#""what":"pause""#);
+    let go = r#""language":"go""#;
+    assert_eq!(doubt_in(go, &[(1, &pause), WAIT, JOINED], &[], "wrong"), Some(Doubt::Paused));
+
+    let crash_in = |name: &str| {
+        let begin = format!(r#""kind":"task.begin","task":3,"name":"{name}""#);
+        let panic = r#""kind":"log","task":3,"topic":"panic","level":"error","msg":"too slow""#;
+        let trace = trace(go, &[DELAY, WAIT, (500, &begin), (500, panic)]);
+        let failure = trace.events_of(&[Kind::Log]).next().unwrap();
+        may_have_hidden_limit(failure, &Vec::from_iter(delay_events(&trace)))
     };
-    assert_eq!((doubt_of(&[], &[]), with_margins(&[DELAY])), (None, Some(Doubt::Paused)));
-    let stale = [
-        (0, r#""kind":"lock.acquire","task":2,"lock":1"#),
-        (0, r#""kind":"lock.release","task":2,"lock":1"#),
-        DELAY,
-        (300, r#""kind":"lock.acquire","task":3,"lock":1"#),
-        (300, r#""kind":"lock.release","task":3,"lock":1"#),
-        (600, r#""kind":"lock.acquire","task":2,"lock":1"#),
-    ];
-    assert_eq!(with_margins(&stale), None);
+    assert!(crash_in(ADOPTED_GOROUTINE) && !crash_in("worker"));
 }
 
 #[test]

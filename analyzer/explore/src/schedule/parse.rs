@@ -60,7 +60,7 @@ impl<'t> Keys<'t> {
     }
 
     fn require<T>(&self, key: &str, value: Option<T>) -> Result<T, Problem> {
-        value.ok_or_else(|| (self.offset, format!("missing `{key}`; is this a complete schedule from --provoke?")))
+        value.ok_or_else(|| (self.offset, format!("missing `{key}`; is this a complete schedule from a search?")))
     }
 
     fn finish(&self) -> Result<(), Problem> {

@@ -282,12 +282,6 @@ impl<'s> Process<'s> {
         })
     }
 
-    /// How many threads and async tasks the process has started, besides the test's own.
-    pub fn threads(&self) -> u64 {
-        let all = self.header().map_or(0, |header| header[Header::Threads as usize]);
-        all.saturating_sub(1 + u64::from(self.unit.has_harness))
-    }
-
     /// Whether the process has written outside its temporary directory.
     pub fn has_written(&self) -> bool {
         self.header().is_some_and(|header| header[Header::HasWritten as usize] == 1)

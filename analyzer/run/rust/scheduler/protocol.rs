@@ -61,8 +61,6 @@ pub enum Header {
     Running,
     /// As [`Record::test`], for the running thread.
     RunningTest,
-    /// How many threads and async tasks there have been.
-    Threads,
     /// How much virtual time was added because the program never paused.
     Slowed,
     /// 1 if a write has found a socket's buffer full. TCP's buffers are larger.

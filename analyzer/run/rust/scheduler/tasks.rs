@@ -13,7 +13,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use self::holds::{Helper, Hold};
-use crate::protocol::{Awaited, Choice, Header, Kind, Origin, Polled, TASK, WakerCall};
+use crate::protocol::{Awaited, Choice, Kind, Origin, Polled, TASK, WakerCall};
 use crate::queue::ThreadId;
 use crate::simulation::Simulation;
 use crate::stack::Site;
@@ -110,7 +110,6 @@ pub(crate) struct Tasks {
     /// Whether a descriptor may have become ready since tokio last asked. That would wake a task.
     pub(crate) has_unseen_input: bool,
     all: BTreeMap<TaskId, Task>,
-    spawned: u64,
     /// Those that are due to be polled.
     woken: BTreeSet<TaskId>,
     /// By each word of their wakers.
@@ -136,10 +135,6 @@ fn spawned(tokio_id: u64) -> TaskId {
 }
 
 impl Simulation {
-    pub(crate) fn count_threads(&self) {
-        self.log.set(Header::Threads, u64::from(self.created) + self.tasks.spawned);
-    }
-
     /// The [`crate::protocol::Record::task`] of what a thread is doing.
     pub(crate) fn recorded_task(&self, thread: ThreadId) -> u32 {
         let polls = self.threads.get(&thread).map_or(&[][..], |it| &it.polls.stack);
@@ -185,8 +180,6 @@ impl Simulation {
             self.record_for(running, site.origin, Kind::TaskSpawn, [id.into(), 0, 0]);
         }
         self.tasks.woken.insert(id);
-        self.tasks.spawned += 1;
-        self.count_threads();
         self.set_choice(Choice::Order);
     }
 

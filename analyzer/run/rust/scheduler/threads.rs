@@ -251,7 +251,6 @@ impl Baton {
             self.set_choice(Choice::Order);
         }
         self.created += 1;
-        self.count_threads();
         self.tasks.claim_helper(id, parent);
         if !self.tasks.is_helper(id) {
             thread.machine = self.me().machine_of_child.take().unwrap_or(self.me().machine);

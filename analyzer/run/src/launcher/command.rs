@@ -39,7 +39,7 @@ use crate::target::{Adaptation, Meeting, Presence, Run, Sharing, Target, TestId,
 use crate::{Error, cache, private};
 
 const NEEDS_GO: &str = "cannot run these tests one by one; remove flags such as -bench, -fuzz, -exec, -o and -cpuprofile, \
-    also from GOFLAGS, or repeat the whole command with `peerscope soak --simulate --provoke`";
+    also from GOFLAGS, or repeat the whole command with `peerscope soak --simulate`";
 
 /// Makes the run of a Go test lean.
 const LEAN: &str = "PEERSCOPE_LEAN";

@@ -37,12 +37,6 @@ use crate::{Error, private};
 /// The status with which Cargo fails.
 const FAILED: End = End::Status(101);
 
-/// In a search, a test sits out one run for each so much CPU time that it takes, so that a few long tests leave time for
-/// the others.
-const TIME_PER_RUN: Duration = Duration::from_millis(30);
-/// A test with one thread has no other order, but its seed still decides hashes and random numbers.
-const RUNS_PER_TURN_ALONE: u64 = 16;
-
 pub struct RustTarget {
     session: Session,
     pub(super) suite: Suite,
@@ -63,25 +57,13 @@ pub struct RustTarget {
 struct Known {
     /// Why it cannot be simulated.
     refusal: Option<String>,
-    /// The CPU time of its latest run.
-    cpu_time: Duration,
-    has_one_thread: bool,
     /// Whether it runs a scenario with nodes, which takes over its process.
     has_nodes: bool,
-    has_failed: bool,
     /// Whether it has written outside its temporary directory.
     has_written: bool,
     /// Whether it has failed only beside other tests.
     runs_alone: bool,
     uses_files: bool,
-}
-
-impl Known {
-    /// In one of how many runs of a search it takes part.
-    fn period(&self) -> u64 {
-        let by_time = 1 + self.cpu_time.div_duration_f64(TIME_PER_RUN) as u64;
-        if self.has_failed { 1 } else { by_time * if self.has_one_thread { RUNS_PER_TURN_ALONE } else { 1 } }
-    }
 }
 
 impl Target for RustTarget {
@@ -221,15 +203,6 @@ impl RustTarget {
         lock(&self.known[index])
     }
 
-    /// Those of `units` whose turn it is in a search. The cheapest takes part in every run.
-    fn in_turn(&self, units: Vec<usize>, seed: u64) -> Vec<usize> {
-        let periods = Vec::from_iter(units.into_iter().map(|index| (index, self.known(index).period())));
-        let shortest = periods.iter().map(|(_, period)| *period).min().unwrap_or(1);
-        let is_due =
-            |(index, period): &(usize, u64)| seed.wrapping_add(*index as u64).is_multiple_of(period / shortest);
-        periods.into_iter().filter(is_due).map(|(index, _)| index).collect()
-    }
-
     fn has_test(&self, name: &str) -> bool {
         self.suite.units.iter().any(|unit| unit.test.as_deref() == Some(name))
     }
@@ -324,9 +297,6 @@ impl RustTarget {
         let mut outcome = loop {
             let mut possible = selected.clone();
             possible.retain(|index| self.known(*index).refusal.is_none());
-            if let Some(seed) = run.seed.filter(|_| run.is_provoked() && self.meeting() == Meeting::Never) {
-                possible = self.in_turn(possible, seed);
-            }
             let (outcome, must_regroup) = self.run_groups(&self.groups(&possible, run), place, run)?;
             if !must_regroup || self.session.is_interrupted() {
                 break outcome;
@@ -421,11 +391,6 @@ impl RustTarget {
             crate::target::followed(run.follower, &own, || ());
             let outcome =
                 end.map(|end| self.session.checker.check(&own, end)).transpose()?.map(|it| it.with_traces_for(run));
-            if others.is_empty()
-                && outcome.as_ref().is_some_and(|outcome| outcome.has_failed(&self.session.checker.settings.options))
-            {
-                self.known(index).has_failed = true;
-            }
             folders.add_output(position, end.unwrap_or(End::Status(0)))?;
             Ok(outcome)
         };

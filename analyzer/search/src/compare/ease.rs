@@ -92,7 +92,7 @@ impl Comparison {
 
         // 2. Try to make it happen.
         let name = format!("again-{}", cache::key(failure.to_text()));
-        let series = self.series(other, &name, self.provoker(other, &[]));
+        let series = self.series(other, &name, self.provoker(&[]));
         // The question is only whether the simulation fails in the same way, so these runs get no second opinion.
         let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
         let detector = failure.failure().and_then(|failure| failure.detector.as_deref());
@@ -177,7 +177,7 @@ impl Comparison {
             return Ok(count);
         }
 
-        let series = self.series(target, "rate", self.provoker(target, &[]).screening());
+        let series = self.series(target, "rate", self.provoker(&[]).screening());
         let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
         let end = target.now() + self.time.mul_f64(share);
         for _ in 0..runs {

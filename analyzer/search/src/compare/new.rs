@@ -111,7 +111,7 @@ impl<'a> Runs<'a> {
 
         // A failure with a name is one that the user has saved. Only those count with delays beyond the usual pause.
         let named = saved_aims_where(&|failure| !failure.name.is_empty());
-        let provoker = comparison.provoker(target, &aims).knowing(named);
+        let provoker = comparison.provoker(&aims).knowing(named);
         // The failures that have recurred in the replay already have their report, so they need no explanation here.
         let recurred = Vec::from_iter(evidence.recurred.iter().map(|recurred| recurred.saved.clone()));
         let provoker = provoker.sparing(comparison.aims(&recurred, target, change)).assuming_flaky();
@@ -344,6 +344,7 @@ impl<'a> Runs<'a> {
             series.add(done);
         }
         evidence.suite_runs = searched.runs;
+        evidence.has_excused_suite_run = searched.by_test.values().any(|test| test.has_excused_run);
         if !have_all_run {
             evidence.notes.extend(note_on_unfinished(&searched.unfinished));
         }

@@ -100,7 +100,7 @@ impl Comparison {
         // A failure that a search has already shrunk and explained needs no second examination.
         let examined = order.iter().filter(|(saved, _)| saved.examination.is_some());
         let examined = examined.map(|(_, aim)| Aim::clone(aim)).collect();
-        let provoker = self.provoker(old, &[]).knowing(aims.clone()).sparing(examined).assuming_flaky();
+        let provoker = self.provoker(&[]).knowing(aims.clone()).sparing(examined).assuming_flaky();
         let series = self.series(old, name, provoker);
 
         for (saved, aim) in order {

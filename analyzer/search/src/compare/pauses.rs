@@ -28,7 +28,7 @@ impl Comparison {
         lengths: &[u64],
         until: Duration,
     ) -> Result<Paused, Error> {
-        let provoker = self.provoker(series.target, slice::from_ref(aim)).ignoring_others().assuming_flaky();
+        let provoker = self.provoker(slice::from_ref(aim)).ignoring_others().assuming_flaky();
         let name = format!("pauses-{}", cache::key(format!("{:?}", aim.failure)));
         // A test that polls during a long pause could take all the time, and fill the disk.
         let each = until.saturating_sub(series.target.now()).min(tuning::LONGEST_PAUSED_RUN);

@@ -27,7 +27,7 @@ impl Comparison {
     pub(crate) fn data_race(&self, new: &dyn Target, known: &Known) -> Result<Races, Error> {
         let aim = self.aim(known, new.session(), &known.change);
         let name = format!("races-{}", cache::key(&known.cause));
-        let series = self.series(new, &name, self.provoker(new, &[]).ignoring_others());
+        let series = self.series(new, &name, self.provoker(&[]).ignoring_others());
         let time_for_each = self.time.mul_f64(tuning::RECHECK_SHARE);
         let series = series.allowing(Allowance { each: time_for_each, until: Duration::MAX });
 

@@ -55,7 +55,7 @@ impl Comparison {
         evidence: &mut Evidence,
     ) -> Result<FailedRuns, Error> {
         let aims = self.aims(saved, new, change);
-        let provoker = self.provoker(new, &aims).knowing(aims.clone()).assuming_flaky();
+        let provoker = self.provoker(&aims).knowing(aims.clone()).assuming_flaky();
         let series = self.series(new, "replays", provoker);
         // The question is only whether they recur, so no failure is shrunk or explained.
         series.provoker.stop_examining();

@@ -98,6 +98,7 @@ impl Comparison {
                 let until = share(target, end, 1.0 / (due.len() - position) as f64);
                 let more = self.search_test(series, aim, index, wanted - passed.runs, until)?;
                 evidence.suite_runs += more.runs;
+                evidence.has_excused_suite_run |= more.has_excused_run;
                 passed.add(more);
             }
 

@@ -12,10 +12,8 @@ use crate::identity::Owner;
 use crate::series::{Series, Try};
 
 /// Runs the command once without injections. That is in real time if none of its tests can be simulated.
-///
-/// It must be the first run of the general search in `series`, because only that one has no injections.
 pub(super) fn run_whole(series: &Series<'_>) -> Result<Done, Error> {
-    match series.run(Try::Search) {
+    match series.run(Try::Whole) {
         Err(Error::Refused(_)) => series.run(Try::InRealTime),
         other => other,
     }

@@ -163,6 +163,7 @@ impl Attempts<'_> {
             sources: &self.sources(),
             shuffles_tests: self.target.meeting() == Meeting::Shuffled,
             has_time_limit: session.options.time_limit.is_some(),
+            is_test: session.checker.is_test,
         };
         self.judge.assess(trial, &context, &self.baseline);
         // A run with several bugs fails with the one that is being examined, so that it can be compared with the others.

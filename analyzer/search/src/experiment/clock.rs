@@ -20,7 +20,7 @@ pub(super) fn is_phase_needed(attempts: &Attempts<'_>, best: &Trial) -> Result<b
         return Ok(false);
     }
     let setup = &best.setup;
-    let plan = with_longer_pauses(best.rules_by_arrival(), attempts.judge.policy.pause_ns());
+    let plan = with_longer_pauses(best.rules_by_arrival(), attempts.judge.pause_ns);
     // The test must pass at each time that is well before the next second.
     for phase in choices::far_from_turn() {
         let mut at_other_time = setup.clone();

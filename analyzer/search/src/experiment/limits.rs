@@ -89,7 +89,7 @@ fn bisect_margin(attempts: &Attempts<'_>, best: &mut Trial) -> Result<Margin, Er
     while !attempts.budget.is_spent(best) {
         // A failure that does not count is not worth as many runs.
         let precision = if best.failure_counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
-        let Some(ns) = margin.next_ns(attempts.judge.policy.pause_ns(), precision) else { break };
+        let Some(ns) = margin.next_ns(attempts.judge.pause_ns, precision) else { break };
         let plan = scaled(&original, original_ns, ns);
         let has_failed_alike = attempts.replace(best, &setup, &plan, |trial, best| {
             if trial.has_passed() {

@@ -33,7 +33,7 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
 
 /// Replaces a failure that needs no injection by one that does: a run that passes by itself, and fails with injected
 /// values or preemptions. Returns whether it has found one.
-pub(crate) fn move_failure(attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error> {
+fn move_failure(attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error> {
     let setup = best.setup.clone();
     // These are the rules that have chosen its values, such as map orders and random draws.
     let values = best.used_base();

@@ -27,7 +27,7 @@ pub(crate) fn isolate_delay(attempts: &Attempts<'_>, best: &mut Trial) -> Result
     // The other rules stay as they were planned. A run can have thousands of preemptions, and a rule for each would make
     // it slow.
     let other_rules = Vec::from_iter(best.plan.iter().filter(|it| !it.takes_time()).cloned());
-    let lengths_that_count = 1..=attempts.judge.policy.pause_ns();
+    let lengths_that_count = 1..=attempts.judge.pause_ns;
     for delay in delays {
         if !lengths_that_count.contains(&delay.rule.duration_ns) {
             continue;

@@ -87,7 +87,7 @@ fn is_async(held: &Held) -> bool {
 /// test. Returns whether there is one.
 fn move_pause(attempts: &Attempts<'_>, best: &mut Trial, held: &[Held], pause: &Injection) -> Result<bool, Error> {
     let margin_ns = pause.rule.duration_ns;
-    let longest_that_counts_ns = attempts.judge.policy.pause_ns();
+    let longest_that_counts_ns = attempts.judge.pause_ns;
     // A pause that is short enough to count must stay so.
     let most_ns = if margin_ns <= longest_that_counts_ns { longest_that_counts_ns } else { u64::MAX };
     // That shortest length is known only roughly, so the pause grows by the tolerance of its measurement.

@@ -4,17 +4,18 @@
 //! a limit, by comparing the run with its twin.
 
 use std::mem;
+use std::time::Duration;
 
 use peerscope_explore::Sources;
 use peerscope_explore::aim::{Aim, Seen, test_timers};
 use peerscope_explore::fairness::{self, Baseline, Doubt};
 use peerscope_explore::plan::Fired;
+use peerscope_explore::tuning::experiment::longest_pause_ns;
 use peerscope_report::report::{FindingNote, Options, Report};
 use peerscope_run::outcome::Outcome;
-use peerscope_run::supervisor::End;
+use peerscope_run::supervisor::{End, ns};
 use peerscope_trace::model::Trace;
 
-use super::Policy;
 use crate::causes::independent::Parts;
 use crate::causes::{self, Cause};
 use crate::experiment::trial::{Failed, Trial};
@@ -27,12 +28,14 @@ pub struct Context<'a> {
     pub sources: Sources<'a>,
     pub(crate) shuffles_tests: bool,
     pub(crate) has_time_limit: bool,
+    pub(crate) is_test: bool,
 }
 
 /// Judges the runs of one search.
 pub struct Judge {
-    pub policy: Policy,
-    /// The failures that counted when they were saved, perhaps under another policy.
+    /// The longest pause that is no excuse for a failure.
+    pub(crate) pause_ns: u64,
+    /// The failures that counted when they were saved, perhaps with another `--pause`.
     pub saved: Vec<Aim>,
     /// The failures that a change is meant to fix.
     pub expected: Vec<Aim>,
@@ -52,8 +55,10 @@ pub(crate) fn shown_by(cause: &Cause, outcome: &Outcome) -> Shown {
 }
 
 impl Judge {
-    pub fn new(policy: Policy) -> Judge {
-        Judge { policy, saved: Vec::new(), expected: Vec::new(), ignores_others: false }
+    /// A test must survive any pause shorter than `pause`.
+    pub fn new(pause: Duration) -> Judge {
+        let pause_ns = longest_pause_ns(ns(pause));
+        Judge { pause_ns, saved: Vec::new(), expected: Vec::new(), ignores_others: false }
     }
 
     /// Whether `cause` is that of a failure that the change is meant to fix. The same hang can suit another detector now.
@@ -129,10 +134,10 @@ impl Judge {
             || expected.any(|aim| only_outlasts_added_wait(trial, aim, limit, sources))
     }
 
-    /// Whether the delays of `trial` add up to no more than the policy allows, or than a saved failure with this `cause` had.
+    /// Whether the delays of `trial` add up to no more than a test must survive, or than a saved failure with this `cause` had.
     fn has_only_short_pauses(&self, trial: &Trial, cause: &Cause) -> bool {
         let (detector, src) = cause.finding();
-        let mut allowed_ns = self.policy.pause_ns();
+        let mut allowed_ns = self.pause_ns;
         for aim in self.saved.iter().filter(|aim| aim.is_same(detector, src)) {
             allowed_ns = allowed_ns.max(aim.saved_pause_ns(trial.setup.seed));
         }
@@ -207,11 +212,9 @@ impl Judge {
             None if matches!(trial.outcome.end, End::Hung(_)) => return None,
             None => finding,
         };
-        // A rule of the project says itself how it depends on time. For the others, a search and `--provoke` differ.
+        // A rule of the project says itself how it depends on time.
         if let Some(rule) = context.checks.thresholds.find_custom(deciding.detector) {
             fairness::doubt_of_rule(trace, rule.timing())
-        } else if self.policy.measures_margins() {
-            fairness::doubt_with_margins(trace, deciding, twin, context.sources)
         } else {
             fairness::doubt(trace, deciding, twin, context.sources)
         }
@@ -228,8 +231,9 @@ impl Judge {
                 (has_delays || has_strained_users_limit).then_some(Doubt::TimeLimit)
             }
             // Code that is not recorded has ended the process. It may be a watchdog, or a check for leaked tasks.
+            // A program that is no test has only its exit status to report a wrong result with.
             End::Status(1..) => {
-                let may_be_watchdog = self.policy.measures_margins() && has_delays;
+                let may_be_watchdog = has_delays && context.is_test;
                 let has_leak = || trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace));
                 (may_be_watchdog || has_leak()).then_some(Doubt::Paused)
             }

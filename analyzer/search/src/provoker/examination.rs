@@ -13,7 +13,7 @@ use crate::causes::Cause;
 use crate::experiment::attempts::Attempts;
 use crate::experiment::lost_write::{self, Loss};
 use crate::experiment::trial::Trial;
-use crate::experiment::{self, Claim, passing_setup, scenario};
+use crate::experiment::{self, Claim, scenario};
 
 /// What the experiments have shown about a failure.
 #[derive(Default)]
@@ -61,33 +61,23 @@ pub(super) fn examine(
     Ok(Examination { claim, loss, lacked_time, was_cut_off, within_course })
 }
 
-/// Shrinks the `failure` of a test that is no scenario, and looks for the choice that decides it if the policy wants
-/// that. Notes whether a later run with this failure is worth another examination.
+/// Shrinks the `failure` of a test that is no scenario, and looks for the choice that decides it.
+/// Notes whether a later run with this failure is worth another examination.
 fn shrink_and_explain(
     provoker: &Provoker,
     attempts: &mut Attempts<'_>,
     trial: &mut Trial,
     failure: &Cause,
 ) -> Result<Option<Claim>, Error> {
-    let wants_cause = provoker.judge.policy.measures_margins();
-    if wants_cause && failure.is_assertion() && !trial.profile.relies_on_detectors {
+    if failure.is_assertion() && !trial.profile.relies_on_detectors {
         // The usual cap on the time does not apply, so that a longer search can explain a slow test.
         attempts.budget.limit = provoker.effort.limit();
     }
     let mut claim = experiment::examine(attempts, trial)?;
 
-    let is_alone = trial.setup.others.is_empty();
-    if is_alone && !wants_cause {
-        // If neither an injection nor a detector says where the bug lies, preemptions that bring it about can do that.
-        let is_unlocated = trial.fired.is_empty() && failure.is_assertion() && attempts.is_simulated();
-        if provoker.needs_schedule && is_unlocated && attempts.can_pass() {
-            passing_setup::move_failure(attempts, trial)?;
-        }
-        return Ok(None);
-    }
     // The choice's own advice is dropped if the detector has better advice.
     if let Some(claim) = &mut claim
-        && is_alone
+        && trial.setup.others.is_empty()
         && detector_knows_fix(failure, &claim.cause, trial)
     {
         claim.cause.remedy.clear();

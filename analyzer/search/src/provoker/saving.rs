@@ -98,10 +98,8 @@ fn save_replay(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, c
         earlier::remember(attempts.target.session(), &run, attempts.folder, &trial.outcome, trial.failed_test());
     }
 
-    // Try the replay once. The search of a suite skips that for a failure that does not count: it can have many of those,
-    // and needs the time.
-    let is_worth_replay = trial.failure_counts() || !attempts.judge.policy.measures_margins();
-    if check == Check::Allowed && attempts.is_simulated() && is_worth_replay {
+    // Try the replay once, if the failure counts. A search can have many that do not, and needs the time.
+    if check == Check::Allowed && attempts.is_simulated() && trial.failure_counts() {
         return attempts.with_plan(attempts.folder, &setup, &plan, |run| {
             Replay::verified(attempts.target, run, (&trial.place, &trial.outcome), None, &options)
         });
@@ -129,7 +127,7 @@ fn describe(attempts: &Attempts<'_>, trial: &Trial, plan: &[Injection], note: &m
 
     // `order::describe` names the order of tasks that a preemption has caused. A search leaves that to its comparison of
     // two runs, and only lists the rules here. In a lab, such a comparison is seldom possible.
-    let compares_runs = attempts.judge.policy.measures_margins() && !trial.profile.relies_on_detectors;
+    let compares_runs = !trial.profile.relies_on_detectors;
     if has_exact_schedule(attempts, trial) && !compares_runs {
         let causes = trial.possible_causes();
         note.delays = causes.iter().take(SHOWN).map(|(trace, fired)| order::describe(trace, fired)).collect();

@@ -215,12 +215,6 @@ impl RunResults {
         }
     }
 
-    /// Whether all tests that ran were checked and passed.
-    pub fn found_nothing(&self) -> bool {
-        let is_checked = self.outcome.unrecorded.is_empty() && self.outcome.end == End::Status(0);
-        is_checked && !self.has_failure && !self.is_irreproducible()
-    }
-
     /// Whether each test has passed by its own assertions.
     pub(crate) fn assertions_passed(&self) -> bool {
         self.outcome.end == End::Status(0)

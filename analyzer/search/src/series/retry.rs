@@ -27,7 +27,7 @@ pub fn saved(series: &Series<'_>, saved: &Saved) -> Result<Vec<String>, Error> {
     let Saved { name, schedule, origin, .. } = saved;
     let sources = schedules::sources(series.target.session().source_root());
     let aim = Aim::new(schedule, &sources, &Change::default()).found_by(origin.as_ref(), &sources);
-    let aim = aim.pausing(series.provoker.judge.policy.pause_ns());
+    let aim = aim.pausing(series.provoker.judge.pause_ns);
 
     match (aim.test(), identity::presence(aim.failure.as_ref(), series.target)) {
         (Some(test), Some(Presence::Absent)) => {

@@ -4,8 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use peerscope_explore::aim::Aim;
-use peerscope_explore::search::Means;
-use peerscope_explore::steering::Strategy;
 use peerscope_report::report;
 use peerscope_run::target::{Target, TestId};
 
@@ -13,7 +11,6 @@ use super::clock::Clock;
 use super::options::Options;
 use crate::experiment::effort::Effort;
 use crate::identity::is_of_test;
-use crate::judge::Policy;
 use crate::provoker::Provoker;
 
 pub(super) struct Context<'t> {
@@ -68,9 +65,7 @@ impl<'t> Context<'t> {
     }
 
     fn basic_provoker(&self) -> Provoker {
-        let policy = Policy::Survive(self.options.pause);
-        let faults = self.options.faults.clone();
-        Provoker::new(self.target.session(), policy, Means::Both, Strategy::Steered, faults)
+        Provoker::new(self.options.pause, self.options.faults.clone())
     }
 
     /// Returns those of `all` failures that belong to `test`.

@@ -119,7 +119,7 @@ fn next_simulated(test: &mut Searched, first_seed: u64) -> Recipe {
 fn next_in_real_time(test: &mut Searched, first_seed: u64) -> Recipe {
     test.position += 1;
     let seed = first_seed.wrapping_add(test.position);
-    let pause_ns = test.provoker.judge.policy.pause_ns();
+    let pause_ns = test.provoker.judge.pause_ns;
     let injections = test.provoker.search().plan_in_real_time(test.position, seed, pause_ns);
     Recipe { seed, injections }
 }

@@ -17,7 +17,7 @@ pub(super) struct Wanted {
     pub(super) format: ReportFormat,
 }
 
-/// The text that a search or a schedule adds around the results.
+/// The text that saved failures or a schedule add around the results.
 #[derive(Default)]
 pub(super) struct Printed {
     pub(super) before: Vec<u8>,

@@ -13,7 +13,7 @@ use crate::captured::OUTPUT;
 use crate::launcher::meter::Meter;
 use crate::os::{self, Job};
 use crate::place::Place;
-use crate::rust::cargo::process::{self, Ending, Process};
+use crate::rust::cargo::process::{Ending, Process};
 use crate::rust::cargo::suite::Suite;
 use crate::rust::cargo::template;
 use crate::scratch::Scratch;
@@ -94,18 +94,12 @@ impl Execution<'_> {
                 });
                 end.map(Ok).or_else(|| watchdog().inspect(|_| job.kill()).map(Err))
             });
-            if others.is_empty() {
-                rust.known(index).cpu_time = process::cpu_time(job.id()).unwrap_or_default();
-            }
             (stopped, job.finish())
         });
         if has_overflowed {
             drop((process, scratch));
             place.clear(&inputs);
             return self.once();
-        }
-        if others.is_empty() {
-            rust.known(index).has_one_thread = process.threads() == 0;
         }
         rust.known(index).has_written |= process.has_written();
         rust.known(index).uses_files |= process.has_used_files();

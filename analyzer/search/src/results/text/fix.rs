@@ -81,13 +81,14 @@ fn write_searches(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
     if is_fixed && reordered_runs > 0 {
         writeln!(out, "  Other orders of the tasks near the failure passed in {}.", plural(reordered_runs, "run"))?;
     }
+    let nothing = if answer.evidence.has_excused_suite_run { "nothing that counts as a failure" } else { "no failure" };
     let mut described_runs = 0;
     for remainder in answer.gone().iter().filter_map(|known| known.observed.remainder.as_ref()) {
         let Some(one_in) = remainder.rarer_than() else { continue };
         described_runs += remainder.runs;
         writeln!(
             out,
-            "  A search of {} found no failure in {} runs. One that is rarer than 1 in {one_in} such runs could remain.",
+            "  A search of {} found {nothing} in {} runs. One that is rarer than 1 in {one_in} such runs could remain.",
             Escaped(&remainder.test),
             remainder.runs,
         )?;
@@ -95,7 +96,7 @@ fn write_searches(answer: &Answer, out: &mut dyn Write) -> io::Result<()> {
     let all_runs = answer.evidence.suite_runs;
     if is_fixed && all_runs > described_runs {
         let further_runs = plural(all_runs - described_runs, "further run");
-        writeln!(out, "  A search of the selected tests found no failure in {further_runs}.")?;
+        writeln!(out, "  A search of the selected tests found {nothing} in {further_runs}.")?;
     }
     Ok(())
 }

@@ -94,7 +94,7 @@ fn injections(members: &[Member<'_>], position: u64, seed: u64) -> Vec<Injection
 
 /// Draws the pauses of `test` in a batch, and restricts them to that test.
 fn pauses(test: &Searched, seed: u64) -> Vec<Injection> {
-    let pause_ns = test.provoker.judge.policy.pause_ns();
+    let pause_ns = test.provoker.judge.pause_ns;
     let drawn = test.provoker.search().pauses(seed, pause_ns);
     let mut pauses = Vec::new();
     for mut pause in drawn {
