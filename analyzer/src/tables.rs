@@ -38,6 +38,7 @@ mod tests;
 use std::{fmt, io};
 
 use peerscope_detect::facts::Facts;
+use peerscope_trace::model::EventId;
 
 use self::declare::Output;
 use peerscope_report::settings::Settings;
@@ -143,7 +144,7 @@ pub enum Type {
     Int,
     /// A [`Cell::Int`]: nanoseconds.
     Nanos,
-    /// A [`Cell::Int`]: the number of an [event](peerscope_trace::model::EventId) in its run.
+    /// A [`Cell::Int`]: the number of an [event](EventId) in its run.
     Event,
     /// A [`Cell::Text`].
     Text,
@@ -183,18 +184,25 @@ pub trait Sink {
 pub struct Input<'a, 't> {
     facts: &'a Facts<'t>,
     settings: Option<&'a Settings>,
+    keeps: &'a dyn Fn(EventId) -> bool,
 }
 
 impl<'a, 't> Input<'a, 't> {
     /// A run with default settings.
     pub fn new(facts: &'a Facts<'t>) -> Self {
-        Input { facts, settings: None }
+        Input { facts, settings: None, keeps: &|_| true }
     }
 
     /// Selects the detectors and thresholds for `findings`. Apply [`Settings::complete`] to the trace first.
     #[must_use]
     pub fn with_settings(self, settings: &'a Settings) -> Self {
         Input { settings: Some(settings), ..self }
+    }
+
+    /// Selects the rows for whose column `event` this function holds.
+    #[must_use]
+    pub fn keeping(self, keeps: &'a dyn Fn(EventId) -> bool) -> Self {
+        Input { keeps, ..self }
     }
 }
 

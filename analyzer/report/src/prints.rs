@@ -1,6 +1,7 @@
 //! The short form of a log, as `--log` and `log --prints` show it: what the program has printed, and what a reader
 //! needs to make sense of that. `peerscope_format::print` has its layout.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
@@ -9,7 +10,7 @@ use peerscope_format::filter::{Filter, Level, PANIC_TOPIC};
 use peerscope_format::print::{self, Columns, Seconds};
 use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Body, Kind};
-use peerscope_trace::model::{Event, TestId, Trace};
+use peerscope_trace::model::{Event, EventId, TestId, Trace};
 use peerscope_trace::text::duration;
 
 use crate::plumbing::Plumbing;
@@ -18,7 +19,7 @@ use crate::report::escape::clip;
 use crate::report::log::line::{label_of, line_of, name_test};
 use crate::report::log::{MAX_TEXT, Options, describe_with_arguments, time_of_day_of};
 use crate::words::event_text;
-use crate::words::filter::Query;
+use crate::words::filter::{Matcher, Query};
 
 /// The faults that change who can talk to whom. Single lost or delayed messages would flood the log.
 const LINK_FAULTS: [&str; 4] = ["disconnect", "connect", "partition", "heal"];
@@ -41,6 +42,19 @@ pub struct Selection {
 }
 
 impl Selection {
+    /// Returns a function that tells whether an event passes all filters.
+    pub fn keeps<'a>(&'a self, facts: &'a Facts<'_>) -> impl Fn(EventId) -> bool {
+        let trace = facts.trace();
+        let plumbing = self.is_own.then(|| Plumbing::of(trace));
+        let matcher = RefCell::new(Matcher::new(&self.query, facts, None));
+        move |id| {
+            let event = trace.event(id);
+            self.options.selects(trace, event)
+                && matcher.borrow_mut().matches(event)
+                && plumbing.is_none_or(|plumbing| plumbing.is_own_line(event))
+        }
+    }
+
     fn selects(&self, facts: &Facts<'_>, plumbing: Plumbing, event: Event<'_>, news: News) -> bool {
         // A user who names a topic or a kind wants those events, and not only such as are shown anyway.
         let topic = event.topic().unwrap_or_default().to_lowercase();

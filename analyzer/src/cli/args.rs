@@ -1,9 +1,11 @@
 //! Option values that several commands share.
 
+pub(super) mod filters;
 mod invariants;
 pub(super) mod launch;
 pub(super) mod lines;
 pub(super) mod selection;
+pub(super) mod times;
 
 use std::num::NonZeroUsize;
 

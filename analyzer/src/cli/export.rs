@@ -13,6 +13,7 @@ use peerscope_search::results::Exit;
 use peerscope_trace::read::{self, Reading};
 
 use self::rows::{Format, Writer};
+use super::args::filters::Filters;
 use super::args::{self, Names};
 use super::{Failure, input, output, runs};
 
@@ -23,6 +24,7 @@ docs/reference/tables.md describes the columns.
 
 Examples:
   peerscope export run.pscope --table rpcs > rpcs.csv
+  peerscope export 1 --table holds --peer 2 --time 1s..2s
   peerscope export runs --table tests --columns name,verdict --format jsonl";
 
 /// Print a table of events, RPCs, lock holds, Raft states and more as CSV or JSON Lines
@@ -47,6 +49,8 @@ pub(super) struct Args {
     /// Read this settings file for `findings`, or `none` to ignore it [default: the nearest peerscope.toml]
     #[arg(long, value_name = "FILE")]
     settings: Option<PathBuf>,
+    #[command(flatten, next_help_heading = "Filters (a row is kept if its `event` matches)")]
+    filters: Filters,
 }
 
 fn table() -> impl TypedValueParser<Value = &'static Table> {
@@ -81,6 +85,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let projection = if seen.is_empty() { Ok(args.table.select_all()) } else { args.table.select(&names) };
     let projection = projection.map_err(|error| Failure::Input(error.to_string()))?;
     let settings = input::read_settings(args.settings.clone())?;
+    let selection = args.filters.selection()?;
     let (mut out, mut exit) = (output::stdout(), Exit::Clean);
     let mut writer = Writer::new(&mut out, args.format, &projection);
     // Without `--merge`, the listing has already decided which files belong to a run.
@@ -102,7 +107,8 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
             input::mention_unpaired_rpcs(&facts);
         }
         writer.begin_run(has_run.then_some(&name))?;
-        projection.scan(&Input::new(&facts).with_settings(&settings), &mut writer)?;
+        let keeps = selection.keeps(&facts);
+        projection.scan(&Input::new(&facts).with_settings(&settings).keeping(&keeps), &mut writer)?;
     }
     out.flush()?;
     Ok(exit)

@@ -13,8 +13,8 @@ use peerscope_trace::read::{self, Reading};
 
 use self::page::Page;
 use self::seen::Seen;
+use super::args::Format;
 use super::args::lines::Lines;
-use super::args::{self, Format, Names};
 use super::live::follow;
 use super::runs::Traces;
 use super::{Failure, input};
@@ -52,13 +52,10 @@ pub(super) struct Args {
     /// Print the events of a running program, until it exits or you press Ctrl-C
     #[arg(long, conflicts_with = "around")]
     follow: bool,
-    /// Show only these tasks (comma-separated IDs or names)
-    #[arg(long, value_name = "TASKS", value_parser = args::names)]
-    task: Vec<Names>,
     /// Also show the simulator's draws, and the locks and tasks of a lab's tester
     #[arg(long)]
     all: bool,
-    /// Show simulated time instead of real time
+    /// Show and select simulated time instead of real time
     #[arg(long)]
     sim: bool,
     /// Select the output format
@@ -73,7 +70,6 @@ fn event_number(text: &str) -> Result<u32, &'static str> {
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let mut selection = args.lines.selection()?;
-    selection.options.tasks = args.task.concat();
     selection.options.around = args.around;
     selection.options.simulated = args.sim;
     let needs_later_events = selection.query.has_duration();

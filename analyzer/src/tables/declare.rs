@@ -25,11 +25,14 @@ macro_rules! table {
                 scan: |$input, indexes, out| {
                     let $trace = $input.facts.trace();
                     for $row in $rows {
-                        let mut head = None;
+                        let head = Head::from($head);
+                        if !($input.keeps)(head.event.id()) {
+                            continue;
+                        }
                         for index in indexes {
                             match index.checked_sub(COMMON.len()) {
                                 Some(own) => put_column!(own, out, $($columns)+),
-                                None => head.get_or_insert_with(|| Head::from($head)).put(*index, out),
+                                None => head.put(*index, out),
                             }
                         }
                         out.end_row()?;

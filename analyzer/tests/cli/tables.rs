@@ -77,6 +77,26 @@ fn log_filters_by_query_and_prints_fields() {
 }
 
 #[test]
+fn log_and_export_select_the_same_events() {
+    let folder = Folder::new();
+    let events = |command: &str| {
+        let out = run(&folder, command).out;
+        Vec::from_iter(out.lines().map(|line| json(line)["event"].as_u64().unwrap()))
+    };
+    for (filters, expected) in [
+        ("--time 4us..4.2us", &[4, 5, 6][..]),
+        ("--time 6us.. --peer 1", &[15]),
+        ("--task 3 --topic vote", &[9]),
+        ("--term 1 --where kind:rpc", &[3, 4, 6]),
+        ("--own", &[]),
+    ] {
+        assert_eq!(events(&format!("log a.jsonl --format json {filters}")), expected, "{filters}");
+        assert_eq!(events(&format!("export a.jsonl --format jsonl {filters}")), expected, "{filters}");
+    }
+    assert_eq!(events("export a.jsonl --format jsonl --table roles --peer 1"), [7, 15]);
+}
+
+#[test]
 fn a_guessed_latency_is_marked_in_the_table_and_left_out_of_the_statistics() {
     let folder = Folder::new();
     folder.file("t.jsonl", WITHOUT_IDS);

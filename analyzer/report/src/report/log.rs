@@ -14,6 +14,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::hash::Hash;
 use std::io::{self, Write};
+use std::ops::RangeInclusive;
 
 use peerscope_detect::describe::constants;
 use peerscope_detect::detect::finding::Severity;
@@ -49,6 +50,8 @@ pub struct Options {
     pub term: Option<u64>,
     /// Only these topics (`vote`, `lock`, ...); empty = all.
     pub topics: Vec<String>,
+    /// Only this range of the times that are shown, in ns since the start.
+    pub times: Option<RangeInclusive<u64>>,
     /// Whether to show simulated time in place of real time.
     pub simulated: bool,
     /// The total width available for columns, in characters.
@@ -125,7 +128,9 @@ impl Options {
         let term = || filed_term(event).or_else(|| guessed_term(event));
         // Go programs have topics such as `VOTE`.
         let is_wanted = |topic: &str| self.topics.iter().any(|wanted| wanted.eq_ignore_ascii_case(topic));
-        has_peer()
+        let time = || if self.simulated { event.sim() } else { Some(event.ts()) };
+        self.times.as_ref().is_none_or(|times| time().is_some_and(|time| times.contains(&time)))
+            && has_peer()
             && (self.tasks.is_empty() || has_task())
             && (self.term.is_none() || term() == self.term)
             && (self.topics.is_empty() || event.topic().is_some_and(is_wanted))

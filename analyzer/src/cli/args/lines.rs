@@ -4,10 +4,9 @@ use std::io;
 
 use peerscope_format::filter::Filter;
 use peerscope_report::prints::Selection;
-use peerscope_report::report::log::Options;
 use terminal_size::{Width, terminal_size_of};
 
-use super::{Names, Where, names};
+use super::filters::Filters;
 use crate::cli::Failure;
 
 /// The total width of the columns if there is neither `COLUMNS` nor a terminal.
@@ -19,39 +18,16 @@ pub(crate) struct Lines {
     /// Print one column per peer
     #[arg(long)]
     columns: bool,
-    /// Show only the lines that the program itself has logged
-    #[arg(long)]
-    own: bool,
-    /// Show only these peers (comma-separated IDs or names)
-    #[arg(long, value_name = "PEERS", value_parser = names)]
-    peer: Vec<Names>,
-    /// Show only this term
-    #[arg(long)]
-    term: Option<u64>,
-    /// Show only these topics (comma-separated, such as `vote,log,lock,rpc`)
-    #[arg(long, value_name = "TOPICS", value_parser = names)]
-    topic: Vec<Names>,
     #[command(flatten)]
-    filter: Where,
+    filters: Filters,
 }
 
 impl Lines {
     pub(crate) fn selection(&self) -> Result<Selection, Failure> {
-        let options = Options {
-            columns: self.columns,
-            peers: self.peer.concat(),
-            term: self.term,
-            topics: self.topic.concat(),
-            width: width(),
-            ..Options::default()
-        };
-        Ok(Selection { options, query: self.filter.query()?, is_own: self.own, ..Selection::default() })
-    }
-
-    fn are_given(&self) -> bool {
-        let has_list = !self.peer.is_empty() || !self.topic.is_empty();
-        let has_filter = self.own || self.term.is_some() || !self.filter.text().is_empty();
-        self.columns || has_list || has_filter
+        let mut selection = self.filters.selection()?;
+        selection.options.columns = self.columns;
+        selection.options.width = width();
+        Ok(selection)
     }
 }
 
@@ -72,7 +48,7 @@ pub(crate) struct Live {
 impl Live {
     /// Returns `None` if no lines are wanted.
     pub(crate) fn selection(&self) -> Result<Option<Selection>, Failure> {
-        if self.log.is_none() && !self.lines.are_given() {
+        if self.log.is_none() && !self.lines.columns && !self.lines.filters.are_given() {
             return Ok(None);
         }
         let mut selection = self.lines.selection()?;

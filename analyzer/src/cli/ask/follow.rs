@@ -15,9 +15,10 @@ use peerscope_search::results::Exit;
 use peerscope_trace::model::{TestId, Trace};
 use peerscope_trace::read::Problem;
 
+use super::Common;
 use super::lines::find_all_peers;
 use super::run::{self, Run};
-use super::{Common, Times};
+use crate::cli::args::times::{self, Times};
 use crate::cli::args::{self, Format};
 use crate::cli::{Failure, input, output, runs};
 
@@ -55,7 +56,7 @@ pub(in crate::cli) struct Args {
     #[arg(long, value_name = "PEER")]
     peer: Vec<String>,
     /// Show only this range of simulated time, such as `1.5s..2s` or `3s..`
-    #[arg(long, value_name = "FROM..TO", value_parser = super::times)]
+    #[arg(long, value_name = "FROM..TO", value_parser = times::parse)]
     time: Option<Times>,
     /// Show only the first N steps of those
     #[arg(long, value_name = "N", value_parser = args::count, conflicts_with = "last")]

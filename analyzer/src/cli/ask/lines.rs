@@ -16,9 +16,10 @@ use peerscope_search::results::Exit;
 use peerscope_trace::model::{PeerId, Trace};
 use serde::Serialize;
 
+use super::Common;
 use super::run::{self, Run};
-use super::{Common, Times};
 use crate::cli::args::Format;
+use crate::cli::args::times::{self, Times};
 use crate::cli::{Failure, output, runs};
 
 const HELP: &str = "\
@@ -48,7 +49,7 @@ pub(in crate::cli) struct Args {
     #[arg(long, value_name = "PEER")]
     peer: Vec<String>,
     /// Count only in this range of simulated time, such as `1.5s..2s` or `3s..`
-    #[arg(long, value_name = "FROM..TO", value_parser = super::times)]
+    #[arg(long, value_name = "FROM..TO", value_parser = times::parse)]
     time: Vec<Times>,
     /// Select the output format
     #[arg(long, value_enum, default_value_t)]

@@ -1,13 +1,11 @@
 //! Prints a log in the layout that the options of `peerscope log` select, at once or in parts.
 
-use std::cell::RefCell;
 use std::io::{self, Write};
 
 use peerscope_detect::facts::Facts;
 use peerscope_report::plumbing::Plumbing;
 use peerscope_report::prints::{Prints, Selection};
 use peerscope_report::report::log::{self, Filtered};
-use peerscope_report::words::filter::Matcher;
 use peerscope_trace::model::Event;
 
 use crate::cli::args::Format;
@@ -44,19 +42,11 @@ impl Page {
     /// Prints the selected events for which `is_new` holds. Returns whether there were any.
     pub(crate) fn print(&mut self, facts: &Facts<'_>, is_new: &dyn Fn(Event<'_>) -> bool) -> io::Result<bool> {
         let trace = facts.trace();
-        let Selection { options, query, is_own, .. } = &self.selection;
-        let plumbing = (*is_own || self.hides_plumbing).then(|| Plumbing::of(trace));
-        let is_hidden = |event| match plumbing {
-            Some(plumbing) if *is_own => !plumbing.is_own_line(event),
-            Some(plumbing) => plumbing.hides(event),
-            None => false,
-        };
-        let matcher = RefCell::new(Matcher::new(query, facts, None));
-        let keep = |id| {
-            let event = trace.event(id);
-            is_new(event) && matcher.borrow_mut().matches(event) && !is_hidden(event)
-        };
-        let selected = Filtered::new(trace, options, &keep);
+        let plumbing = self.hides_plumbing.then(|| Plumbing::of(trace));
+        let is_hidden = |event| plumbing.is_some_and(|plumbing| plumbing.hides(event));
+        let keeps = self.selection.keeps(facts);
+        let keep = |id| keeps(id) && is_new(trace.event(id)) && !is_hidden(trace.event(id));
+        let selected = Filtered::new(trace, &self.selection.options, &keep);
         let mut out = output::stdout();
         match &mut self.layout {
             Layout::Table(page) => page.write_filtered(selected, &mut out, output::style())?,
