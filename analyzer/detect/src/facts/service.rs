@@ -11,6 +11,7 @@ mod steps;
 
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{EventId, TestId, Trace};
+use rustc_hash::FxHashSet;
 
 pub(crate) use self::comparison::{Difference, Divergence};
 pub(crate) use self::replicas::{Applied, Replicas, Write};
@@ -30,7 +31,7 @@ pub(crate) struct Service<'t> {
     /// The first difference between the replicas of each cluster. Computed only for tests that failed.
     pub(crate) divergences: Vec<Divergence<'t>>,
     pub(crate) omissions: Vec<Omission<'t>>,
-    failed_tests: Vec<Option<TestId>>,
+    failed_tests: FxHashSet<Option<TestId>>,
 }
 
 impl<'t> Service<'t> {
@@ -54,7 +55,7 @@ impl<'t> Service<'t> {
 
     /// Whether the test of `event` failed in a way that a wrong state can explain.
     pub(crate) fn fails(&self, trace: &Trace, event: EventId) -> bool {
-        self.failed_tests.iter().any(|test| test.is_none() || *test == trace.event(event).test())
+        self.failed_tests.contains(&None) || self.failed_tests.contains(&trace.event(event).test())
     }
 
     /// The incomplete restore that the state of a replica came from when it applied an entry.
@@ -64,7 +65,7 @@ impl<'t> Service<'t> {
 }
 
 /// Returns the tests whose failure makes a suspicious state an error. One that our delays can explain does not.
-fn failed_tests(facts: &Facts<'_>) -> Vec<Option<TestId>> {
+fn failed_tests(facts: &Facts<'_>) -> FxHashSet<Option<TestId>> {
     let trace = facts.trace();
     let is_delayed = trace.events_with_field(&[Kind::Fault], "point").next().is_some();
     let is_unrelated = |message| match course::classify(message) {

@@ -3,14 +3,16 @@
 //!
 //! It reports the field of the snapshot that keeps growing, or a replica that never takes a snapshot.
 
+use std::cell::LazyCell;
+
 use peerscope_format::vocabulary::Kind;
-use peerscope_trace::model::EventId;
-use rustc_hash::FxHashSet;
+use peerscope_trace::model::{EventId, TestId};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::shared::{self, peer};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::facts::Facts;
-use crate::facts::service::Step;
+use crate::facts::service::{Applied, Step};
 use crate::finding::{Finding, Outcome};
 
 /// The declaration.
@@ -39,13 +41,39 @@ new owner has it.",
     run,
 };
 
+/// What the replicas of one test have done.
+#[derive(Default)]
+struct OfTest<'f, 't> {
+    snapshots: Vec<&'f Step<'t>>,
+    applied: Vec<&'f Applied<'t>>,
+    /// The first snapshot that Raft itself has recorded.
+    first_compaction: Option<EventId>,
+}
+
+fn by_test<'f, 't>(facts: &'f Facts<'t>) -> FxHashMap<Option<TestId>, OfTest<'f, 't>> {
+    let (trace, replicas) = (facts.trace(), &facts.service().replicas);
+    let mut tests = FxHashMap::<_, OfTest<'_, '_>>::default();
+    for step in &replicas.snapshots {
+        tests.entry(step.event.test()).or_default().snapshots.push(step);
+    }
+    for applied in &replicas.applied {
+        tests.entry(trace.event(applied.event).test()).or_default().applied.push(applied);
+    }
+    for event in trace.events_of(&[Kind::Snapshot]) {
+        tests.entry(event.test()).or_default().first_compaction.get_or_insert(event.id());
+    }
+    tests
+}
+
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let tests = LazyCell::new(|| by_test(facts));
     let findings = facts.failures().iter().filter_map(|failure| {
+        let test = tests.get(&facts.trace().event(failure.event).test())?;
         let message = failure.message.to_lowercase();
         let is_large = message.contains("snapshot") && (message.contains("too large") || message.contains("too big"));
         let finding = match message.contains("not trimmed") {
-            true => never_taken(facts, failure.event),
-            false => is_large.then(|| report(facts, failure.event))?,
+            true => never_taken(facts, test, failure.event),
+            false => is_large.then(|| report(facts, test, failure.event))?,
         };
         Some((failure.event, finding?))
     });
@@ -53,18 +81,16 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 }
 
 /// The replica that has applied the most entries without taking a snapshot.
-fn never_taken(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
-    let (trace, replicas) = (facts.trace(), &facts.service().replicas);
-    let in_test = |event: EventId| trace.event(event).test() == trace.event(failure).test() && event < failure;
-    let snapshots =
-        Vec::from_iter(replicas.snapshots.iter().filter(|it| it.name == "snapshot" && in_test(it.event.id())));
+fn never_taken(facts: &Facts<'_>, test: &OfTest<'_, '_>, failure: EventId) -> Option<Finding> {
+    let trace = facts.trace();
+    let snapshots = Vec::from_iter(test.snapshots.iter().filter(|it| it.name == "snapshot" && it.event.id() < failure));
     let compacted: FxHashSet<_> = snapshots.iter().filter_map(|step| step.event.peer()).collect();
     // The tester of 2020 has no Snapshot method, so only Raft's own events show a compaction.
-    let mut recorded = trace.events_of(&[Kind::Snapshot]).filter(|event| in_test(event.id()));
-    if snapshots.is_empty() && (recorded.next().is_some() || !facts.coverage().writes(Kind::Apply)) {
+    let has_compacted = test.first_compaction.is_some_and(|event| event < failure);
+    if snapshots.is_empty() && (has_compacted || !facts.coverage().writes(Kind::Apply)) {
         return None;
     }
-    let others = replicas.applied.iter().filter(|it| in_test(it.event) && !compacted.contains(&it.replica.0));
+    let others = test.applied.iter().filter(|it| it.event < failure && !compacted.contains(&it.replica.0));
     let last = others.max_by_key(|applied| applied.index)?;
     let name = peer(trace, last.event);
     let title = format!("{name} applies the entries up to index {} and never takes a snapshot", last.index);
@@ -76,10 +102,9 @@ fn never_taken(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
     Some(finding)
 }
 
-fn report(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
-    let (trace, replicas) = (facts.trace(), &facts.service().replicas);
-    let in_test = |step: &&Step<'_>| step.event.test() == trace.event(failure).test() && step.event.id() < failure;
-    let encodes = || replicas.snapshots.iter().filter(|step| step.name == "encode").filter(in_test);
+fn report(facts: &Facts<'_>, test: &OfTest<'_, '_>, failure: EventId) -> Option<Finding> {
+    let trace = facts.trace();
+    let encodes = || test.snapshots.iter().copied().filter(|step| step.name == "encode" && step.event.id() < failure);
     let last = encodes().next_back()?;
     let first = encodes().find(|step| step.event.cluster() == last.event.cluster())?;
     let (name, size) = shared::sizes(last).into_iter().max_by_key(|(_, size)| *size)?;
@@ -93,7 +118,7 @@ fn report(facts: &Facts<'_>, failure: EventId) -> Option<Finding> {
             .witness(event, format!("{} encodes {bytes} bytes, with {size} elements in `{name}`", peer(trace, event)));
     }
     let leaf = |name: &str| name.rsplit('.').next().unwrap_or_default().to_lowercase();
-    let earlier = replicas.applied.iter().rev().filter(|applied| applied.event < last.event.id());
+    let earlier = test.applied.iter().rev().filter(|applied| applied.event < last.event.id());
     let mut writes = earlier.flat_map(|applied| applied.writes.iter().map(move |write| (applied.index, write)));
     if let Some((index, write)) = writes.find(|(_, write)| write.how != "delete" && leaf(write.field) == leaf(name)) {
         shared::witness_write(trace, &mut finding, index, write);

@@ -4,6 +4,7 @@
 //! adds the finding that caused the failure or, if there is none, the events that led to it.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeSet, VecDeque};
 
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
@@ -50,6 +51,9 @@ after commitIndex.",
     run,
 };
 
+/// Of the peers that name no test, a failure among several tests shows this many: those whose state has changed last.
+const MAX_UNSCOPED_PEERS: usize = 16;
+
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut peers: FxHashMap<Option<TestId>, Vec<PeerId>> = FxHashMap::default();
@@ -61,14 +65,25 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let goroutines =
         trace.events_with_field(&[Kind::Log], "dump").filter(|event| event.topic() == Some(GOROUTINE_TOPIC));
     let dumped: FxHashSet<_> = goroutines.map(run_of).collect();
+    let unscoped = FxHashSet::from_iter(peers.get(&None).into_iter().flatten().copied());
+    let mut recent = VecDeque::new();
     let mut findings = Vec::new();
     for failure in facts.failures() {
         while let Some(change) = changes.next_if(|change| change.id() < failure.event) {
             states.update(change);
+            if let Some(peer) = change.peer().filter(|peer| unscoped.contains(peer)) {
+                recent.retain(|other| *other != peer);
+                recent.push_front(peer);
+                recent.truncate(MAX_UNSCOPED_PEERS);
+            }
         }
-        // Peers may name no test where only one runs.
-        let peers = peers.get(&trace.event(failure.event).test()).or(peers.get(&None));
-        let cluster: Vec<_> = peers.into_iter().flatten().map(|peer| (*peer, states.get(*peer))).collect();
+        let own = match peers.get(&trace.event(failure.event).test()) {
+            Some(own) => own.clone(),
+            // Peers may name no test where only one runs.
+            None if trace.tests().len() == 1 => peers.get(&None).cloned().unwrap_or_default(),
+            None => Vec::from_iter(BTreeSet::from_iter(recent.iter().copied())),
+        };
+        let cluster: Vec<_> = own.into_iter().map(|peer| (peer, states.get(peer))).collect();
         findings.push(finding(facts, failure, &cluster, dumped.contains(&run_of(trace.event(failure.event)))));
     }
     Outcome::new(findings, missing_parts(facts))
@@ -189,6 +204,20 @@ mod tests {
                 told elsewhere task-panicked"
             ));
         }
+    }
+
+    #[test]
+    fn among_several_tests_a_failure_shows_only_the_latest_peers_that_name_no_test() {
+        let test = |n: u64| {
+            format!(
+                r#"{{"ts":{n}0,"peer":{n},"term":1,"kind":"role","role":"candidate"}}
+                {{"ts":{n}1,"test":{n},"kind":"test.end","name":"t{n}","verdict":"fail"}}"#
+            )
+        };
+        let trace = crate::testing::trace_from_jsonl(&Vec::from_iter((1..=40).map(test)).join("\n"));
+        let outcome = super::run(&super::Facts::new(&trace, &[]), &Default::default());
+        let names = Vec::from_iter(outcome.findings[39].peers.iter().map(|peer| trace.peers().name(*peer)));
+        assert_eq!(names, Vec::from_iter((25..=40).map(|n| n.to_string())));
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //! command. It must return the index of the entry that it has appended.
 
 use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashSet;
 
 use super::context::Context;
 use crate::course;
@@ -11,8 +12,8 @@ use crate::finding::{Class, Finding, Nature, Object};
 pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
     let trace = cx.facts.trace();
     let results = course::wrong_indexes(trace);
-    let mut failed =
-        results.filter(|it| cx.facts.failures().iter().any(|at| trace.event(at.event).test() == it.test()));
+    let tests = FxHashSet::from_iter(cx.facts.failures().iter().map(|failure| trace.event(failure.event).test()));
+    let mut failed = results.filter(|result| tests.contains(&result.test()));
     let event = failed.next()?;
     let (peer, (returned, index)) = event.peer().zip(course::wrong_index(event))?;
     let name = cx.name(peer);
