@@ -4,14 +4,12 @@
 //! what its failure messages mean, and which of its assertions assume timing. Keeping this in one module lets all parts
 //! of the analyzer agree on it.
 
-mod checks;
 mod messages;
 mod timing;
 
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Source, Trace};
 
-pub(crate) use self::checks::Check;
 pub use self::messages::{Symptom, classify};
 pub(crate) use self::messages::{number_after, numbers_after};
 pub use self::timing::{assumes_instant_kill, assumes_timing};
@@ -47,14 +45,6 @@ const RETURNED_INDEX: &str = "returned_index";
 fn parts(src: &str) -> impl Iterator<Item = &str> {
     let path = src.rsplit_once(':').filter(|(_, line)| line.bytes().all(|it| it.is_ascii_digit()));
     path.map_or(src, |(path, _)| path).rsplit(['/', '\\'])
-}
-
-/// Whether `title` is that of a scenario that has failed because its driver saw a peer break a rule of Raft.
-pub fn is_broken_rule(title: &str) -> bool {
-    let Some((test, message)) = title.strip_prefix("test `").and_then(|it| it.split_once("` failed: ")) else {
-        return false;
-    };
-    is_scenario(test) && checks::is_of_safety(message)
 }
 
 /// Whether `src`, a `path` or a `path:line` in a lab, belongs to the tester and not to the solution.

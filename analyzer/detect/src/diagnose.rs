@@ -85,7 +85,7 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
     let order = order(&causes, 0..causes.len());
     let (mut linked, group_of) = group(facts.trace(), raised, &causes, &order, &on_path);
     scenario::unlink_warnings(facts.trace(), &mut linked);
-    scenario::advise(facts, &mut linked);
+    scenario::advise(&mut linked);
     scenario::name_callers(facts.trace(), &mut linked);
     let guesses = guesses.into_iter().map(|(failure, guess)| (group_of[failure], group_of[guess]));
     failures_first(facts.trace(), linked, guesses)

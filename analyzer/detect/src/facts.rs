@@ -44,6 +44,7 @@ use self::sync::groups;
 pub use self::sync::holders::{Holder, Holders};
 pub use self::sync::holds::{Hold, Holds, Mode, Policy};
 pub(crate) use self::sync::sockets::{Socket, Sockets};
+pub use self::sync::wait_graph::doubts::Doubt;
 pub use self::sync::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
 pub(crate) use self::sync::wait_graph::{Cancelled, Misdirected, Unpolled, blocked_thread, doubts, queued_in, wanted};
 pub use self::sync::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};

@@ -6,6 +6,8 @@
 use peerscope_format::value::Term;
 use peerscope_trace::model::{EventId, PeerId, PeerScope, RpcId, TaskId, VariableId};
 
+use crate::kinds::{Check, Fix, GapKind};
+
 // Diagnosis cannot import the detectors, so those that it names take their names from here.
 /// The detector whose findings diagnosis starts from.
 pub const TEST_FAILED: &str = "test-failed";
@@ -15,17 +17,6 @@ pub(crate) const ANSWER_BEFORE_PERSIST: &str = "answer-before-persist";
 pub(crate) const COMMIT_WITHOUT_QUORUM: &str = "commit-without-quorum";
 pub(crate) const LEADER_WITHOUT_MAJORITY: &str = "leader-without-majority";
 pub(crate) const NOT_LINEARIZABLE: &str = "not-linearizable";
-
-/// How the fix of a failed test begins if no finding explains it.
-pub const CAUSE_UNKNOWN: &str = "cause unknown";
-/// The fix for every way in which snapshots and entries can reach a service out of order. They are one bug.
-pub const DELIVER_IN_ORDER: &str = "deliver snapshots and entries in the order in which they are chosen under the \
-    lock: a snapshot only if it ends after lastApplied, and then the entry after it (section 7)";
-
-/// The fix of a finding whose cause is unknown. `fact` is what the trace does show, and may be empty.
-pub(crate) fn cause_unknown(fact: &str) -> String {
-    if fact.is_empty() { CAUSE_UNKNOWN.into() } else { format!("{CAUSE_UNKNOWN}; {fact}") }
-}
 
 /// How strong the evidence for a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -149,6 +140,17 @@ impl Witness {
     }
 }
 
+/// How a test has failed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TestFailure {
+    /// The test's own message, on one line. It may be empty.
+    pub message: String,
+    /// The check that has failed, if the test is one of our scenarios.
+    pub check: Option<Check>,
+    /// Whether the simulator has stopped it, because its threads only spin.
+    pub spins: bool,
+}
+
 /// One bug, with the events that prove it. Its test, phase and time are those of its [key event](Finding::key_event).
 ///
 /// Diagnosis links findings through shared [`Object`]s: a finding that affects an object is a possible cause of a
@@ -167,8 +169,10 @@ pub struct Finding {
     pub term: Option<Term>,
     /// The events that prove it, in causal order.
     pub witnesses: Vec<Witness>,
-    /// What to change. Empty unless the trace shows the premise of some advice.
-    pub fix: String,
+    /// What to change.
+    pub fix: Fix,
+    /// How the test has failed, if this is a failed test.
+    pub failure: Option<TestFailure>,
     /// The objects that this bug affects from its key event on, such as a lock hold that it never releases.
     pub affects: Vec<Object>,
     /// The objects through which another bug may have caused this one, each with the event that depends on the object,
@@ -190,7 +194,7 @@ impl Finding {
         nature: Nature,
         key_event: EventId,
         title: impl Into<String>,
-        fix: impl Into<String>,
+        fix: impl Into<Fix>,
     ) -> Self {
         Finding {
             class,
@@ -200,6 +204,7 @@ impl Finding {
             term: None,
             witnesses: Vec::new(),
             fix: fix.into(),
+            failure: None,
             affects: Vec::new(),
             affected_by: Vec::new(),
             key_event,
@@ -236,6 +241,8 @@ impl Finding {
 /// does not show that the program is correct.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
+    /// What it is about.
+    pub kind: GapKind,
     /// The reason, as a clause that names the peers. All detectors with the same gap use the same words.
     pub why: String,
     /// The affected peers. Empty means all of them.
@@ -247,17 +254,27 @@ pub struct Gap {
 impl Gap {
     /// A gap for the whole trace.
     pub fn everywhere(why: impl Into<String>) -> Self {
-        Gap { why: why.into(), peers: Vec::new(), advice: "" }
+        Gap::of(Vec::new(), why)
     }
 
     /// A gap for some peers.
     pub fn of(peers: Vec<PeerId>, why: impl Into<String>) -> Self {
-        Gap { why: why.into(), peers, advice: "" }
+        Gap { kind: GapKind::Other, why: why.into(), peers, advice: "" }
     }
 
     /// Adds advice on how to close the gap.
     pub fn advise(self, advice: &'static str) -> Self {
         Gap { advice, ..self }
+    }
+
+    /// Adds advice on which field or event to record.
+    pub fn ask_to_record(self, advice: &'static str) -> Self {
+        self.about(GapKind::Unrecorded).advise(advice)
+    }
+
+    /// Sets its kind.
+    pub fn about(self, kind: GapKind) -> Self {
+        Gap { kind, ..self }
     }
 }
 

@@ -8,8 +8,10 @@ pub mod detect;
 pub mod diagnose;
 pub mod facts;
 pub mod finding;
+pub mod kinds;
 pub mod linearizability;
 pub mod nodes;
+pub mod recorded;
 pub(crate) mod reorder;
 #[cfg(test)]
 mod test_support;

@@ -3,9 +3,6 @@
 use peerscope_format::vocabulary::{Fault, Kind};
 use peerscope_trace::model::{Event, EventId, PeerId, TestId, Trace};
 
-/// How the message of a test begins if its system fails before the first fault.
-pub const FAILS_WITHOUT_FAULTS: &str = "the system does not work even without faults";
-
 /// Returns the event with which each scenario of `trace` starts its nodes.
 pub fn starts(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
     let is_simulated = |phase: &Event<'_>| trace.source(phase.source()).header.meta("simulated").is_some();
@@ -54,21 +51,4 @@ pub(crate) fn partition_of(trace: &Trace, peer: PeerId, at: EventId) -> Option<E
     let fault: Fault<'_> = latest.typed()?;
     let is_inside = fault.peers?.iter().any(|id| trace.peer_of(latest, id) == Some(peer));
     (is_inside && fault.what == Some("partition")).then_some(latest.id())
-}
-
-/// Returns the value that a driver's last check could not read back, and the node that it has asked.
-pub(crate) fn unread_write(message: &str) -> Option<(&str, &str)> {
-    let (_, write) = message.split_once(" has acknowledged ")?;
-    let (value, read) = write.split_once(" = ")?.1.split_once(", but node ")?;
-    Some((value, read.split_once(' ')?.0))
-}
-
-/// Whether this is the title of a check that has failed after the first fault.
-pub fn is_check(title: &str) -> bool {
-    title.contains("the nodes disagree: node ") || title.contains(" after the last fault")
-}
-
-/// Whether this is the title of a check that has waited in vain for the system to recover.
-pub fn is_stall(title: &str) -> bool {
-    title.contains(" after the last fault") && unread_write(title).is_none()
 }

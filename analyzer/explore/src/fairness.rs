@@ -13,6 +13,8 @@ use peerscope_detect::detect::custom::Timing;
 use peerscope_detect::detect::finding::TEST_FAILED;
 use peerscope_detect::detect::registry;
 use peerscope_detect::facts::trace::failures::is_failed_assertion;
+use peerscope_detect::kinds::Check;
+use peerscope_detect::recorded;
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_report::report::{FindingNote, template};
@@ -171,6 +173,11 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
     }
     if course::is_lab(trace) {
         let message = end.and_then(|end| end.field("why")).unwrap_or(&*finding.title);
+        // A scenario's last checks use the tester's words, but their deadlines only begin after the last delay.
+        let cause = end.and_then(|end| end.field(recorded::CAUSE));
+        if recorded::check(cause, message).is_some_and(Check::follows_faults) {
+            return None;
+        }
         return doubt_in_lab(failure, message, &delays);
     }
     let test = test_name(failure);
@@ -220,10 +227,6 @@ pub fn doubt_of_rule(trace: &Trace, timing: Timing) -> Option<Doubt> {
 
 /// The same for the `failure` of a lab's test, after these `delays`.
 fn doubt_in_lab(failure: Event<'_>, message: &str, delays: &[Event<'_>]) -> Option<Doubt> {
-    // A scenario's last checks use the tester's words, but their deadlines only begin after the last delay.
-    if message.contains(" after the last fault") {
-        return None;
-    }
     let mut of_peers = delays.iter().copied().filter(|delay| delay.peer().is_some());
     let needs_speed = match course::classify(message) {
         _ if course::assumes_timing(message) => true,

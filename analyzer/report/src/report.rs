@@ -35,7 +35,8 @@ use std::path::{Path, PathBuf};
 
 use peerscope_detect::detect::registry;
 use peerscope_detect::facts::Facts;
-use peerscope_detect::finding::{Class, Severity};
+use peerscope_detect::finding::{Class, Gap, Severity, TestFailure};
+use peerscope_detect::kinds::{Check, Fix, FixKind, GapKind, Shortfall};
 use peerscope_trace::model::{Accuracy, Source, Trace};
 use peerscope_trace::read::{Problem, Progress};
 
@@ -193,22 +194,29 @@ pub struct FindingNote {
     pub witnesses: Vec<WitnessNote>,
     /// The ids of the findings that caused it.
     pub caused_by: Vec<String>,
-    /// The suggested fix. Empty unless the trace shows the premise of some advice.
-    pub fix: String,
+    /// What to change.
+    pub fix: Fix,
+    /// How the test has failed, if this is a failed test.
+    pub failure: Option<TestFailure>,
     /// For a prediction, the interleaving that triggers the bug: all events up to these, in trace order.
     pub schedule: Vec<u32>,
 }
 
-// The fields of a finding are a released interface that cannot grow, so its `fix` also carries these two facts.
 impl FindingNote {
     /// Whether it shows a failure that nothing in the trace explains.
     pub fn is_cause_unknown(&self) -> bool {
-        self.fix.starts_with(peerscope_detect::finding::CAUSE_UNKNOWN)
+        matches!(self.fix.kind(), FixKind::CauseUnknown(_))
     }
 
-    /// Whether it shows that a snapshot and an entry have reached a service out of order.
-    pub fn is_misordered_delivery(&self) -> bool {
-        self.fix == peerscope_detect::finding::DELIVER_IN_ORDER
+    /// The check of one of our scenarios that has failed.
+    pub fn check(&self) -> Option<Check> {
+        self.failure.as_ref()?.check
+    }
+
+    /// The message of a failed test, or else the title.
+    pub fn message(&self) -> &str {
+        let own = self.failure.as_ref().map(|failure| failure.message.as_str());
+        own.filter(|message| !message.is_empty()).unwrap_or(&self.title)
     }
 }
 
@@ -250,6 +258,8 @@ pub struct WitnessNote {
 /// A coverage gap: something that a detector could not check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GapNote {
+    /// What it is about.
+    pub kind: GapKind,
     /// The detector's name, or the step that could not run.
     pub detector: &'static str,
     /// The reason, as a clause that names the peers.
@@ -260,6 +270,18 @@ pub struct GapNote {
     pub peers: Vec<String>,
     /// The affected files, as indexes into [`Report::traces`]. If empty, all are affected.
     pub traces: Vec<usize>,
+}
+
+impl GapNote {
+    /// Returns the note of a `gap` that affects all peers.
+    pub fn new(detector: &'static str, gap: Gap) -> GapNote {
+        GapNote { kind: gap.kind, detector, why: gap.why, advice: gap.advice, peers: Vec::new(), traces: Vec::new() }
+    }
+
+    /// What it means for its rule. Returns `None` for a gap that all detectors have, such as that of a truncated trace.
+    pub fn shortfall(&self) -> Option<Shortfall> {
+        if let GapKind::Rule { shortfall, .. } = self.kind { Some(shortfall) } else { None }
+    }
 }
 
 /// How much of a report is written. The default is one finding per bug, and the coverage in brief.

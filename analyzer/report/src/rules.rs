@@ -10,7 +10,6 @@ mod keys;
 pub(crate) mod parse;
 mod preceded;
 mod selector;
-mod shortfall;
 #[cfg(test)]
 mod tests;
 mod unseen;
@@ -24,7 +23,6 @@ use peerscope_trace::text::enumerate;
 
 use self::check::Check;
 use self::selector::Selector;
-pub use self::shortfall::{Shortfall, lacks_input};
 
 use crate::report::duration;
 

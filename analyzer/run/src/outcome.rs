@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use peerscope_detect::detect::custom::Timing;
 use peerscope_detect::detect::registry;
-use peerscope_detect::finding::{Class, Severity, TEST_FAILED};
+use peerscope_detect::finding::{Class, Gap, Severity, TEST_FAILED};
+use peerscope_detect::kinds::GapKind;
+use peerscope_detect::recorded;
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::custom::kept;
@@ -40,9 +42,6 @@ const SMALL_BYTES: u64 = 4 << 20;
 
 /// An endless simulation soon fills its trace. Only this much of it is checked, which bounds the time and the memory.
 const CUT_OFF_BYTES: u64 = 32 << 20;
-
-/// Why the simulator has stopped a test whose threads only read, and repeat the same states.
-pub const SPINS: &str = "a thread spins on memory that no other thread changes";
 
 /// One execution of a test.
 pub struct Test {
@@ -377,7 +376,8 @@ impl Checker {
             });
         }
         if !matches!(outcome.end, End::Status(_)) || trace.sources().iter().any(|it| it.stopped_ns().is_some()) {
-            reword_truncation(&mut report);
+            // The traces of a run that was stopped are complete up to that point, and the summary reports the stop.
+            report.gaps.retain(|gap| !matches!(gap.kind, GapKind::Ends(_)));
         }
         if let Some(source) = trace.sources().iter().find(|source| source.header.meta("simulated").is_some()) {
             let end = trace.events().next_back().map(|last| last.ts()).max(source.stopped_ns());
@@ -436,7 +436,7 @@ fn has_only_exited(trace: &Trace, report: &Report) -> bool {
     let mut failed = trace.events_of(&[Kind::TestEnd]).filter(|end| end.field("verdict") == Some("fail")).peekable();
     // The recorder gives this reason only if the test has not failed before.
     failed.peek().is_some()
-        && failed.all(|end| end.field::<&str>("why").is_some_and(|why| why.starts_with("the process called os.Exit(")))
+        && failed.all(recorded::is_exit)
         && report.findings.iter().all(|it| it.severity != Severity::Error || it.detector == TEST_FAILED)
 }
 
@@ -458,17 +458,6 @@ fn set_aside(files: &[PathBuf], report: &Report, run: &Path) -> Option<String> {
     ))
 }
 
-/// The traces of a run that was stopped are complete up to that point, and the summary reports the stop.
-fn reword_truncation(report: &mut Report) {
-    const TRUNCATED: &str = "the trace is truncated";
-    const STOPPED: &str = "the run was stopped";
-    report.gaps.retain(|gap| !gap.why.starts_with(TRUNCATED) && !gap.why.starts_with(STOPPED));
-    let titles = report.findings.iter_mut().map(|finding| &mut finding.title);
-    for text in report.gaps.iter_mut().map(|gap| &mut gap.why).chain(titles) {
-        *text = text.replace(TRUNCATED, STOPPED);
-    }
-}
-
 /// An invariant in SQL or Python cannot know that we have stopped the run before the event which it misses.
 fn doubt_invariants(report: &mut Report, options: &Options) {
     for finding in &mut report.findings {
@@ -476,7 +465,7 @@ fn doubt_invariants(report: &mut Report, options: &Options) {
         if options.thresholds.find_custom(detector).is_some_and(|it| it.timing() == Timing::Unknown) {
             (finding.class, finding.severity) = (Class::Suspected, Severity::Info);
             let why = format!("invariant `{detector}`, which fails in a run that was stopped early");
-            report.gaps.push(GapNote { detector, why, advice: "", peers: Vec::new(), traces: Vec::new() });
+            report.gaps.push(GapNote::new(detector, Gap::everywhere(why)));
         }
     }
 }

@@ -105,7 +105,9 @@ impl Job {
             None => {
                 let outcome = execute_without_plan(target, &folder, &before_shrinking)?;
                 let failure = causes::of_outcome(&outcome, target.session().checks());
-                (outcome, Verdict { failure, ..Verdict::default() }, target.now() - begin)
+                let mut verdict = Verdict::default();
+                verdict.set_failure(failure, &outcome);
+                (outcome, verdict, target.now() - begin)
             }
         };
 

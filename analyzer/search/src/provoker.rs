@@ -115,7 +115,7 @@ impl Executed {
     /// Adds the failure of `trial`, if it has one, to the `verdict` on it.
     fn new(trial: Trial, mut verdict: Verdict, took: Duration) -> Executed {
         if let Some(failed) = trial.failed {
-            verdict.failure = Some((failed.cause, failed.title));
+            verdict.set_failure(Some((failed.cause, failed.title)), &trial.outcome);
             if let Some(doubt) = failed.doubt {
                 verdict.excuse(&doubt);
             }

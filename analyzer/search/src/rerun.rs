@@ -11,7 +11,7 @@ use peerscope_explore::tuning::inquiry as tuning;
 use peerscope_report::report::escape::clip;
 use peerscope_run::Error;
 use peerscope_run::go::subtests;
-use peerscope_run::outcome::{Outcome, SPINS, Test};
+use peerscope_run::outcome::{Outcome, Test};
 use peerscope_run::place::Place;
 use peerscope_run::session::Examined;
 use peerscope_run::supervisor::End;
@@ -112,7 +112,9 @@ impl Failure<'_> {
     fn examine(&mut self, test: &Test, is_flaky: &dyn Fn(&Cause) -> bool) -> Result<bool, Error> {
         let Some((cause, title)) = self.failure_of(test) else { return Ok(false) };
         // A test that spins is stopped when we give up on it, so its duration says nothing about the time that it needs.
-        let duration_ns = if title.ends_with(SPINS) { 0 } else { test.duration_ns.unwrap_or(0) };
+        let spins =
+            self.outcome.report_of(test).findings.iter().any(|it| it.failure.as_ref().is_some_and(|it| it.spins));
+        let duration_ns = if spins { 0 } else { test.duration_ns.unwrap_or(0) };
         let duration = Duration::from_nanos(duration_ns);
         let Some(blame) = self.inquire(test, &cause, duration, is_flaky)? else { return Ok(false) };
         self.adapt(&test.name, blame, &one_line(&cause, &title))

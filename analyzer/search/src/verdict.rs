@@ -1,5 +1,6 @@
 //! What a provoked run showed, as the journal stores it.
 
+use peerscope_detect::finding::TestFailure;
 use peerscope_explore::aim::Aim;
 use peerscope_explore::evidence::Count;
 use peerscope_explore::fairness::Doubt;
@@ -8,6 +9,7 @@ use peerscope_explore::scenario::{LostWrite, Outline};
 use peerscope_explore::schedule::{DrawnAs, Failure};
 use peerscope_explore::tuning::experiment as tuning;
 use peerscope_report::report::twin;
+use peerscope_run::outcome::Outcome;
 use peerscope_run::simulation::replay::Replay;
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +28,9 @@ pub struct Provocation {
     /// Why they may have, and what is equal for all runs that fail in that way.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
+    /// The same as a value. A journal has only the words.
+    #[serde(skip)]
+    pub(crate) doubt_kind: Option<Doubt>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) excused_cause: Option<Cause>,
     /// Of either kind of failure: the number of injections that can have led to it, and the first of them in words.
@@ -129,6 +134,8 @@ pub(crate) struct Postponed {
 pub struct Verdict {
     /// Why it failed, if that counts.
     pub failure: Option<(Cause, String)>,
+    /// How its test has failed, if that is the root cause of its failure, whether that counts or not.
+    pub(crate) test_failure: Option<TestFailure>,
     /// The root causes of its other bugs, before shrinking.
     pub beside: Vec<Cause>,
     pub owner: Owner,
@@ -145,6 +152,14 @@ pub struct Verdict {
 }
 
 impl Verdict {
+    /// Sets the `failure` of the run with this `outcome`.
+    pub(crate) fn set_failure(&mut self, failure: Option<(Cause, String)>, outcome: &Outcome) {
+        let title = failure.as_ref().map(|(_, title)| title);
+        let mut findings = outcome.reports.iter().flat_map(|report| &report.findings);
+        self.test_failure = findings.find(|finding| Some(&finding.title) == title).and_then(|it| it.failure.clone());
+        self.failure = failure;
+    }
+
     pub fn has_failed(&self) -> bool {
         self.failure.is_some()
     }
@@ -182,6 +197,7 @@ impl Verdict {
         self.provocation.excused_cause = cause;
         self.provocation.excused = message;
         self.provocation.doubt = Some(doubt.to_string());
+        self.provocation.doubt_kind = Some(doubt.clone());
     }
 
     /// Whether it is a scenario whose examination has not begun, or has not finished.

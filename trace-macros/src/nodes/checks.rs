@@ -61,14 +61,18 @@ impl World {
         let (first, by) = self.state().commands.entry(index).or_insert_with(|| (command.into(), node)).clone();
         if first != command {
             let (command, first) = (quoted(command), quoted(&first));
-            self.fail(None, format!("the nodes disagree: node {node} applies {command} at index {index}, where node {by} has applied {first}"));
+            let why = format!(
+                "the nodes disagree: node {node} applies {command} at index {index}, where node {by} has applied {first}"
+            );
+            self.fail_as(Some("nodes-disagree"), None, why);
         }
     }
 
     /// Checks that the test's functions work, and then starts the clients.
     pub(super) fn warm_up(&'static self) -> Checked {
         let fail = |why| {
-            self.fail(Some(self.system.lines.start), format!("the system does not work even without faults: {why}"))
+            let why = format!("the system does not work even without faults: {why}");
+            self.fail_as(Some("fails-without-faults"), Some(self.system.lines.start), why)
         };
         let (limit, mut deadline) = (self.patience(), self.deadline(self.patience()));
         deadline.await_call(0, None)?.map_err(|errors| fail(format!("no Put succeeds within {limit:?} ({errors})")))?;
@@ -154,7 +158,8 @@ impl World {
                 _ => return Ok(()),
             };
             if !deadline.retry()? {
-                return Err(self.fail(Some(line), format!("{problem} {limit:?} after the last fault")));
+                let why = format!("{problem} {limit:?} after the last fault");
+                return Err(self.fail_as(Some("no-recovery"), Some(line), why));
             }
             self.call_again();
         }
@@ -177,7 +182,7 @@ impl World {
                      after the last fault",
                     quoted(&got)
                 );
-                return Err(self.fail(Some(self.system.lines.get), why));
+                return Err(self.fail_as(Some("unread-write"), Some(self.system.lines.get), why));
             }
         }
         Ok(())
@@ -215,7 +220,7 @@ impl World {
         let why = format!("no progress: no {call} succeeds within {limit:?} after the last fault ({errors})");
         // A write that hangs has the same causes as a node that stays behind. One that is refused has others.
         let hangs = call == "Put" && errors.contains(NO_ANSWER);
-        self.fail(Some(if hangs { self.system.lines.run } else { self.system.lines.put }), why)
+        self.fail_as(Some("no-recovery"), Some(if hangs { self.system.lines.run } else { self.system.lines.put }), why)
     }
 }
 

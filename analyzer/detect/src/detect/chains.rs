@@ -12,7 +12,7 @@ pub(crate) use crate::facts::doubts::may_be_released_by_others;
 use crate::finding::{Class, Finding, Object};
 
 use crate::facts::{
-    Blocker, Cancelled, Cycle, Facts, Misdirected, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts,
+    Blocker, Cancelled, Cycle, Doubt, Facts, Misdirected, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts,
     queued_in,
 };
 
@@ -22,12 +22,12 @@ pub(crate) fn own_hold(facts: &Facts<'_>, wait: &Wait) -> Option<doubts::Own> {
 }
 
 /// Why a cycle may dissolve after all; `None` if it cannot.
-pub(crate) fn doubt(facts: &Facts<'_>, cycle: &Cycle) -> Option<&'static str> {
+pub(crate) fn doubt(facts: &Facts<'_>, cycle: &Cycle) -> Option<Doubt> {
     doubt_about(facts, cycle.steps.first()?.wait.task)
 }
 
 /// Why a task that appears to hang may continue after all.
-pub(crate) fn doubt_about(facts: &Facts<'_>, task: TaskId) -> Option<&'static str> {
+pub(crate) fn doubt_about(facts: &Facts<'_>, task: TaskId) -> Option<Doubt> {
     if let Outlook::Uncertain(doubt) = facts.outlook(facts.wait_graph(), task) { Some(doubt) } else { None }
 }
 
@@ -37,12 +37,12 @@ pub(crate) fn is_idle(facts: &Facts<'_>, task: TaskId) -> bool {
 }
 
 /// The class of a finding: suspected if there is a doubt, and otherwise confirmed.
-pub(crate) fn class(doubt: Option<&str>) -> Class {
+pub(crate) fn class(doubt: Option<Doubt>) -> Class {
     if doubt.is_some() { Class::Suspected } else { Class::Happened }
 }
 
 /// Formats the doubt as a suffix for a finding's title.
-pub(crate) fn but(doubt: Option<&str>) -> String {
+pub(crate) fn but(doubt: Option<Doubt>) -> String {
     doubt.map_or_else(String::new, |doubt| format!(" (unconfirmed: {doubt})"))
 }
 

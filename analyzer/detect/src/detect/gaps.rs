@@ -12,26 +12,14 @@ pub mod inferred;
 pub(crate) mod unpaired;
 pub(crate) mod unscoped;
 
-use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
-use peerscope_trace::model::{EventId, PeerId, RpcId, Source};
+use peerscope_trace::model::{EventId, PeerId, RpcId};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
 use crate::facts::Facts;
 use crate::finding::Gap;
-
-/// The wording of the gap for a truncated trace.
-pub const CUT_OFF: &str = "the trace is truncated; later events are unknown";
-
-/// Replaces [`CUT_OFF`] if a supervisor has recorded that it ended the run.
-pub const STOPPED: &str = "the run was stopped; later events are unknown";
-
-/// Replaces [`CUT_OFF`] for an imported log.
-pub const LOG_ENDS: &str = "anything after the log's last line, which shows no exit";
-
-/// The end of the gap for peers with `lost` events.
-pub const LOST: &str = "were lost while recording";
+use crate::kinds::{Ending, GapKind};
 
 /// The gaps for missing parts of the trace itself: damaged, lost or truncated data, and a late start of recording.
 pub fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
@@ -51,8 +39,8 @@ pub fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     if coverage.lost
         && let Some(peers) = of(&|peer| coverage.peer(peer).lost)
     {
-        let why = format!("events of {} {LOST}", words.peers(&peers));
-        gaps.push(Gap::of(peers, why));
+        let why = format!("events of {} were lost while recording", words.peers(&peers));
+        gaps.push(Gap::of(peers, why).about(GapKind::LostEvents));
     }
     if coverage.attached
         && let Some(peers) = of(&|peer| coverage.peer(peer).attached)
@@ -61,15 +49,11 @@ pub fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
         gaps.push(Gap::of(peers, why));
     }
     if coverage.ends_early {
-        let was_stopped = |source: &Source| source.header.stopped().is_some_and(|it| it.why != StopReason::Observed);
-        let are_logs = facts.trace().sources().iter().all(|source| source.is_imported());
-        gaps.push(Gap::everywhere(if are_logs {
-            LOG_ENDS
-        } else if facts.trace().sources().iter().any(was_stopped) {
-            STOPPED
-        } else {
-            CUT_OFF
-        }));
+        let why = match coverage.ending {
+            Ending::LastLine => "anything after the log's last line, which shows no exit".to_owned(),
+            ending => format!("{}; later events are unknown", ending.clause()),
+        };
+        gaps.push(Gap::everywhere(why).about(GapKind::Ends(coverage.ending)));
     }
     gaps
 }
@@ -108,9 +92,9 @@ pub(crate) fn never(facts: &Facts<'_>, one: bool, what: &str) -> String {
     }
 }
 
-/// Adds `advice` to record the missing events, unless they may have been recorded and then lost.
+/// Adds `advice` to record the missing events with a macro, unless they may have been recorded and then lost.
 pub(crate) fn advise_to_write(facts: &Facts<'_>, gap: Gap, advice: &'static str) -> Gap {
-    if has_holes(facts) { gap } else { gap.advise(advice) }
+    if has_holes(facts) { gap } else { gap.about(GapKind::MissingMacro).advise(advice) }
 }
 
 fn has_holes(facts: &Facts<'_>) -> bool {
@@ -168,7 +152,8 @@ pub(crate) fn peerless(facts: &Facts<'_>, kinds: &[Kind]) -> Option<Gap> {
     let count = trace.events_of(kinds).filter(|event| event.peer().is_none()).count();
     let names: Vec<_> = kinds.iter().map(|kind| format!("`{}`", kind.name())).collect();
     let name = if count == 1 { "names" } else { "name" };
-    (count > 0).then(|| Gap::everywhere(format!("{} {name} no peer", events(count, &names.join(", ")))))
+    let why = format!("{} {name} no peer", events(count, &names.join(", ")));
+    (count > 0).then(|| Gap::everywhere(why).about(GapKind::Unreadable("peer")))
 }
 
 /// `1 event of kind x`, `2 events of kind x`.
@@ -189,9 +174,8 @@ pub(crate) fn termless(facts: &Facts<'_>, counts: impl Fn(Body<'_>) -> bool) -> 
             facts.trace().events_of(&crate::facts::raft::changes::KINDS).filter(|event| event.term().is_none());
         peers.extend(stated.filter(|event| counts(event.body())).filter_map(|event| event.peer()));
     }
-    of_peers(facts, peers, |one| {
-        format!("{} `term`, `role` or `vote` without a readable term", if one { "records" } else { "record" })
-    })
+    let gap = of_peers(facts, peers, |one| format!("{} `term`, `role` or `vote` without a readable term", verb(one)))?;
+    Some(gap.about(GapKind::Unreadable("term")))
 }
 
 /// The gaps for RPCs whose requests cannot be matched to replies, because their id is duplicated or missing.
@@ -301,5 +285,5 @@ pub(crate) fn no_invariants(facts: &Facts<'_>) -> Option<&'static str> {
 /// A gap for read-modify-writes where neither the trace's order nor version numbers rule out another write in between.
 pub(crate) fn unknown_versions(facts: &Facts<'_>) -> Option<Gap> {
     let gap = || Gap::everywhere("the trace does not record which write each read observed");
-    facts.has_uncounted_updates().then(|| gap().advise("record `version` in `var.read` and `var.write`"))
+    facts.has_uncounted_updates().then(|| gap().ask_to_record("record `version` in `var.read` and `var.write`"))
 }

@@ -1,27 +1,29 @@
-//! Rewords the advice of coverage gaps when the trace comes from a Go program.
+//! Rewords the advice of coverage gaps for a program that was instrumented automatically, as every Go program is.
 //!
-//! The default advice mentions Rust macros and adapters. Go programs are instrumented automatically and have neither.
+//! The default advice mentions Rust macros and adapters, and such a program has neither.
 
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Source, Trace};
 
 use crate::finding::Outcome;
+use crate::kinds::GapKind;
 
 const FIELD_NAMES: &str = "name the fields of the RPC arguments and replies as in Figure 2";
 const MAPPING: &str = "run `peerscope test --print-mapping`, and name the missing fields under [go] in peerscope.toml";
 
 pub(super) fn apply(trace: &Trace, outcome: &mut Outcome) {
-    if !trace.sources().iter().any(Source::is_go) {
-        return;
-    }
+    let is_go = trace.sources().iter().any(Source::is_go);
+    let is_rewritten = trace.sources().iter().any(Source::is_rewritten);
     for gap in &mut outcome.gaps {
-        if gap.why.contains("`reply.used`") {
-            gap.why = "for some peers, no change of Raft state could be matched to a reply".into();
-            gap.advice = "";
-        } else if gap.advice.contains("adapter") {
-            gap.advice = if has_rpcs_with_fields(trace) { FIELD_NAMES } else { "" };
-        } else if gap.advice.contains('!') {
-            gap.advice = MAPPING;
+        match gap.kind {
+            GapKind::ReplyUses if is_go => {
+                gap.why = "for some peers, no change of Raft state could be matched to a reply".into();
+                gap.advice = "";
+            }
+            GapKind::MessageFields if is_go => gap.advice = if has_rpcs_with_fields(trace) { FIELD_NAMES } else { "" },
+            GapKind::MissingMacro if is_go => gap.advice = MAPPING,
+            GapKind::MissingMacro | GapKind::ReplyUses if is_rewritten => gap.advice = "",
+            _ => {}
         }
     }
 }

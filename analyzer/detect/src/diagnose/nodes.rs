@@ -9,14 +9,13 @@ use peerscope_trace::model::{Event, EventId};
 
 use super::Raised;
 use super::request::history::{Call, Fate, History, Read, server_of};
-use super::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use crate::describe::Words;
 use crate::facts::Facts;
 use crate::finding::{
-    CAUSE_UNKNOWN, COMMIT_WITHOUT_QUORUM, Finding, LEADER_WITHOUT_MAJORITY, NOT_LINEARIZABLE, Severity, TEST_FAILED,
-    Witness,
+    COMMIT_WITHOUT_QUORUM, Finding, LEADER_WITHOUT_MAJORITY, NOT_LINEARIZABLE, Severity, TEST_FAILED, Witness,
 };
-use crate::nodes;
+use crate::kinds::{Check, Fix, FixKind};
+use crate::{nodes, recorded};
 
 /// These count a majority of all nodes, which holds only while all are members.
 const NEED_MEMBERS: [&str; 2] = [LEADER_WITHOUT_MAJORITY, COMMIT_WITHOUT_QUORUM];
@@ -62,17 +61,18 @@ pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: 
         let kept = [failure.id(), finding.key_event];
         finding.witnesses.retain(|witness| kept.contains(&witness.event));
     }
-    if message.starts_with(nodes::FAILS_WITHOUT_FAULTS) {
+    let check = finding.failure.as_ref().and_then(|failure| failure.check);
+    if check == Some(Check::FailsWithoutFaults) {
         finding.fix = "check the functions that start a node, write and read, and the nodes' output; if an election \
             takes seconds, raise the scenario's timeout"
             .into();
-    } else if let Some((value, reader)) = nodes::unread_write(message) {
-        finding.fix = CAUSE_UNKNOWN.into();
+    } else if let Some((value, reader)) = recorded::unread_write(message) {
+        finding.fix = Fix::cause_unknown("");
         show_unread_write(facts, failure, (value, reader), finding);
     } else {
-        finding.fix = CAUSE_UNKNOWN.into();
+        finding.fix = Fix::cause_unknown("");
         if let Some(quiet) = nodes::end_of_faults(start)
-            && message.contains("after the last fault")
+            && check == Some(Check::NoRecovery)
         {
             stall::show(facts, (first_fault(start), quiet), failure, finding);
         }
@@ -119,11 +119,11 @@ fn write_of(facts: &Facts<'_>, failure: Event<'_>, value: &str) -> Option<Call> 
 fn show_read(reply: Event<'_>, finding: &mut Finding) {
     let trace = reply.trace();
     let since = finding.witnesses.first().map(|witness| witness.event);
-    if finding.fix == ACKNOWLEDGE_AFTER_COMMIT {
+    if *finding.fix.kind() == FixKind::AcknowledgeAfterCommit {
         let mut steps = finding.witnesses.iter().map(|witness| trace.event(witness.event));
         let acknowledgement = steps.find(|step| step.kind() == Some(Kind::OpReturn));
         acknowledgement.into_iter().for_each(|it| show_handler(it, finding));
-    } else if finding.fix == READ_THROUGH_MAJORITY {
+    } else if *finding.fix.kind() == FixKind::ReadThroughMajority {
         show_handler(reply, finding);
     } else {
         show_damage(reply, finding, |change| Some(change.id()) > since);

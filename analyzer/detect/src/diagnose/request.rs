@@ -26,7 +26,6 @@ use peerscope_trace::model::{EventId, PeerId};
 
 pub use self::attempt::{Attempt, Entry};
 pub use self::conflict::Conflict;
-pub use self::history::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use self::operations::Operation;
 pub use self::value::disputed_value;
 use super::failure::Failure;

@@ -9,9 +9,9 @@ use peerscope_trace::model::{Event, EventId, Trace};
 use super::Linked;
 use super::explain::NEEDS_RESTART;
 use super::steps::STACK_TOPIC;
-use crate::course::{self, Check};
-use crate::facts::Facts;
-use crate::finding::{DELIVER_IN_ORDER, Severity, TASK_PANICKED, TEST_FAILED};
+use crate::course;
+use crate::finding::{Severity, TASK_PANICKED, TEST_FAILED};
+use crate::kinds::{Check, Fix, FixKind};
 
 fn is_in_scenario(trace: &Trace, linked: &Linked) -> bool {
     course::is_in_scenario(trace.event(linked.finding.key_event))
@@ -26,23 +26,20 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
 }
 
 /// Adds the advice that follows from a failed check of our drivers.
-pub(super) fn advise(facts: &Facts<'_>, all: &mut [Linked]) {
-    let trace = facts.trace();
-    for Linked { finding, .. } in all.iter_mut().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it)) {
-        let failed_at = finding.affected_by.first().map(|(_, event)| *event);
-        let failure = facts.failures().iter().find(|it| Some(it.event) == failed_at);
-        let fix = match failure.and_then(|it| Check::of(it.message)) {
+pub(super) fn advise(all: &mut [Linked]) {
+    for Linked { finding, .. } in all {
+        finding.fix = match finding.failure.as_ref().and_then(|failure| failure.check) {
             Some(Check::ErasedSnapshot) => {
-                "read the snapshot from the persister in Make, and pass it to every later write"
+                "read the snapshot from the persister in Make, and pass it to every later write".into()
             }
             Some(Check::TornWrite) => {
                 "save the trimmed log and its snapshot in one write, and keep that snapshot in later writes until a newer \
                  one comes; if the snapshot came from a leader, check that it was sent with its own index"
+                    .into()
             }
-            Some(Check::SnapshotOrder) => DELIVER_IN_ORDER,
-            None => continue,
+            Some(Check::SnapshotOrder) => Fix::of(FixKind::DeliverInOrder),
+            _ => continue,
         };
-        finding.fix = fix.into();
     }
 }
 

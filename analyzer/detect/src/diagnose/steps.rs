@@ -20,7 +20,8 @@ use crate::describe::Words;
 use crate::describe::constants::message_fields;
 use crate::describe::verbs::verb;
 use crate::facts::Facts;
-use crate::finding::{Finding, Witness, cause_unknown};
+use crate::finding::{Finding, Witness};
+use crate::kinds::Fix;
 
 /// The topic of the log events that follow a panic, one for each caller.
 pub(super) const STACK_TOPIC: &str = "stack";
@@ -91,7 +92,7 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     }
     // The test waits for a blocked task, so the steps of Raft do not matter.
     let is_blocked = !waits.roots.is_empty() && !awaits_client(failure);
-    let mut fact = std::mem::take(&mut finding.fix);
+    let mut fact = finding.fix.to_string();
     let events = match (failure.symptom, stall) {
         _ if is_blocked => Vec::new(),
         (_, Some(stall)) => {
@@ -130,7 +131,7 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     finding.witnesses.retain(|known| longest.iter().all(|wait| wait.event != known.event));
     add(finding, longest);
     add_waits(failure, finding);
-    finding.fix = cause_unknown(&fact);
+    finding.fix = Fix::cause_unknown(&fact);
 }
 
 /// Whether the test only waits for a client that is still sending. A lab's test ends its clients with a send, which blocks
@@ -157,7 +158,7 @@ fn show_request(failure: &Failure<'_, '_>, request: FailedRequest, finding: &mut
         Symptom::RemovedGroup => {
             "limit this retry loop, and then read the configuration again: a newer one no longer has that group".into()
         }
-        _ => cause_unknown(&request.summary),
+        _ => Fix::cause_unknown(&request.summary),
     };
 }
 
@@ -392,7 +393,7 @@ mod tests {
     #[test]
     fn an_unexplained_failure_has_neither_advice_nor_healthy_traffic() {
         let finding = failure_of("t", "failed to reach agreement");
-        assert_eq!(finding.fix, "cause unknown");
+        assert_eq!(&*finding.fix, "cause unknown");
         assert!(finding.witnesses.iter().all(|it| !it.text.contains("AppendEntries")), "{:?}", finding.witnesses);
     }
 

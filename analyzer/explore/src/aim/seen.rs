@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use peerscope_detect::kinds::GapKind;
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::Report;
 use peerscope_report::report::instrumentation::unchecked;
-use peerscope_report::rules::lacks_input;
 use peerscope_trace::model::{Event, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -34,7 +34,7 @@ pub struct Seen {
 impl Seen {
     /// Adds what the rules could not check in one run.
     pub(crate) fn add_gaps(&mut self, report: &Report) {
-        let gaps = report.gaps.iter().filter(|gap| lacks_input(gap));
+        let gaps = report.gaps.iter().filter(|gap| matches!(gap.kind, GapKind::Rule { lacks_input: true, .. }));
         let gaps = BTreeMap::from_iter(gaps.map(|gap| (gap.detector, gap.why.clone())));
         self.unchecked_rules.get_or_insert_with(|| gaps.clone()).retain(|rule, _| gaps.contains_key(rule));
     }

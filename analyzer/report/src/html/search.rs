@@ -74,7 +74,7 @@ impl Section<'_> {
         out.leaf("p.faint", enumerate(&self.entry.tests, 10));
         let note = self.finding.map(|(report, index)| &report.findings[index]);
         note.iter().for_each(|note| out.nest("p", |out| out.prose(&note.title)));
-        let fixes = self.cause.map(|cause| &cause.remedy).into_iter().chain(note.map(|note| &note.fix));
+        let fixes = self.cause.map(|cause| &*cause.remedy).into_iter().chain(note.map(|note| &*note.fix));
         if let Some(fix) = fixes.into_iter().find(|fix| !fix.is_empty()) {
             out.nest("p.fix", |out| {
                 out.leaf("b", "Fix: ");

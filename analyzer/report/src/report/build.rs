@@ -31,13 +31,7 @@ pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) 
         detect::run_unless(facts, &thresholds, selected, &|| progress.is_stopped())?;
     let gaps: Vec<GapNote> = gaps
         .into_iter()
-        .map(|(detector, gap)| GapNote {
-            detector,
-            why: gap.why,
-            advice: gap.advice,
-            peers: ids(trace, &gap.peers),
-            traces: Vec::new(),
-        })
+        .map(|(detector, gap)| GapNote { peers: ids(trace, &gap.peers), ..GapNote::new(detector, gap) })
         .collect();
     Some(Report {
         traces: traces(trace, problems),
@@ -114,6 +108,7 @@ fn finding(
         witnesses: finding.witnesses.into_iter().map(|seen| witness(trace, excerpts, seen, key_event.id())).collect(),
         caused_by: caused_by.into_iter().map(|cause| names[cause].clone()).collect(),
         fix: finding.fix,
+        failure: finding.failure,
         schedule: finding.schedule.iter().map(|event| event.0).collect(),
     }
 }

@@ -8,6 +8,7 @@ use std::collections::{HashMap, HashSet};
 use peerscope_detect::course;
 use peerscope_detect::detect::registry;
 use peerscope_detect::finding::{Severity, TEST_FAILED};
+use peerscope_detect::kinds::Check;
 use peerscope_format::vocabulary::Kind;
 
 use super::{FindingNote, Report, WitnessNote};
@@ -196,7 +197,7 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
     let leads =
         |it: &FindingNote| it.test.as_deref().is_some_and(course::is_scenario) || registry::find(it.detector).is_none();
     let has_nodes =
-        findings.iter().any(|it| it.detector == TEST_FAILED && peerscope_detect::nodes::is_check(&it.title));
+        findings.iter().filter_map(FindingNote::check).any(|it| it == Check::NodesDisagree || it.follows_faults());
     if (has_nodes || findings.first().is_some_and(leads)) && worst[0].2 == Severity::Error {
         worst[0] = (false, false, Severity::Error);
     }

@@ -5,11 +5,14 @@
 
 pub mod unchecked;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use peerscope_detect::detect::detector::Detector;
-use peerscope_detect::detect::gaps::{LOST, inferred};
+use peerscope_detect::detect::gaps::inferred;
 use peerscope_detect::detect::registry::{self, DETECTORS};
+use peerscope_detect::finding::Gap;
+use peerscope_detect::kinds::{GapKind, Mapping};
+use peerscope_detect::recorded;
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::Trace;
 
@@ -21,21 +24,12 @@ pub const RACE_TOPIC: &str = peerscope_import::go::RACE_TOPIC;
 /// Stands for the detector in a gap that the program itself recorded.
 pub const INSTRUMENTATION: &str = "instrumentation";
 
-/// The start of the gap that invalidates all recorded Raft state, including the events before it.
-pub const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
-
-/// The gap of each run in which a delay was injected.
-pub const WITH_DELAYS: &str = "liveness and slowness, in a run with injected delays";
-
 /// The gap of a Raft under nodes whose messages were not recognized.
 const WITHOUT_RAFT_MESSAGES: &str =
     "Raft's rules for requests and replies, because no message with a term was recognized";
 
 /// The same if the requests and replies were recognized, but not where a reply arrives.
 const WITHOUT_ARRIVALS: &str = "whether a peer acts on a stale reply, because the arrival of replies is not recorded";
-
-/// The start of the gap for a type that looks like Raft's state, but is not recorded.
-const UNRECOGNIZED_RAFT: &str = "the Raft state in `";
 
 /// The Raft detectors that still apply if only the mapping of the log is wrong.
 const WITHOUT_LOG: &[&str] = &[
@@ -81,10 +75,10 @@ const OF_HANGS: &[&str] = &[
     registry::SELF_DEADLOCK,
 ];
 
-/// Whether the gap with this text casts doubt on what `detector` finds.
-pub fn distrusts(gap: &str, detector: &Detector) -> bool {
-    let is_spared = |part: &str| part.starts_with(" for the log") && WITHOUT_LOG.contains(&detector.name);
-    detector.matches("raft") && gap.strip_prefix(WRONG_MAPPING).is_some_and(|part| !is_spared(part))
+/// Whether a wrong mapping of this `part` casts doubt on what `detector` finds.
+pub fn distrusts(part: Mapping, detector: &Detector) -> bool {
+    let is_spared = part == Mapping::Log && WITHOUT_LOG.contains(&detector.name);
+    detector.matches("raft") && !is_spared
 }
 
 /// Runs `check` without the detectors whose input is known to be wrong, and adds the recorded gaps.
@@ -95,11 +89,11 @@ pub(super) fn complete(
 ) -> Option<Report> {
     let mut gaps: Vec<_> = recorded_gaps(trace).collect();
     // Each package is instrumented alone, so that type may be a part of a Raft that is recorded.
-    gaps.retain(|gap| !(gap.why.starts_with(UNRECOGNIZED_RAFT) && trace.has_terms()));
-    gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING) && !gap.why.starts_with(UNRECOGNIZED_RAFT));
+    gaps.retain(|gap| !(gap.kind == GapKind::UnrecognizedRaft && trace.has_terms()));
+    gaps.sort_by_key(|gap| !matches!(gap.kind, GapKind::WrongMapping(_) | GapKind::UnrecognizedRaft));
     let mut options = options.clone();
-    let has_wrong_mapping = gaps.iter().any(|gap| gap.why.starts_with(WRONG_MAPPING));
-    let skipped = DETECTORS.iter().filter(|detector| gaps.iter().any(|gap| distrusts(&gap.why, detector)));
+    let wrong_mapping = gaps.iter().filter_map(|gap| gap.kind.wrong_mapping()).max();
+    let skipped = DETECTORS.iter().filter(|detector| wrong_mapping.is_some_and(|part| distrusts(part, detector)));
     options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
     let scenarios = peerscope_detect::nodes::starts(trace).count();
     if scenarios > 0 && scenarios == trace.tests().len() {
@@ -108,35 +102,31 @@ pub(super) fn complete(
         options.skip.extend(own.iter().chain(TIMING).map(|name| (*name).to_owned()));
     } else if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
-        gaps.push(note(WITH_DELAYS.into()));
+        gaps.push(Gap::everywhere("liveness and slowness, in a run with injected delays").about(GapKind::Delays));
     }
     if scenarios > 0 {
         let (skipped, why) = unchecked_raft_of_nodes(trace);
         options.skip.extend(skipped.iter().map(|name| (*name).to_owned()));
-        gaps.extend(why.map(|why| note(why.into())));
+        gaps.extend(why.map(Gap::everywhere));
     }
     let is_scheduler_only = trace.sources().iter().all(|source| source.header.meta(SCHEDULER_ONLY).is_some());
     if is_scheduler_only && !trace.is_empty() {
         let is_skipped = |it: &&Detector| matches!(it.family(), "locks" | "signaling") && !OF_HANGS.contains(&it.name);
         options.skip.extend(DETECTORS.iter().filter(is_skipped).map(|detector| detector.name.to_owned()));
         if trace.count_of(&[Kind::LockAcquire]) > 0 {
-            let (why, advice) =
-                (inferred::WHY.into(), if peerscope_detect::course::is_lab(trace) { "" } else { inferred::ADVICE });
-            gaps.push(GapNote { detector: INSTRUMENTATION, why, advice, peers: Vec::new(), traces: Vec::new() });
+            let gap = inferred::gap();
+            gaps.push(if peerscope_detect::course::is_lab(trace) { gap.advise("") } else { gap });
         }
     }
     let mut report = check(&options)?;
     // The user cannot add fields to the scheduler's events.
-    report.gaps.retain(|gap| !(is_scheduler_only && gap.advice.starts_with("record `")));
-    if trace.sources().iter().any(|source| source.is_rewritten()) {
-        // Advice to add Rust macros does not apply.
-        report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");
-    }
-    if has_wrong_mapping {
+    let asks_for_fields = |gap: &GapNote| matches!(gap.kind, GapKind::Unrecorded | GapKind::MessageFields);
+    report.gaps.retain(|gap| !(is_scheduler_only && asks_for_fields(gap)));
+    if wrong_mapping.is_some() {
         // The runtime marks the state that it stops recording as lost.
-        report.gaps.retain(|gap| gap.peers.is_empty() || !gap.why.ends_with(LOST));
+        report.gaps.retain(|gap| gap.kind != GapKind::LostEvents);
     }
-    report.gaps.splice(..0, gaps);
+    report.gaps.splice(..0, gaps.into_iter().map(|gap| GapNote::new(INSTRUMENTATION, gap)));
     Some(report)
 }
 
@@ -162,19 +152,18 @@ fn unchecked_raft_of_nodes(trace: &Trace) -> (Vec<&'static str>, Option<&'static
     (skipped, why)
 }
 
-fn note(why: String) -> GapNote {
-    GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() }
-}
-
-fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
+fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = Gap> {
     // A service's steps are most of the log events, and reading a topic takes time.
     let logs = trace.events_without(&[Kind::Log], "service");
     let gaps = logs.filter(|event| event.topic() == Some("coverage") && event.level() == Some("warn"));
     let texts = gaps.filter_map(|event| match event.body() {
-        Body::Log(log) => Some(template::render(log.msg?, log.args)),
+        Body::Log(log) => Some((template::render(log.msg?, log.args), event)),
         _ => None,
     });
-    texts.collect::<BTreeSet<_>>().into_iter().map(note)
+    BTreeMap::from_iter(texts).into_iter().map(|(text, event)| {
+        let kind = recorded::gap_kind(event, &text);
+        Gap::everywhere(text).about(kind)
+    })
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ use std::collections::BTreeSet;
 use peerscope_detect::describe::Words;
 use peerscope_detect::detect::chains;
 use peerscope_detect::detect::gaps::filtered;
-use peerscope_detect::facts::{Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
+use peerscope_detect::facts::{Doubt, Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
 use peerscope_trace::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
 use peerscope_trace::read::{Problem, ProblemKind};
 use peerscope_trace::text::duration::{self, timestamp};
@@ -238,7 +238,7 @@ impl StuckReport {
             }
             if from_slots && note.outlook == Outlook::Hung && stuck.is_some_and(|stuck| stuck.root == Root::Standstill)
             {
-                note.outlook = Outlook::Uncertain("only the open waits were read; `peerscope stuck` reads all events");
+                note.outlook = Outlook::Uncertain(Doubt::OnlyOpenWaits);
             }
             note.is_fatal = note.outlook == Outlook::Hung && fatal.contains(&task);
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));

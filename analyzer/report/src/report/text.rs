@@ -10,10 +10,10 @@ pub(crate) mod steps;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use peerscope_detect::detect::gaps::{CUT_OFF, LOG_ENDS, STOPPED};
 use peerscope_detect::detect::registry;
 use peerscope_detect::finding::TASK_PANICKED;
 use peerscope_detect::finding::{Severity, TEST_FAILED};
+use peerscope_detect::kinds::{Ending, GapKind};
 use peerscope_trace::text::count;
 
 use super::escape::{clip, quoted};
@@ -145,13 +145,15 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
             format!("{}; {label}: {}{unknown}{}", parts.join(", "), named(first), other.unwrap_or_default())
         }
         None if report.checked_nothing() => "nothing was checked: no detector can use these events".to_owned(),
-        None if report.gaps.iter().any(|gap| gap.why == CUT_OFF) => {
+        None if report.gaps.iter().any(|gap| gap.kind == GapKind::Ends(Ending::Truncated)) => {
             "no findings up to where the trace is truncated".to_owned()
         }
-        None if report.gaps.iter().any(|gap| gap.why == STOPPED) => {
+        None if report.gaps.iter().any(|gap| gap.kind == GapKind::Ends(Ending::Stopped)) => {
             "no findings up to where the run was stopped".to_owned()
         }
-        None if report.gaps.iter().any(|gap| gap.why == LOG_ENDS) => "no findings up to where the log ends".to_owned(),
+        None if report.gaps.iter().any(|gap| gap.kind == GapKind::Ends(Ending::LastLine)) => {
+            "no findings up to where the log ends".to_owned()
+        }
         None if !report.has_clean_detector() && report.suppressed == 0 => match report.is_complete() {
             true => "nothing was checked: no selected detector applies".to_owned(),
             false => "inconclusive: no detector could complete its check".to_owned(),

@@ -6,6 +6,7 @@ use peerscope_detect::describe::Words;
 use peerscope_detect::detect::gaps::missing_parts;
 use peerscope_detect::facts::Facts;
 use peerscope_detect::finding::{Class, Finding, Gap, Nature, Outcome};
+use peerscope_detect::kinds::{GapKind, Shortfall};
 use peerscope_format::filter::FILTER_KEY;
 use peerscope_format::header::{UNSCOPED_ONE_TEST, UNSCOPED_PEERS};
 use peerscope_format::value::Value;
@@ -13,7 +14,6 @@ use peerscope_trace::model::{Dense, Event, TestId};
 
 use super::keys::Keys;
 use super::selector::{Choice, Selection, Selector};
-use super::shortfall::{ALSO_LACKS, LOG_A_SCALAR, MATCHES_NOTHING, NO_FIELD, NO_LINE_IS_SEEN, NO_VALUE_IS_WHOLE};
 use super::whole::Wholeness;
 use super::{Form, Rule, unseen};
 use crate::report::escape::clip;
@@ -22,8 +22,20 @@ use crate::words::story;
 
 /// The longest value in a title, in characters.
 const MAX_VALUE: usize = 60;
+
+/// Why some events are not checked. Its words complete "for events that ...".
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Skip<'a> {
+    Because(&'static str),
+    /// An event has no field of this name.
+    NoField(&'a str),
+    /// Its value is not recorded whole.
+    NotWhole(&'a str),
+    /// Any other trouble with a field.
+    Field(&'static str, &'a str),
+}
+
 const OTHER_TYPE: &str = "have a number where the rule has a word, or the reverse, in the field";
-const NOT_WHOLE: &str = "have only a part of the value of";
 
 /// The check of one rule on one trace.
 pub(super) struct Check<'a, 't> {
@@ -46,7 +58,7 @@ pub(super) struct Check<'a, 't> {
     /// Only the first violation at each line of each test is described.
     findings: BTreeMap<(Option<TestId>, Option<&'t str>, Class), Finding>,
     /// For each reason, the first event that was not checked.
-    unchecked: BTreeMap<(&'static str, &'a str), Event<'t>>,
+    unchecked: BTreeMap<Skip<'a>, Event<'t>>,
 }
 
 /// An event that a rule is about.
@@ -166,7 +178,7 @@ impl<'a, 't> Check<'a, 't> {
     pub(super) fn value(&mut self, event: Event<'t>, name: &'a str) -> Option<Scalar<'t>> {
         let Some(value) = field::get(self.facts, event, name) else {
             self.incomplete_values += usize::from(unseen::field(event.trace(), name).is_some());
-            self.skip_for(event, NO_FIELD, name);
+            self.note(event, Skip::NoField(name));
             return None;
         };
         if !self.wholeness.is_whole(event, name, &value) {
@@ -178,7 +190,7 @@ impl<'a, 't> Check<'a, 't> {
 
     fn skip_incomplete(&mut self, event: Event<'t>, name: &'a str) {
         self.incomplete_values += 1;
-        self.skip_for(event, NOT_WHOLE, name);
+        self.note(event, Skip::NotWhole(name));
     }
 
     /// The same, but a peer differs from those with the same id in other clusters.
@@ -194,12 +206,16 @@ impl<'a, 't> Check<'a, 't> {
 
     /// Notes a coverage gap "for events that ...".
     pub(super) fn skip(&mut self, event: Event<'t>, reason: &'static str) {
-        self.skip_for(event, reason, "");
+        self.note(event, Skip::Because(reason));
     }
 
     /// The same, for a reason that ends with a field's name.
     pub(super) fn skip_for(&mut self, event: Event<'t>, reason: &'static str, field: &'a str) {
-        self.unchecked.entry((reason, field)).or_insert(event);
+        self.note(event, Skip::Field(reason, field));
+    }
+
+    fn note(&mut self, event: Event<'t>, skip: Skip<'a>) {
+        self.unchecked.entry(skip).or_insert(event);
     }
 
     /// Whether an event of the second filter may have happened, although the scan has not seen it.
@@ -277,8 +293,8 @@ impl<'a, 't> Check<'a, 't> {
 
     pub(super) fn finish(self) -> Outcome {
         let mut gaps = Vec::from_iter(self.gap_of_no_events());
-        for ((reason, field), event) in &self.unchecked {
-            gaps.push(self.gap_of_skipped(*event, reason, field));
+        for (skip, event) in &self.unchecked {
+            gaps.push(self.gap_of_skipped(*event, *skip));
         }
         gaps.extend(self.gap_of_unseen_lines());
         if self.is_filtered() {
@@ -293,7 +309,7 @@ impl<'a, 't> Check<'a, 't> {
                 Some(fix) => format!("{fix}. Also check the rule's spelling: {hint}"),
                 None => format!("check the rule's spelling: {hint}"),
             };
-            findings.iter_mut().for_each(|finding| finding.fix.clone_from(&fix));
+            findings.iter_mut().for_each(|finding| finding.fix = fix.as_str().into());
         }
         Outcome::new(findings, gaps)
     }
@@ -311,31 +327,42 @@ impl<'a, 't> Check<'a, 't> {
         if is_prohibition && !each.may_subtract(self.facts) && !misses_its_lines() {
             return None;
         }
-        let mut why = format!("rule `{}{MATCHES_NOTHING}", self.rule.name);
+        let mut why = format!("rule `{}`, which matches nothing", self.rule.name);
         why.extend(each.hints(self.facts).map(|hint| format!(": {hint}")));
-        why.extend(unseen.map(|lines| format!("{ALSO_LACKS}{lines}")));
-        Some(Gap::everywhere(why))
+        let shortfall = if unseen.is_some() { Shortfall::Hidden } else { Shortfall::NoEvents };
+        why.extend(unseen.map(|lines| format!("; the trace also lacks {lines}")));
+        Some(Gap::everywhere(why).about(GapKind::Rule { shortfall, lacks_input: true }))
     }
 
-    fn gap_of_skipped(&self, event: Event<'t>, reason: &str, field: &str) -> Gap {
+    fn gap_of_skipped(&self, event: Event<'t>, skip: Skip<'_>) -> Gap {
         let at = event.src().map_or_else(|| format!("such as #{}", event.id().0), |src| format!("at {src}"));
-        let why = format!("rule `{}`, for events {at} that {reason}", self.rule.name);
-        if reason == NOT_WHOLE {
-            let value = self.show(event, &[field.to_owned()]);
-            let advice = if self.has_checked { LOG_A_SCALAR } else { NO_VALUE_IS_WHOLE };
-            return Gap::everywhere(format!("{why} `{field}` ({value})")).advise(advice);
+        let gap = |reason: &str| Gap::everywhere(format!("rule `{}`, for events {at} that {reason}", self.rule.name));
+        let with_fields = |reason: &str, field: &str| {
+            let all = Vec::from_iter(field::all(event, true).into_iter().map(|(name, _)| name));
+            gap(&format!("{reason} `{field}` (fields: {})", clip(&all.join(", "), 2 * MAX_VALUE)))
+        };
+        match skip {
+            Skip::Because(reason) => partial(gap(reason), false),
+            Skip::Field(reason, field) => partial(with_fields(reason, field), false),
+            Skip::NoField(field) => {
+                let Some(attribute) = unseen::field(event.trace(), field) else {
+                    return partial(with_fields("have no field", field), true);
+                };
+                let gap = gap(&format!("have no field `{field}`, because the trace lacks {attribute}"));
+                if self.has_checked { partial(gap, true) } else { total(gap) }
+            }
+            Skip::NotWhole(field) => {
+                let value = self.show(event, &[field.to_owned()]);
+                let gap = gap(&format!("have only a part of the value of `{field}` ({value})"));
+                if self.has_checked {
+                    partial(gap, true).advise("log a number or a string instead, such as an id or a hash")
+                } else {
+                    total(gap).advise(
+                        "the rule has checked no event, so log a number or a string instead, such as an id or a hash",
+                    )
+                }
+            }
         }
-        if reason == NO_FIELD
-            && let Some(attribute) = unseen::field(event.trace(), field)
-        {
-            let gap = Gap::everywhere(format!("{why} `{field}`, because the trace lacks {attribute}"));
-            return if self.has_checked { gap } else { gap.advise(NO_LINE_IS_SEEN) };
-        }
-        if field.is_empty() {
-            return Gap::everywhere(why);
-        }
-        let all = Vec::from_iter(field::all(event, true).into_iter().map(|(name, _)| name));
-        Gap::everywhere(format!("{why} `{field}` (fields: {})", clip(&all.join(", "), 2 * MAX_VALUE)))
     }
 
     fn gap_of_unseen_lines(&self) -> Option<Gap> {
@@ -346,8 +373,18 @@ impl<'a, 't> Check<'a, 't> {
         }
         let lines = self.other().into_iter().chain([&self.rule.each]).find_map(|it| self.unseen_lines(it))?;
         let gap = Gap::everywhere(format!("rule `{}`, for {lines}", self.rule.name));
-        Some(if self.may_miss_all_others() { gap.advise(NO_LINE_IS_SEEN) } else { gap })
+        Some(if self.may_miss_all_others() { total(gap) } else { partial(gap, false) })
     }
+}
+
+/// Marks a `gap` that leaves some events of its rule unchecked.
+fn partial(gap: Gap, lacks_input: bool) -> Gap {
+    gap.about(GapKind::Rule { shortfall: Shortfall::Partial, lacks_input })
+}
+
+/// Marks one that leaves them all unchecked.
+fn total(gap: Gap) -> Gap {
+    gap.about(GapKind::Rule { shortfall: Shortfall::Total, lacks_input: true }).advise("the rule has checked no event")
 }
 
 /// Keeps both ends of a long value. Two that begin alike then differ in their ends, or in their digests.

@@ -4,6 +4,7 @@
 //! could still have come in time.
 
 use peerscope_detect::finding::Class;
+use peerscope_detect::kinds::Ending;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Accuracy, Event, EventId, TestId};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -77,6 +78,7 @@ const CLOCKS: &str = "depend on the clocks of two machines";
 struct Endings<'t> {
     may_miss_events: bool,
     is_truncated: bool,
+    ending: Ending,
     of_tests: FxHashMap<Option<TestId>, Event<'t>>,
     failed: FxHashSet<Option<TestId>>,
 }
@@ -89,6 +91,7 @@ impl<'t> Endings<'t> {
         Endings {
             may_miss_events: check.may_miss_events(),
             is_truncated: facts.coverage().ends_early,
+            ending: check.facts.coverage().ending,
             of_tests: trace.events_of(&[Kind::TestEnd]).map(|end| (check.test(end), end)).collect(),
             failed: failures.chain(crashes).map(|failure| check.test(failure)).collect(),
         }
@@ -96,14 +99,17 @@ impl<'t> Endings<'t> {
 
     /// Returns why `trigger`, which has no response, is no violation.
     fn doubt(&self, test: Option<TestId>, trigger: Event<'t>, limit_ns: Option<u64>) -> Option<&'static str> {
-        const TRUNCATED: &str = "are still open where the trace is truncated";
+        let open = match self.ending {
+            Ending::Truncated | Ending::LastLine => "are still open where the trace is truncated",
+            Ending::Stopped => "are still open where the run was stopped",
+        };
         let (trace, test_end) = (trigger.trace(), self.of_tests.get(&test).copied());
         let end = test_end.or_else(|| trace.events().next_back())?;
         match limit_ns {
             // Another file may end long before this one.
-            _ if self.is_truncated && trace.sources().len() > 1 => Some(TRUNCATED),
+            _ if self.is_truncated && trace.sources().len() > 1 => Some(open),
             Some(limit) if exceeds(trigger, end, limit) => None,
-            _ if self.is_truncated && test_end.is_none() => Some(TRUNCATED),
+            _ if self.is_truncated && test_end.is_none() => Some(open),
             _ if self.failed.contains(&test) => Some("are still open when their test fails"),
             _ if end.id() < trigger.id() => Some("come after the end of their test"),
             Some(_) => Some("still have time when the run ends"),

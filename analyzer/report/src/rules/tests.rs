@@ -3,12 +3,12 @@
 mod naive;
 
 use peerscope_detect::facts::Facts;
+use peerscope_detect::kinds::Shortfall;
 use peerscope_trace::model::Trace;
 use peerscope_trace::read::{Problem, ProblemKind};
 use peerscope_trace::testing::trace_from_jsonl;
 use serde_json::{Value, json};
 
-use super::Shortfall;
 use crate::report::{self, Options, Report};
 use crate::settings::{FILE, Settings};
 use crate::words::story::Stories;
@@ -65,7 +65,7 @@ fn expect(rule: &str, events: &str, expected: &str) {
 
 #[test]
 fn a_rule_gives_only_its_own_advice_or_a_hint_on_its_spelling() {
-    let fix = |rule: &str, events: &str| check(rule, &trace(events), &[]).findings[0].fix.clone();
+    let fix = |rule: &str, events: &str| check(rule, &trace(events), &[]).findings[0].fix.to_string();
     let (rule, twice) = ("each = 'topic:my'; at_most = 1", "my.a; my.a");
     assert_eq!(fix(rule, twice), "");
     assert_eq!(fix(&format!("{rule}; fix = 'ask once'"), twice), "ask once");
@@ -175,7 +175,7 @@ fn check_values(rule: &str, meta: Value, values: &[&str]) -> Report {
 }
 
 fn shortfalls(report: &Report) -> Vec<Shortfall> {
-    report.gaps.iter().filter_map(Shortfall::of).collect()
+    report.gaps.iter().filter_map(|gap| gap.shortfall()).collect()
 }
 
 #[test]

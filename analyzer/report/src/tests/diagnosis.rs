@@ -145,7 +145,7 @@ fn an_entry_that_is_under_way_when_the_run_is_stopped_is_no_hint() {
 fn a_cluster_without_a_majority_is_no_hint() {
     let events = r#"{"ts":5,"test":"t","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
         {"ts":6,"test":"t","kind":"fault","what":"disconnect","peers":[1,2]}"#;
-    assert_eq!(check(events, "one(1) failed to reach agreement", &[]).findings[0].fix, "cause unknown");
+    assert_eq!(&*check(events, "one(1) failed to reach agreement", &[]).findings[0].fix, "cause unknown");
 }
 
 #[test]

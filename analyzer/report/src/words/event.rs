@@ -8,6 +8,7 @@ use peerscope_detect::facts::Facts;
 use peerscope_format::print;
 use peerscope_format::value::{Id, Ids, ValueRef};
 use peerscope_format::vocabulary::Body;
+use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, PeerId};
 
 use super::names::{self, MAX_TEXT, enumerate, lock_of, name, named_peer, named_task, safe};
@@ -31,9 +32,11 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
         .or_else(|| test_text(event));
     // Other kinds are described as in `peerscope log`.
     let text = text.unwrap_or_else(|| describe(event));
+    // The verb of these says so.
+    let is_said = matches!(event.kind(), Some(Kind::TermChange | Kind::Vote | Kind::LogAppend | Kind::Snapshot));
     let restored = match event.restored() {
         true if event.field("kept_by") == Some("ring") => " (kept by the ring)",
-        true if !verb(event).starts_with("restores") => " (restored from disk)",
+        true if !is_said => " (restored from disk)",
         _ => "",
     };
     safe(&text, MAX_TEXT) + restored

@@ -39,14 +39,22 @@ type Package struct {
 var packageHook func(p *Package)
 
 // Gap reports a coverage gap whenever a program with this package starts.
-func (p *Package) Gap(pos token.Pos, text string) {
+func (p *Package) Gap(pos token.Pos, text string) { p.callAtStart(pos, "Gap", fmt.Sprintf("%q", text)) }
+
+// UnrecognizedRaft records the gap for a type that looks like Raft's state, but is not recorded.
+func (p *Package) UnrecognizedRaft(pos token.Pos, text string) {
+	p.callAtStart(pos, "GapOfKind", fmt.Sprintf(`"unrecognized-raft", %q`, text))
+}
+
+// callAtStart makes the package call a function of the runtime, with the site of pos before the other arguments.
+func (p *Package) callAtStart(pos token.Pos, function, arguments string) {
 	file, site := p.Files[0], "nil"
 	for _, f := range p.Files {
 		if f.tokens == p.Fset.File(pos) {
 			file, site = f, f.Site(pos)
 		}
 	}
-	file.Append(fmt.Sprintf("func init() { _ps.Gap(%s, %q) }", site, text))
+	file.Append(fmt.Sprintf("func init() { _ps.%s(%s, %s) }", function, site, arguments))
 }
 
 // Mapping adds a line to the output of -print-mapping.

@@ -62,7 +62,7 @@ const labRemedy = "keep the lab's `Raft`, `GetState` and `Make(peers []*labrpc.C
 
 // unrecognizedRaft reports that no Raft detector will see a type's state. The analyzer reads the start of the text.
 func unrecognizedRaft(p *Package, declared types.Object, why, remedy string) {
-	p.Gap(declared.Pos(), fmt.Sprintf("the Raft state in `%s.%s` was not recognized: %s; %s", declared.Pkg().Name(), declared.Name(), why, remedy))
+	p.UnrecognizedRaft(declared.Pos(), fmt.Sprintf("the Raft state in `%s.%s` was not recognized: %s; %s", declared.Pkg().Name(), declared.Name(), why, remedy))
 }
 
 // print adds a key to the output of -print-mapping.

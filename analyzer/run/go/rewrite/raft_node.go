@@ -67,7 +67,7 @@ func reportImportedRaft(p *Package) {
 			unrecognizedRaft(p, declared, imported.Path()+" is outside your module",
 				"add a copy of it to a go.work, or set `type = \"none\"` under [go] in peerscope.toml")
 		} else if p.inNodes && imported.Name() == "raft" {
-			p.Gap(token.NoPos, "the Raft state in `"+imported.Path()+"` was not recognized: it is outside your module")
+			p.UnrecognizedRaft(token.NoPos, "the Raft state in `"+imported.Path()+"` was not recognized: it is outside your module")
 		}
 	}
 }

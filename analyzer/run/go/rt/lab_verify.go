@@ -12,6 +12,7 @@ import (
 var (
 	unverified     Parts  // no longer recorded in this process
 	mappingFailure string // the gap that explains why
+	failureKind    string // its kind, from which the analyzer knows which earlier events to distrust
 	// indexesAgree holds whether Start or an ApplyMsg has confirmed the log's indexes, before and after a snapshot.
 	// From then on, a disagreement is the solution's bug and is left to the detectors.
 	indexesAgree                          [2]bool
@@ -34,12 +35,12 @@ func (p *labPeer) fail(g *G, site *Site, parts Parts, key, why string) {
 		return
 	}
 	unverified |= parts
-	// The analyzer reads the start of this text to decide which earlier events to distrust.
 	summary := "the Raft state mapping failed verification"
+	failureKind = "mapping"
 	if parts == PartVote {
-		summary = "votes are not recorded"
+		failureKind, summary = "votes", "votes are not recorded"
 	} else if parts == indexParts {
-		summary += " for the log"
+		failureKind, summary = "log-mapping", summary+" for the log"
 	}
 	mappingFailure = summary + ": " + why + "; add `" + key + " = \"rf.FIELD\"` under [go] in peerscope.toml"
 	net := p.server.net
@@ -50,7 +51,7 @@ func (p *labPeer) fail(g *G, site *Site, parts Parts, key, why string) {
 			if parts&PartTerm != 0 {
 				s.peer.scope.SetTerm(-1)
 			}
-			emitIn(g, s.peer.scope, site, "lost", "why", "unverified state mapping")
+			emitIn(g, s.peer.scope, site, "lost", "why", "unverified state mapping", "gap", failureKind)
 		}
 	}
 }
@@ -58,7 +59,7 @@ func (p *labPeer) fail(g *G, site *Site, parts Parts, key, why string) {
 func (net *labNet) reportFailure(site *Site) {
 	if mappingFailure != "" && !net.failureReported {
 		net.failureReported = true
-		Gap(site, mappingFailure)
+		GapOfKind(site, failureKind, mappingFailure)
 	}
 }
 
@@ -156,6 +157,7 @@ func (v Visit) LeaveStart(index, _ *int, isLeader *bool) {
 	case *index > appended && *index <= p.last(): // Start has returned the index of a later call.
 	case skipsNoOps:
 		unverified |= partApply
+		failureKind = "applies"
 		mappingFailure = "applied entries are not recorded, because the indexes that Start returns skip no-op entries"
 		p.server.net.reportFailure(v.site)
 	case *index < t.firstAppended || *index > appended:

@@ -119,7 +119,7 @@ func (l TracedLogger) output(level, text string) string {
 }
 
 func (l TracedLogger) exit(text string) {
-	recordExit(l.site, 1, strings.TrimRight(text, "\n"))
+	recordExit(l.site, 1, causeOther, strings.TrimRight(text, "\n"))
 	os.Exit(1)
 }
 

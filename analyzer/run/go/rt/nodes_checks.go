@@ -22,18 +22,13 @@ type appliedCommand struct {
 }
 
 // fail ends the test in the trace at once, so that a report shows the state of that moment.
-func (w *world) fail(site *Site, format string, args ...interface{}) {
+func (w *world) fail(cause string, site *Site, format string, args ...interface{}) {
 	if w.hasFailed {
 		return
 	}
 	w.noteMemoryOfC()
 	w.hasFailed, w.isOver = true, true
-	why := fmt.Sprintf(format, args...)
-	TracedTest{site, w.t}.Error(why)
-	g := Current()
-	rec.Lock()
-	defer rec.Unlock()
-	g.abortTest(site, why)
+	failCheck(w.t, cause, site, fmt.Sprintf(format, args...))
 }
 
 // lineOf gives a failed check the line of one of the test's functions. A search tells failures apart by their lines.
@@ -52,7 +47,7 @@ func (h *host) checkApplied(index uint64, command string) {
 		h.lastCommand = max(h.lastCommand, index)
 		h.commands.put(index, appliedCommand{command, h.id})
 	case privateCopy(first.command) != command:
-		h.fail(userSite(Current()), "the nodes disagree: node %d applies %.60q at index %d, where node %d has applied %.60q",
+		h.fail(causeNodesDisagree, userSite(Current()), "the nodes disagree: node %d applies %.60q at index %d, where node %d has applied %.60q",
 			h.id, command, index, first.by, privateCopy(first.command))
 	}
 }
@@ -113,7 +108,7 @@ func (w *world) warmUp() {
 	<-w.areInitialized
 	d := w.deadline(w.patience())
 	if h, _, errors := d.awaitCall(w.hosts[0], "", true); h == nil {
-		w.fail(site, prefix+"no Put succeeds within %v (%s)", w.patience(), errors)
+		w.fail(causeFailsWithoutFaults, site, prefix+"no Put succeeds within %v (%s)", w.patience(), errors)
 		return
 	}
 	for _, want := range [2]*request{w.written[0], {key: unwrittenKey}} {
@@ -122,13 +117,13 @@ func (w *world) warmUp() {
 			h, got, errors = d.awaitCall(w.latest, want.key, false)
 		}
 		if h == nil {
-			w.fail(site, prefix+"Get(%q) should return %q, but fails (%s)", want.key, want.value, errors)
+			w.fail(causeFailsWithoutFaults, site, prefix+"Get(%q) should return %q, but fails (%s)", want.key, want.value, errors)
 		} else if got != want.value {
-			w.fail(site, prefix+"Get(%q) should return %q, but node %d returns %.60q", want.key, want.value, h.id, got)
+			w.fail(causeFailsWithoutFaults, site, prefix+"Get(%q) should return %q, but node %d returns %.60q", want.key, want.value, h.id, got)
 		}
 	}
 	if problem := w.tryRegister(d); problem != "" {
-		w.fail(site, prefix+"%s", problem)
+		w.fail(causeFailsWithoutFaults, site, prefix+"%s", problem)
 	}
 	w.startClients()
 	w.sleep(2 * w.Timeout)
@@ -172,7 +167,7 @@ func (w *world) checkProgress(limit time.Duration) {
 	if w.isQuiet {
 		call = "Get"
 	}
-	w.fail(site, "no progress: no %s succeeds within %v after the last fault (%s)", call, limit, errors)
+	w.fail(causeNoRecovery, site, "no progress: no %s succeeds within %v after the last fault (%s)", call, limit, errors)
 }
 
 // goal returns the index that each member must apply.
@@ -212,9 +207,9 @@ func (h *host) checkCatchUp(goal uint64, limit time.Duration) {
 	switch {
 	case h.isRemoved:
 	case !h.canServe():
-		h.fail(lineOf(h.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
+		h.fail(causeNoRecovery, lineOf(h.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
 	case h.progress() < goal:
-		h.fail(userSite(h.driver), "a node stays behind: node %d has applied index %d of %d, %v after the last fault",
+		h.fail(causeNoRecovery, userSite(h.driver), "a node stays behind: node %d has applied index %d of %d, %v after the last fault",
 			h.id, h.progress(), goal, limit)
 	}
 }
@@ -249,7 +244,7 @@ func (w *world) checkWrite(write *request, limit time.Duration) {
 			h, got, errors = d.awaitCall(reader, key, false)
 		}
 		if h == nil {
-			w.fail(lineOf(w.Put), "no progress: no Get succeeds within %v after the last fault (%s)", limit, errors)
+			w.fail(causeNoRecovery, lineOf(w.Put), "no progress: no Get succeeds within %v after the last fault (%s)", limit, errors)
 		} else if got != value && !h.isRemoved {
 			w.failWrite(write, h, got, limit)
 		}
@@ -269,6 +264,6 @@ func (w *world) failWrite(write *request, reader *host, got string, limit time.D
 			break
 		}
 	}
-	w.fail(lineOf(w.Get), "%s: node %d has acknowledged %s = %s, but node %d returns %.60q %v after the last fault",
+	w.fail(causeUnreadWrite, lineOf(w.Get), "%s: node %d has acknowledged %s = %s, but node %d returns %.60q %v after the last fault",
 		problem, write.host.id, key, value, reader.id, got, limit)
 }

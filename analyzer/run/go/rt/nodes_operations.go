@@ -99,5 +99,5 @@ func (w *world) furthestBehind() *host {
 }
 
 func (h *host) failCheck(format string, args ...interface{}) {
-	h.fail(userSite(Current()), format, args...)
+	h.fail(causeOther, userSite(Current()), format, args...)
 }

@@ -498,6 +498,11 @@ func Gap(site *Site, text string) {
 	Current().Emit(site, "log", "msg", text, "topic", "coverage", "level", "warn")
 }
 
+// GapOfKind records a gap that the analyzer decides by. detect/src/recorded.rs has the kinds.
+func GapOfKind(site *Site, kind, text string) {
+	Current().Emit(site, "log", "msg", text, "topic", "coverage", "level", "warn", "gap", kind)
+}
+
 // Unchecked records a gap that leaves a whole part of what the user has asked for unchecked, such as a kind of fault.
 func Unchecked(site *Site, asked, text string) {
 	Current().Emit(site, "log", "msg", text, "topic", "coverage", "level", "warn", "asked", asked)

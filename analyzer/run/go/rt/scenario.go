@@ -340,7 +340,7 @@ func (s *scenario) recover() {
 	waited := time.Duration(0)
 	for s.noteProgress(); waited < recoveryTime && !s.isLooping(electionTime); waited += patience {
 		if !s.await(recoveryTime, s.hasLeader) {
-			s.fail(nil, "expected one leader, got none, %v after the last fault", recoveryTime)
+			s.fail(causeNoRecovery, nil, "expected one leader, got none, %v after the last fault", recoveryTime)
 		}
 		if s.hasFailed || s.submitted == 0 {
 			return
@@ -355,7 +355,7 @@ func (s *scenario) recover() {
 		s.snapshotPeriod = 0 // A peer that gets only snapshots would otherwise seem to catch up.
 	}
 	progress := s.describeProgress(&s.slowest().machine)
-	s.fail(nil, "failed to reach agreement %v after the last fault: %s", waited, progress)
+	s.fail(causeNoRecovery, nil, "failed to reach agreement %v after the last fault: %s", waited, progress)
 }
 
 func (s *scenario) noteProgress() {

@@ -48,6 +48,13 @@ type tornWrite struct {
 	isRestore      bool // The site is that of the restart, which has not read the snapshot.
 }
 
+func (w tornWrite) cause() string {
+	if w.isRestore {
+		return causeErasedSnapshot
+	}
+	return causeTornWrite
+}
+
 func (w tornWrite) describe(peer int) string {
 	if w.isRestore {
 		return fmt.Sprintf("peer %d restarts with a snapshot up to index %d, and its first write erases it", peer, w.base)
@@ -61,7 +68,7 @@ func (w tornWrite) describe(peer int) string {
 
 // failer reports a broken check. It is no closure, which the race detector would see.
 type failer interface {
-	fail(site *Site, format string, args ...interface{})
+	fail(cause string, site *Site, format string, args ...interface{})
 }
 
 // restore starts a service from the snapshot in its persister.
@@ -84,29 +91,29 @@ func (a *agreement) checkEntry(m *machine, index int, value interface{}, isForbi
 	case index == 0 && (m.applied == 0 || command == 0):
 		// The course's tester tolerates the placeholder at the start of a log.
 	case index > m.applied+1 && m.life > 0 && torn.snapshot == m.applied && torn.base == index-1:
-		test.fail(torn.site, "%s; after a restart, it applies index %d first", torn.describe(m.id), index)
+		test.fail(torn.cause(), torn.site, "%s; after a restart, it applies index %d first", torn.describe(m.id), index)
 	case index > m.applied+1 && m.applied < m.highest && a.canRefuse:
-		test.fail(nil, "CondInstallSnapshot of peer %d accepts the snapshot of index %d after index %d", m.id, m.applied, m.highest)
+		test.fail(causeWrongDelivery, nil, "CondInstallSnapshot of peer %d accepts the snapshot of index %d after index %d", m.id, m.applied, m.highest)
 	case index > m.applied+1 && m.applied < m.highest:
-		test.fail(a.snapshotSites[m.id], "peer %d delivers the snapshot of index %d after index %d, and then applies index %d", m.id, m.applied, m.highest, index)
+		test.fail(causeSnapshotOrder, a.snapshotSites[m.id], "peer %d delivers the snapshot of index %d after index %d, and then applies index %d", m.id, m.applied, m.highest, index)
 	case index > m.applied+1 && index == m.refused+1:
-		test.fail(nil, "peer %d refuses the snapshot of index %d when its service asks, and then applies index %d after index %d", m.id, m.refused, index, m.applied)
+		test.fail(causeWrongDelivery, nil, "peer %d refuses the snapshot of index %d when its service asks, and then applies index %d after index %d", m.id, m.refused, index, m.applied)
 	case index > m.applied+1 && index == a.undelivered[m.id]+1:
-		test.fail(site, "peer %d applies index %d before it delivers the snapshot of index %d", m.id, index, index-1)
+		test.fail(causeSnapshotOrder, site, "peer %d applies index %d before it delivers the snapshot of index %d", m.id, index, index-1)
 	case index > 1 && m.applied == 0 && m.life > 0:
-		test.fail(site, "peer %d applies index %d first, but its persister had no snapshot when it restarted", m.id, index)
+		test.fail(causeWrongDelivery, site, "peer %d applies index %d first, but its persister had no snapshot when it restarted", m.id, index)
 	case index < 1 || index > m.applied+1 || isForbiddenRepeat:
-		previous := "index"
+		cause, previous := causeWrongDelivery, "index"
 		if m.installed > 0 && m.installed == m.applied {
-			previous = "the snapshot of index"
+			cause, previous = causeSnapshotOrder, "the snapshot of index"
 		}
-		test.fail(site, "peer %d applies index %d after %s %d", m.id, index, previous, m.applied)
+		test.fail(cause, site, "peer %d applies index %d after %s %d", m.id, index, previous, m.applied)
 	case command > a.submitted:
-		test.fail(site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
+		test.fail(causeWrongDelivery, site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
 	case index <= len(a.log) && a.log[index-1] != command:
-		test.fail(nil, "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(a.log[index-1]))
+		test.fail(causeWrongDelivery, nil, "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(a.log[index-1]))
 	case promised > 0 && promised != index:
-		test.fail(nil, "Start has returned index %d for command %d, but peer %d applies it at index %d", promised, command, m.id, index)
+		test.fail(causeWrongDelivery, nil, "Start has returned index %d for command %d, but peer %d applies it at index %d", promised, command, m.id, index)
 	case index > m.applied:
 		a.promised.del(uint64(command))
 		if m.applied = index; index > len(a.log) {
@@ -129,13 +136,13 @@ func (a *agreement) checkSnapshot(m *machine, index int, snapshot []byte, test f
 	own, ok := snapshotIndex(string(snapshot))
 	for peer, torn := range a.tornWrites {
 		if own != index && torn.snapshot == own && torn.base == index {
-			test.fail(torn.site, "%s; peer %d then delivers a snapshot with the wrong contents", torn.describe(peer), m.id)
+			test.fail(torn.cause(), torn.site, "%s; peer %d then delivers a snapshot with the wrong contents", torn.describe(peer), m.id)
 		}
 	}
 	if !ok && index > 0 {
-		test.fail(a.snapshotSites[m.id], "peer %d delivers a snapshot for index %d that no service has taken", m.id, index)
+		test.fail(causeWrongDelivery, a.snapshotSites[m.id], "peer %d delivers a snapshot for index %d that no service has taken", m.id, index)
 	} else if own != index {
-		test.fail(a.snapshotSites[m.id], "peer %d delivers the snapshot of index %d as that of index %d", m.id, own, index)
+		test.fail(causeWrongDelivery, a.snapshotSites[m.id], "peer %d delivers the snapshot of index %d as that of index %d", m.id, own, index)
 	}
 	if m.applied > m.highest {
 		m.highest = m.applied

@@ -14,7 +14,7 @@ type checkedPeers struct {
 	failures []string
 }
 
-func (p *checkedPeers) fail(_ *Site, format string, args ...interface{}) {
+func (p *checkedPeers) fail(_ string, _ *Site, format string, args ...interface{}) {
 	p.failures = append(p.failures, fmt.Sprintf(format, args...))
 }
 

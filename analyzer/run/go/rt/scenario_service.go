@@ -10,7 +10,7 @@ import (
 )
 
 // fail reports the first broken check, and ends the test there. The site is nil if no line is to blame.
-func (a *agreement) fail(site *Site, format string, args ...interface{}) {
+func (a *agreement) fail(cause string, site *Site, format string, args ...interface{}) {
 	if a.hasFailed {
 		return
 	}
@@ -18,12 +18,7 @@ func (a *agreement) fail(site *Site, format string, args ...interface{}) {
 	if site == nil {
 		site = driverSite("")
 	}
-	why := fmt.Sprintf(format, args...)
-	TracedTest{site, a.t}.Error(why)
-	g := Current()
-	rec.Lock()
-	defer rec.Unlock()
-	g.abortTest(site, why)
+	failCheck(a.t, cause, site, fmt.Sprintf(format, args...))
 }
 
 // noteSend remembers the line at which a peer sends an ApplyMsg to its service.

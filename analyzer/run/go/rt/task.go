@@ -441,7 +441,7 @@ func endProcess(how string) {
 	rec.open = false
 }
 
-func recordExit(site *Site, code int, why string) {
+func recordExit(site *Site, code int, cause, why string) {
 	g := Current()
 	if isSettling {
 		runtime.Goexit() // An untraced process would have exited by now.
@@ -459,13 +459,14 @@ func recordExit(site *Site, code int, why string) {
 	}
 	rec.Lock()
 	defer rec.Unlock()
+	g.noteCause(cause)
 	g.abortTest(site, why)
 	endProcess("exit " + strconv.Itoa(code))
 }
 
 // Exit replaces os.Exit.
 func (s *Site) Exit(code int) {
-	recordExit(s, code, "the process called os.Exit("+strconv.Itoa(code)+")")
+	recordExit(s, code, causeExit, "the process called os.Exit("+strconv.Itoa(code)+")")
 	os.Exit(code)
 }
 
@@ -522,5 +523,5 @@ func Main() {
 	if site := panicSite(); site != nil {
 		panic(mainTask.crash(site, recover()))
 	}
-	recordExit(nil, exitStatus, "")
+	recordExit(nil, exitStatus, causeOther, "")
 }

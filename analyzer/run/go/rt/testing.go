@@ -26,7 +26,8 @@ type TB interface {
 // TestRun is one run of a top-level test, including its subtests.
 type TestRun struct {
 	name, why string
-	site      *Site // Of the first failure, or else of the function.
+	cause     string // The kind of that failure, if it is one of ours.
+	site      *Site  // Of the first failure, or else of the function.
 	scope     *Scope
 	task      *G
 	ended     bool
@@ -179,7 +180,11 @@ func (g *G) endTest(verdict string) {
 	if verdict == "fail" {
 		u = failureEvent
 	}
-	g.emitUrgent(u, run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
+	if run.cause == "" {
+		g.emitUrgent(u, run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
+	} else {
+		g.emitUrgent(u, run.site, "test.end", "name", run.name, "verdict", verdict, "why", why, "cause", run.cause)
+	}
 	g.Scope = scope
 }
 
@@ -198,6 +203,39 @@ func noteTimeout() {
 			visitor{nil, run.scope}.note(run.site, "log", run.slowdownFields()...)
 		}
 	}
+}
+
+// The kinds of failure that the analyzer decides by, in detect/src/recorded.rs.
+const (
+	causeOther              = ""
+	causeExit               = "exit"
+	causeErasedSnapshot     = "erased-snapshot"
+	causeTornWrite          = "torn-write"
+	causeSnapshotOrder      = "snapshot-order"
+	causeWrongDelivery      = "wrong-delivery"
+	causeFailsWithoutFaults = "fails-without-faults"
+	causeNodesDisagree      = "nodes-disagree"
+	causeUnreadWrite        = "unread-write"
+	causeNoRecovery         = "no-recovery"
+)
+
+// noteCause names the kind of the failure that g notes next, unless its test has failed before.
+func (g *G) noteCause(cause string) {
+	if g.test != nil && g.test.why == "" {
+		g.test.cause = cause
+	}
+}
+
+// failCheck reports a broken check of a driver, and ends the test in the trace.
+func failCheck(t TB, cause string, site *Site, why string) {
+	g := Current()
+	rec.Lock()
+	g.noteCause(cause)
+	rec.Unlock()
+	TracedTest{site, t}.Error(why)
+	rec.Lock()
+	defer rec.Unlock()
+	g.abortTest(site, why)
 }
 
 func (g *G) noteFailure(site *Site, why string) {

@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use peerscope_detect::recorded;
+
 use super::event::{self, Event};
 use crate::rust::lab::rewrite::Course;
 
@@ -13,15 +15,17 @@ pub(super) struct Gap {
     pub(super) text: String,
     /// What the user has asked for, if all of that stays unchecked.
     asked: Option<&'static str>,
+    /// One of the kinds in [`recorded`].
+    kind: Option<&'static str>,
 }
 
 impl Gap {
     pub(super) fn lesser(text: String) -> Gap {
-        Gap { text, asked: None }
+        Gap { text, asked: None, kind: None }
     }
 
     pub(super) fn of_scenarios(text: String) -> Gap {
-        Gap { text, asked: Some(SCENARIOS) }
+        Gap { text, asked: Some(SCENARIOS), kind: None }
     }
 
     /// The gap of a lab that runs as the student has written it. `why` includes the remedy.
@@ -29,21 +33,25 @@ impl Gap {
         match course {
             Course::TalentPlan => Gap::of_scenarios(format!("Raft's state, messages and scenarios, because {why}")),
             // This course has no scenarios.
-            Course::MadRaft => {
-                Gap { text: format!("Raft's state and messages, because {why}"), asked: Some("Raft's rules") }
-            }
+            Course::MadRaft => Gap {
+                text: format!("Raft's state and messages, because {why}"),
+                asked: Some("Raft's rules"),
+                kind: None,
+            },
         }
     }
 
-    /// The gap of nodes that run a Raft. The analyzer reads the start of the text, and drops it if terms are recorded.
+    /// The gap of nodes that run a Raft. The analyzer drops it if terms are recorded.
     pub(super) fn of_undeclared_raft(name: &str) -> Gap {
         let remedy = "declare it with `peerscope::raft_state!`, and its messages with `sent!` and `received!`";
-        Gap::lesser(format!("the Raft state in `{name}` was not recognized: {remedy}"))
+        let text = format!("the Raft state in `{name}` was not recognized: {remedy}");
+        Gap { text, asked: None, kind: Some(recorded::UNRECOGNIZED_RAFT) }
     }
 
     pub(super) fn event(&self) -> Event {
         let mut event = event::warning(0, &self.text);
         event.fields.extend(self.asked.map(|asked| ("asked", asked.into())));
+        event.fields.extend(self.kind.map(|kind| (recorded::GAP, kind.into())));
         event
     }
 }

@@ -89,6 +89,8 @@ pub(in crate::rust) struct Abort {
     pub(in crate::rust) ts: u64,
     pub(in crate::rust) why: String,
     pub(in crate::rust) src: Option<String>,
+    /// The kind of the check that has failed, if its driver names one.
+    pub(in crate::rust) cause: Option<String>,
 }
 
 pub(in crate::rust) struct Lab {
@@ -271,7 +273,7 @@ impl Lab {
             Kind::Gap => self.events.push(warning(actor.ts, note.text(0))),
             Kind::Abort => {
                 let src = site.split(ITEM_SEPARATOR).next().map(Into::into);
-                self.abort.get_or_insert(Abort { ts: actor.ts, why: note.text(1).into(), src });
+                self.abort.get_or_insert(Abort { ts: actor.ts, why: note.text(1).into(), src, cause: None });
             }
         }
     }
@@ -331,7 +333,11 @@ impl Lab {
         }
         events.extend(own);
         let layout = Layout::verify(&peers, &calls, &snapshots);
-        events.extend(layout.gaps.iter().map(|gap| warning(0, gap)));
+        for (kind, text) in &layout.gaps {
+            let mut gap = warning(0, text);
+            gap.fields.extend(kind.map(|kind| (peerscope_detect::recorded::GAP, kind.into())));
+            events.push(gap);
+        }
         calls.write(&peers, &|field| layout.message_field(field), events);
         shadow::write(&peers, &calls, &layout, events);
         service.write(events);

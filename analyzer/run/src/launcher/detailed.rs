@@ -13,6 +13,7 @@ use peerscope_detect::detect::registry;
 use peerscope_detect::diagnose::request;
 use peerscope_detect::facts::Facts;
 use peerscope_detect::finding::Severity;
+use peerscope_detect::kinds::Check;
 use peerscope_detect::nodes;
 use peerscope_format::vocabulary::Kind;
 use peerscope_replay::executions::files;
@@ -241,7 +242,7 @@ impl CommandTarget {
             let has_nodes = outcome.traces.iter().flat_map(nodes::tests).any(|name| name == test.name);
             // No statement of the program leads to a check of its nodes, but a stall shows in the lines that they run.
             if has_nodes {
-                first_finding(&report).is_some_and(|it| nodes::is_stall(&it.title))
+                first_finding(&report).is_some_and(|it| it.check() == Some(Check::NoRecovery))
             } else {
                 !is_explained(&report)
             }

@@ -33,7 +33,7 @@ pub(super) fn run_suite(series: &Series<'_>, notes: &mut Vec<String>) -> Result<
     let place = Place::new(Some(&done.folder), Path::new("")).map_err(Error::Other)?;
     series.target.complete(&place, &Run::default(), &mut done.outcome)?;
     let Done { outcome, verdict, .. } = &mut done;
-    verdict.failure = causes::of_outcome(outcome, series.target.session().checks());
+    verdict.set_failure(causes::of_outcome(outcome, series.target.session().checks()), outcome);
     verdict.owner = Owner::in_run(series.target, &Run::default(), outcome, verdict.root_cause());
     // There is nothing to shrink, so only a better explanation may replace this run.
     verdict.provocation.shrunk = true;

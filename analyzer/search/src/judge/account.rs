@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use peerscope_detect::kinds::Mapping;
+
 /// A program can record gaps of its own, with another text in each run.
 const MAX_LESSER: usize = 1000;
 
@@ -31,18 +33,24 @@ impl Weight {
 
 /// Each gap once, by its text. That says what was not checked, why, and what the user can do.
 #[derive(Clone, Default)]
-pub struct Account(BTreeMap<String, Weight>);
+pub struct Account {
+    weights: BTreeMap<String, Weight>,
+    /// The part of the Raft state mapping that one of the gaps says is wrong.
+    pub(crate) wrong_mapping: Option<Mapping>,
+    /// How many of the gaps are tests that have passed in few runs.
+    pub(crate) with_few_runs: usize,
+}
 
 impl Account {
     /// Adds the gap with this `text`. A gap that is added twice keeps the greater weight.
     pub fn add(&mut self, weight: Weight, text: impl Into<String>) {
         let mut text = text.into();
         // A program can record a new gap in each run, so beyond a limit, all lesser ones share one entry.
-        let is_full = self.0.len() >= MAX_LESSER && !self.0.contains_key(&text);
+        let is_full = self.weights.len() >= MAX_LESSER && !self.weights.contains_key(&text);
         if is_full && weight == Weight::Lesser {
             text = format!("further gaps after the first {MAX_LESSER}; search fewer tests at a time");
         }
-        let known = self.0.entry(text).or_insert(Weight::NotAsked);
+        let known = self.weights.entry(text).or_insert(Weight::NotAsked);
         // The greater weight sorts first.
         if weight < *known {
             *known = weight;
@@ -56,14 +64,16 @@ impl Account {
     }
 
     pub fn merge(&mut self, other: Account) {
-        for (text, weight) in other.0 {
+        self.wrong_mapping = self.wrong_mapping.max(other.wrong_mapping);
+        self.with_few_runs += other.with_few_runs;
+        for (text, weight) in other.weights {
             self.add(weight, text);
         }
     }
 
     /// Returns all gaps, the weightiest first.
     pub fn gaps(&self) -> Vec<(&Weight, &str)> {
-        let mut all = Vec::from_iter(self.0.iter().map(|(text, weight)| (weight, text.as_str())));
+        let mut all = Vec::from_iter(self.weights.iter().map(|(text, weight)| (weight, text.as_str())));
         all.sort();
         all
     }
@@ -85,7 +95,7 @@ impl Account {
     }
 
     pub(crate) fn count_lesser(&self) -> usize {
-        self.0.values().filter(|weight| **weight == Weight::Lesser).count()
+        self.weights.values().filter(|weight| **weight == Weight::Lesser).count()
     }
 }
 

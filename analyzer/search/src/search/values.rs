@@ -1,6 +1,6 @@
 //! Chooses the runs of a search that are repeated with their values recorded.
 
-use peerscope_detect::nodes;
+use peerscope_detect::kinds::Check;
 use peerscope_replay::values::obvious;
 use peerscope_run::launcher::Launcher;
 use peerscope_run::launcher::detailed::When;
@@ -77,7 +77,7 @@ fn needs_provenance(test: &Test, found: &Found) -> bool {
         // Only a replay shows which condition kept an expected step from happening, or which lines a stalled system runs.
         let finding = &report.findings[index];
         let lacks_guard = test.is_lab && obvious::is_absence(finding);
-        let is_stalled_scenario = test.is_scenario && nodes::is_stall(&finding.title);
+        let is_stalled_scenario = finding.check() == Some(Check::NoRecovery);
         if lacks_guard || is_stalled_scenario {
             return true;
         }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_detect::detect::gaps::inferred;
 use peerscope_detect::detect::registry;
+use peerscope_detect::kinds::GapKind;
 use peerscope_format::value::Value;
-use peerscope_report::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS, WITH_DELAYS, WRONG_MAPPING};
+use peerscope_report::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS};
 use peerscope_report::report::{GapNote, Report};
 use peerscope_run::outcome::Outcome;
 
@@ -27,15 +27,16 @@ pub(super) fn enter_lesser(outcome: &Outcome, account: &mut Account) {
     let gaps = outcome.reports.iter().flat_map(|report| &report.gaps);
     for gap in gaps.filter(|gap| gap.detector == INSTRUMENTATION) {
         // Each run words a wrong state mapping in its own way, so only the first such gap is kept.
-        let is_mapping = |text: &str| text.starts_with(WRONG_MAPPING);
-        let is_repeated = is_mapping(&gap.why) && account.texts().any(is_mapping);
+        let mapping = gap.kind.wrong_mapping();
+        let is_repeated = mapping.is_some() && account.wrong_mapping.is_some();
+        account.wrong_mapping = account.wrong_mapping.or(mapping);
         let is_whole = outcome.unchecked.iter().any(|whole| whole.text == gap.why);
-        let is_checked_by_other_runs = gap.why == WITH_DELAYS;
+        let is_checked_by_other_runs = gap.kind == GapKind::Delays;
         if is_repeated || is_whole || is_checked_by_other_runs {
             continue;
         }
         // The user asks for these checks only by using the locks of our crate.
-        let weight = if gap.why == inferred::WHY { Weight::NotAsked } else { Weight::Lesser };
+        let weight = if gap.kind == GapKind::InferredLocks { Weight::NotAsked } else { Weight::Lesser };
         account.add(weight, &gap.why);
     }
     for source in outcome.traces.iter().flat_map(|trace| trace.sources()) {
@@ -71,7 +72,7 @@ impl DetectorGaps {
         }
         // Each detector counts once for each run. The gap about inferred locks concerns a check that was not asked for.
         let mut first_gaps = BTreeMap::new();
-        for gap in report.gaps.iter().filter(|gap| gap.why != inferred::WHY) {
+        for gap in report.gaps.iter().filter(|gap| gap.kind != GapKind::InferredLocks) {
             first_gaps.entry(gap.detector).or_insert(gap);
         }
         // Keep only our own detectors. `RuleGaps` counts the gaps of the project's rules.
@@ -111,7 +112,7 @@ mod tests {
     #[test]
     fn a_detector_is_a_gap_while_most_runs_lack_what_it_needs() {
         let detector = "not-linearizable";
-        let gap = GapNote { detector, why: "too long".into(), advice: "", peers: Vec::new(), traces: Vec::new() };
+        let gap = GapNote::new(detector, peerscope_detect::finding::Gap::everywhere("too long"));
         let with_gap = Report { gaps: vec![gap], ..Report::default() };
         let clean = Report { clean: vec![detector], ..Report::default() };
         let mut gaps = DetectorGaps::default();

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use peerscope_detect::kinds::Shortfall;
 use peerscope_report::report::{GapNote, Options, Report};
-use peerscope_report::rules::Shortfall;
 
 use super::gaps::with_advice;
 
@@ -30,7 +30,7 @@ impl RuleGaps {
     fn add_rule(&mut self, name: &'static str, test: usize, report: &Report) {
         let mut shortfalls = BTreeSet::new();
         for gap in report.gaps.iter().filter(|gap| gap.detector == name) {
-            let Some(shortfall) = Shortfall::of(gap) else { continue };
+            let Some(shortfall) = gap.shortfall() else { continue };
             shortfalls.insert(shortfall);
             self.first.entry((name, shortfall)).or_insert_with(|| with_advice(gap));
         }
@@ -53,7 +53,7 @@ impl RuleGaps {
 
     /// Whether `gap` says that a rule matches nothing, although it has had events in another trace.
     pub(crate) fn is_outdated(&self, gap: &GapNote) -> bool {
-        Shortfall::of(gap).is_some_and(Shortfall::matches_nothing) && self.used.contains(gap.detector)
+        gap.shortfall().is_some_and(Shortfall::matches_nothing) && self.used.contains(gap.detector)
     }
 
     /// Returns the texts for the rules that were checked only in part, or that have had no events in any run. The more
@@ -101,7 +101,7 @@ mod tests {
             let report = check(&trace_from_jsonl(&format!(r#"{{"ts":1,"kind":"{kind}"}}"#)), &[], &options);
             gaps.add(0, &report, &options);
             assert_eq!(gaps.gaps().count(), expected);
-            let unmatched = report.gaps.iter().filter(|gap| Shortfall::of(gap) == Some(Shortfall::NoEvents));
+            let unmatched = report.gaps.iter().filter(|gap| gap.shortfall() == Some(Shortfall::NoEvents));
             assert_eq!(unmatched.filter(|gap| !gaps.is_outdated(gap)).count(), expected);
         }
     }

@@ -109,7 +109,8 @@ pub(crate) mod tests {
             sim: None,
             witnesses: Vec::new(),
             caused_by: causes.iter().map(|cause| (*cause).to_owned()).collect(),
-            fix: String::new(),
+            fix: "".into(),
+            failure: None,
             schedule: Vec::new(),
         }
     }

@@ -12,9 +12,6 @@ use crate::time::axis::Times;
 /// The maximum number of receipts, of replies and of uses that are listed for one RPC.
 const MAX_COPIES: usize = 4;
 
-/// The prefix of the line that gives an RPC's duration for its caller.
-pub(super) const TOOK: &str = "took ";
-
 /// Returns the lines of an arrow's tooltip.
 pub fn leg_tooltip(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String> {
     if let Some(transfer) = transfer_of(facts, leg) {
@@ -198,8 +195,16 @@ pub fn rpc_lines(facts: &Facts<'_>, times: Times<'_>, id: RpcId) -> Vec<String> 
         vec![format!("{} · {} → {}", names::method(facts, id), who(trace, rpc.caller), who(trace, rpc.callee))];
     lines.push(rpc_fate(facts, id));
     if let (Some(send), Some(return_)) = (rpc.send, rpc.return_) {
-        lines.push(format!("{TOOK}{} for its caller", duration(times.at(return_).saturating_sub(times.at(send)))));
+        lines.push(format!("took {} for its caller", duration(times.at(return_).saturating_sub(times.at(send)))));
     }
+    lines.extend(handling_lines(facts, times, id));
+    lines
+}
+
+/// The last lines of that summary: how the RPC was handled, and its id.
+pub(super) fn handling_lines(facts: &Facts<'_>, times: Times<'_>, id: RpcId) -> Vec<String> {
+    let (trace, rpc) = (facts.trace(), facts.rpcs().get(id));
+    let mut lines = Vec::new();
     if let (Some(recv), Some(reply)) = (rpc.recvs.first(), rpc.replies.first()) {
         lines.push(format!("handled in {}", duration(times.at(*reply).saturating_sub(times.at(*recv)))));
     }

@@ -9,7 +9,7 @@ use peerscope_trace::vocabulary::Kind;
 
 use super::event_text;
 use super::labels::{UNKNOWN_ROLE, block_labels, lock_of_block, role_word, share, waits_for, waits_for_any};
-use super::messages::{TOOK, rpc_lines};
+use super::messages::{handling_lines, rpc_fate};
 use super::names::{self, author, enumerate};
 use super::{duration, levels, things};
 use crate::data::lane::{Block, Lane, Look, Subject};
@@ -393,7 +393,8 @@ fn wait_tooltip(facts: &Facts<'_>, times: Times<'_>, wait: &Wait) -> Vec<String>
     }
     if let WaitOn::Rpc(rpc) = wait.on {
         // Skip the RPC's duration, which equals the wait's duration above.
-        lines.extend(rpc_lines(facts, times, rpc).into_iter().skip(1).filter(|line| !line.starts_with(TOOK)));
+        lines.push(rpc_fate(facts, rpc));
+        lines.extend(handling_lines(facts, times, rpc));
     }
     if wait.is_open() {
         lines.extend(chain_of(facts, wait.task));

@@ -12,16 +12,7 @@ use super::damaged::SELF_EVIDENT;
 use crate::detect::detector::Detector;
 use crate::facts::Facts;
 use crate::finding::{Gap, Outcome};
-
-/// Phrases of a reader's message, and of the detector's gap that it replaces. Native traces have only the latter.
-const REPLACES: &[(&str, &str)] = &[
-    (" `index` ", "without a readable index"),
-    (" `term` ", "without a readable term"),
-    (" `peer` ", " no peer"),
-    ("invalid `role`", "unknown role"),
-    ("invalid `model`", "unknown model"),
-    ("invalid `op`", "invalid operation"),
-];
+use crate::kinds::GapKind;
 
 /// Adds the gaps for the kinds that `detector` depends on, and removes the findings that a faulty event may have caused.
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
@@ -36,9 +27,8 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
                 continue;
             }
             faults.push((kind, field));
-            for (_, replaced) in REPLACES.iter().filter(|(phrase, _)| why.contains(phrase)) {
-                outcome.gaps.retain(|gap| !gap.why.contains(replaced));
-            }
+            // The reader's message says more than the detector's gap for that field. Native traces have only the latter.
+            outcome.gaps.retain(|gap| !matches!(gap.kind, GapKind::Unreadable(own) if Some(own) == field));
             gaps.push(Gap::everywhere(format!("{file}{why}")));
         }
     }

@@ -21,7 +21,7 @@ pub(crate) fn apply(facts: &Facts<'_>, name: &str, outcome: &mut Outcome) {
     for finding in outcome.findings.iter_mut().filter(|finding| finding.severity() == Severity::Error) {
         if let Some(assumption) = assumption(facts, name, finding) {
             finding.downgrade();
-            finding.fix = assumption.to_owned();
+            finding.fix = assumption.into();
         }
     }
 }

@@ -16,11 +16,13 @@ use peerscope_trace::model::{Event, Trace};
 
 use crate::detect::registry;
 use crate::finding::{Class, Finding, Gap, Outcome, Severity};
+use crate::kinds::GapKind;
 
-/// What is not checked if the waits are inferred.
-pub const WHY: &str = "the lock orders of async tasks, and other risky uses of locks and waits that did not hang";
-/// How to have it checked.
-pub const ADVICE: &str = "use the locks of the peerscope crate to check them";
+/// Returns the gap of a trace with such events.
+pub fn gap() -> Gap {
+    let why = "the lock orders of async tasks, and other risky uses of locks and waits that did not hang";
+    Gap::everywhere(why).about(GapKind::InferredLocks).advise("use the locks of the peerscope crate to check them")
+}
 
 /// Replaces the findings that such events cannot support with a gap.
 pub(crate) fn apply(trace: &Trace, detector: &str, outcome: &mut Outcome) {
@@ -39,7 +41,7 @@ pub(crate) fn apply(trace: &Trace, detector: &str, outcome: &mut Outcome) {
     let found = outcome.findings.len();
     outcome.findings.retain(stands);
     if outcome.findings.len() < found {
-        outcome.gaps.push(Gap::everywhere(WHY).advise(ADVICE));
+        outcome.gaps.push(gap());
     }
 }
 

@@ -51,7 +51,7 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
             format!("{} messages, but not what they ask or answer", verb(one))
         });
         let advice = "record `prev_index` and `count` in requests, and `granted` or `success` in replies";
-        outcome.gaps.extend(gap.map(|gap| gap.advise(advice)));
+        outcome.gaps.extend(gap.map(|gap| gap.ask_to_record(advice)));
     }
 }
 

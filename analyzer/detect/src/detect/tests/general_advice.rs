@@ -18,7 +18,7 @@ fn findings(detector: &str, meta: &str, events: &str) -> Vec<Finding> {
 /// Asserts that `detector` has one finding in a [`killed_run`], with this advice.
 #[track_caller]
 fn assert_fix(detector: &str, meta: &str, events: &str, expected: &str) {
-    assert_eq!(Vec::from_iter(findings(detector, meta, events).into_iter().map(|it| it.fix)), [expected]);
+    assert_eq!(Vec::from_iter(findings(detector, meta, events).into_iter().map(|it| it.fix.to_string())), [expected]);
 }
 
 /// The events of the detector's example.
@@ -31,7 +31,7 @@ fn example(detector: &str) -> String {
 #[track_caller]
 fn fix_in(detector: &str, jsonl: &str) -> String {
     let found = detect_all(&trace_from_jsonl(jsonl), &[]).findings;
-    found.into_iter().find(|it| it.detector == detector).expect("the detector fires").finding.fix
+    found.into_iter().find(|it| it.detector == detector).expect("the detector fires").finding.fix.to_string()
 }
 
 /// Asserts the advice for the detector's example, and for the example with one text replaced.

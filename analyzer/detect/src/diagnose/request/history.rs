@@ -11,7 +11,6 @@ use peerscope_format::vocabulary::{Commit, Kind};
 use peerscope_trace::model::{Event, EventId, PeerId};
 
 pub(crate) use self::entries::{Call, server_of};
-pub use self::text::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 
 use crate::facts::{Entry, Facts, Slot};
 use crate::nodes;

@@ -138,7 +138,7 @@ impl<'t> PeerState<'t> {
 
     /// Drops what a rejected state mapping has recorded. The event keeps its term if only the log was rejected.
     fn forget_unverified(&mut self, lost: Event<'_>) {
-        if lost.field("why") != Some("unverified state mapping") {
+        if !crate::recorded::is_unverified(lost) {
             return;
         }
         (self.log_end, self.commit, self.applied, self.snapshot, self.highest_commit) = (None, None, None, None, None);

@@ -3,12 +3,14 @@
 //!
 //! A detector uses this to report what it could not check, instead of treating missing data as a bug or as a pass.
 
+use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
-use peerscope_trace::model::{Dense, Event, PeerId, Scope, Seen, SourceId, TaskId, Trace};
+use peerscope_trace::model::{Dense, Event, PeerId, Scope, Seen, Source, SourceId, TaskId, Trace};
 use peerscope_trace::read::{Problem, ProblemKind};
 use rustc_hash::FxHashSet;
 
 use super::losses::{is_unread, leaves_holes, lost_count};
+use crate::kinds::Ending;
 
 /// What the trace shows of one peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -62,6 +64,8 @@ pub struct Coverage {
     pub cut_off: bool,
     /// Like `cut_off`, but ignoring the processes that were killed on purpose.
     pub ends_early: bool,
+    /// Why, if the trace is cut off.
+    pub ending: Ending,
     /// The processes that were killed on purpose.
     pub(crate) killed: FxHashSet<SourceId>,
     /// Whether any events were reported as lost, with or without a count.
@@ -77,6 +81,17 @@ pub struct Coverage {
     pub(crate) has_holes: bool,
 }
 
+fn ending(trace: &Trace) -> Ending {
+    let was_stopped = |source: &Source| source.header.stopped().is_some_and(|it| it.why != StopReason::Observed);
+    if trace.sources().iter().all(Source::is_imported) {
+        Ending::LastLine
+    } else if trace.sources().iter().any(was_stopped) {
+        Ending::Stopped
+    } else {
+        Ending::Truncated
+    }
+}
+
 impl Coverage {
     /// Computes the coverage of `trace`. `problems` are those returned when it was read.
     pub fn new(trace: &Trace, problems: &[Problem]) -> Self {
@@ -86,6 +101,7 @@ impl Coverage {
         let mut cuts = problems.iter().filter(|problem| problem.kind == ProblemKind::CutOff);
         let mut coverage = Coverage {
             ends_early: cuts.any(|cut| cut.source.is_none_or(|source| !killed.contains(&source))),
+            ending: ending(trace),
             killed,
             peers: vec![PeerCoverage { joined_in_mid_life: true, ..PeerCoverage::default() }; trace.peers().len()],
             kinds_written: 0,

@@ -13,6 +13,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::aftermath::test_of_thread;
 use super::panics::{is_exit_by_panic, last_panic, message, panic_at_exit};
+use crate::kinds::Check;
+use crate::{course, recorded};
 
 /// A failed test.
 pub struct Failure<'t> {
@@ -20,6 +22,8 @@ pub struct Failure<'t> {
     pub(crate) name: Cow<'t, str>,
     /// What the test reported.
     pub message: &'t str,
+    /// The kind of failure, if one of our runtimes has named it.
+    pub(crate) cause: Option<&'t str>,
     /// The panic of the test's own task, which precedes any clean-up, or an assertion that failed before a panic
     /// or in a subtest. Without one, the `test.end`.
     pub event: EventId,
@@ -28,6 +32,11 @@ pub struct Failure<'t> {
 }
 
 impl Failure<'_> {
+    /// The check that has failed, if the test is one of our scenarios.
+    pub(crate) fn check(&self, trace: &Trace) -> Option<Check> {
+        recorded::check(self.cause, self.message).filter(|_| course::is_in_scenario(trace.event(self.event)))
+    }
+
     /// Whether it is at an assertion after which the test panicked or was stopped, and so never reached a verdict itself.
     pub(crate) fn is_before_abort(&self, trace: &Trace) -> bool {
         self.subtest.is_none() && is_failed_assertion(trace.event(self.event))
@@ -51,8 +60,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
                     continue;
                 }
                 let panic = end.task().and_then(|task| last_panic(trace, task, end.id())).map(|id| trace.event(id));
-                // A dropped `Test` knows only that its thread is panicking.
-                let why = body.why.filter(|why| panic.is_none() || *why != "it panicked");
+                let why = body.why.filter(|_| panic.is_none() || !recorded::is_unknown_panic(end));
                 let panic =
                     panic.filter(|it| it.test() == end.test() && why.is_none_or(|why| why.contains(message(*it))));
                 let mut name = end.test().map(|test| trace.tests().name(test)).or(body.name.map(Cow::from));
@@ -74,6 +82,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
                 failures.push(Failure {
                     name: name.unwrap_or_default(),
                     message: panic.map(message).or(body.why).unwrap_or_default(),
+                    cause: end.field(recorded::CAUSE),
                     event: event.unwrap_or(end).id(),
                     subtest,
                 });
@@ -88,7 +97,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
             && let Some(event) = last_panic(trace, task, EventId(u32::MAX))
         {
             let name = trace.tests().name(test);
-            failures.push(Failure { name, message: message(trace.event(event)), event, subtest: None });
+            failures.push(Failure { name, message: message(trace.event(event)), event, cause: None, subtest: None });
         }
     }
     if failures.is_empty() {
@@ -143,7 +152,13 @@ fn failed_without_verdict(trace: &Trace) -> Option<Failure<'_>> {
     let mut assertions = trace.events_of(&[Kind::Log]).filter(|log| is_failed_assertion(*log));
     let assertion = assertions.find(|it| was_stopped || it.test().is_some() && is_open_go_test(*it))?;
     let name = assertion.test().map(|test| trace.tests().name(test));
-    Some(Failure { name: name.unwrap_or_default(), message: message(assertion), event: assertion.id(), subtest: None })
+    Some(Failure {
+        name: name.unwrap_or_default(),
+        message: message(assertion),
+        event: assertion.id(),
+        cause: None,
+        subtest: None,
+    })
 }
 
 /// The processes that exited as after a panic or a failed test, although their traces show neither. A ring may have
@@ -168,7 +183,7 @@ fn unexplained_exits<'t>(trace: &'t Trace, failures: &[Failure<'t>]) -> Vec<Fail
             continue;
         }
         let message = if how == "panic" { "a panic ended the process" } else { "the process exited with status 101" };
-        unexplained.push(Failure { name: Cow::default(), message, event: end.id(), subtest: None });
+        unexplained.push(Failure { name: Cow::default(), message, event: end.id(), cause: None, subtest: None });
     }
     unexplained
 }
@@ -189,5 +204,5 @@ fn timed_out(trace: &Trace) -> Option<Failure<'_>> {
     })?;
     let event = EventId(trace.len().checked_sub(1)? as u32);
     let name = trace.event(event).test().map(|test| trace.tests().name(test));
-    Some(Failure { name: name.unwrap_or_default(), message, event, subtest: None })
+    Some(Failure { name: name.unwrap_or_default(), message, event, cause: None, subtest: None })
 }

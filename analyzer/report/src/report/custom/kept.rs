@@ -27,7 +27,7 @@ pub fn save(directory: &Path, trace: &Trace, report: &Report, options: &Options)
     let invariants = options.thresholds.custom().iter().filter_map(|detector| {
         let errors =
             report.findings.iter().filter(|it| it.detector == detector.name() && it.severity == Severity::Error);
-        let fix = errors.clone().next()?.fix.clone();
+        let fix = errors.clone().next()?.fix.to_string();
         Some(Invariant { fix, violations: errors.map(violation).collect(), ..Invariant::new(detector.name()) })
     });
     let invariants = Vec::from_iter(invariants);

@@ -2,6 +2,7 @@
 
 use peerscope_detect::diagnose::request::{FailedRequest, Trouble};
 use peerscope_detect::facts::Facts;
+use peerscope_detect::kinds::Check;
 use peerscope_detect::nodes;
 use peerscope_trace::model::PeerId;
 use serde::Serialize;
@@ -33,7 +34,7 @@ impl Period {
         let failure = facts.failures().first().map(|failure| trace.event(failure.event));
         let end = failure.or(trace.events().next_back())?.ts();
         if let Some(start) = nodes::starts(trace).next() {
-            if !nodes::is_stall(&subject(facts, report)?.title) {
+            if subject(facts, report)?.check() != Some(Check::NoRecovery) {
                 return None;
             }
             let onset = nodes::first_fault(start)?.ts();

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io;
 
-use peerscope_detect::facts::Outlook;
+use peerscope_detect::facts::{Doubt, Outlook};
 use peerscope_format::vocabulary::Kind;
 use peerscope_import::go::GOROUTINE_TOPIC;
 use peerscope_trace::model::{Event, EventId, Trace};
@@ -92,7 +92,7 @@ impl Dump {
                 (false, _) => Outlook::Continues,
                 (true, None) => Outlook::Idle,
                 (true, Some(_)) if text("cause").contains("all goroutines are asleep") => Outlook::Hung,
-                (true, Some(_)) => Outlook::Uncertain("a dump shows only one moment"),
+                (true, Some(_)) => Outlook::Uncertain(Doubt::OnlyDump),
             },
             is_fatal: false,
             unchanged_ns: 0,

@@ -10,7 +10,6 @@ mod tests;
 
 use std::io::{self, Write};
 
-use peerscope_detect::finding::CAUSE_UNKNOWN;
 use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_trace::text::enumerate;
 
@@ -62,7 +61,7 @@ impl Digest<'_> {
         let note = &self.report.findings[self.finding];
         // A finding that follows its cause has its title beside its steps.
         let comes_first = self.bug(&groups).first().is_none_or(|first| first.occurrences.contains(&self.finding));
-        if comes_first && self.is_new(message(note)) {
+        if comes_first && self.is_new(note.message()) {
             let title = clip(&note.title, MAX_TITLE);
             parts.add(Priority::Essential, |pen| pen.paragraph(Ink::Strong, INDENT, WIDTH, &title))?;
         }
@@ -106,7 +105,7 @@ impl Digest<'_> {
         // What is known about a failure without a cause may be the headline.
         let is_said = note.is_cause_unknown() && finding::advice(note).is_some_and(|fact| !self.is_new(fact));
         if is_said {
-            return parts.add(Priority::Essential, |pen| pen.paragraph(Ink::Plain, INDENT, WIDTH, CAUSE_UNKNOWN));
+            return parts.add(Priority::Essential, |pen| pen.paragraph(Ink::Plain, INDENT, WIDTH, "cause unknown"));
         }
         parts.add(Priority::Essential, |pen| finding::fix(pen, note, INDENT))
     }
@@ -133,7 +132,7 @@ impl Digest<'_> {
 
     fn add_heading(&self, parts: &mut Parts, label: &str, note: &FindingNote) -> io::Result<()> {
         let name = named(note);
-        let text = match (self.is_new(&name), self.is_new(message(note))) {
+        let text = match (self.is_new(&name), self.is_new(note.message())) {
             (true, true) => format!("{label} {name}: {}", note.title),
             (true, false) => format!("{label} {name}:"),
             (false, true) => format!("{label} {}", note.title),
@@ -161,7 +160,7 @@ impl Digest<'_> {
                 (Priority::Step(distance, Link::Direct), Priority::Quote(distance))
             };
             parts.add(Priority::LeadUp, |pen| steps.write_lead_up(pen, index))?;
-            if index == blamed && note.detector == TEST_FAILED && witness.text.contains(message(note)) {
+            if index == blamed && note.detector == TEST_FAILED && witness.text.contains(note.message()) {
                 // The title has the message already.
                 parts.add(step, |pen| {
                     let at = witness.src.as_deref().map(|src| format!(" at {}", clip(src, 120))).unwrap_or_default();
@@ -214,7 +213,7 @@ impl Digest<'_> {
     fn add_consequences(&self, parts: &mut Parts, notes: &[&FindingNote], is_proven: bool) -> io::Result<()> {
         let (failures, others): (Vec<_>, Vec<_>) = notes.iter().copied().partition(|note| note.detector == TEST_FAILED);
         let label = if is_proven { "which led to" } else { "which may have led to" };
-        let failure = failures.first().map(|note| format!("{}: {}", named(note), message(note)));
+        let failure = failures.first().map(|note| format!("{}: {}", named(note), note.message()));
         let text = match (names(&others), failure) {
             (Some(others), Some(failure)) => format!("{label} {others}, and then {failure}"),
             (Some(only), None) | (None, Some(only)) => format!("{label} {only}"),
@@ -228,7 +227,7 @@ impl Digest<'_> {
         unlinked.retain(|note| self.names_others && note.severity != Severity::Info);
         let (failures, mut others): (Vec<_>, Vec<_>) = unlinked.into_iter().partition(|it| it.detector == TEST_FAILED);
         others.sort_by_key(|note| note.severity);
-        let failure = failures.first().filter(|note| self.is_new(message(note)));
+        let failure = failures.first().filter(|note| self.is_new(note.message()));
         let lines = [
             names(&linked).map(|names| format!("also in this chain of causes: {names}")),
             failure.map(|note| format!("with no proven link to this, {}", note.title)),
@@ -270,12 +269,6 @@ fn prioritize_stall<'p>(stall: &'p [Place], values: &[Place]) -> Vec<(Priority, 
         }
     }
     places
-}
-
-/// Returns the title of `note`. That of a failed test is the test's own message.
-fn message(note: &FindingNote) -> &str {
-    let after_name = note.title.split_once(": ").map(|(_, message)| message);
-    after_name.filter(|_| note.detector == TEST_FAILED).unwrap_or(&note.title)
 }
 
 /// Returns `double-vote at raft.go:88`.

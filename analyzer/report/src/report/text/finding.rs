@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use peerscope_detect::finding::CAUSE_UNKNOWN;
 use peerscope_detect::finding::Severity;
+use peerscope_detect::kinds::FixKind;
 
 use super::steps::{EventNumbers, Steps, stamp};
 use super::{MAX_TITLE, WIDTH};
@@ -80,7 +80,7 @@ pub(crate) fn fix(pen: &mut Pen<'_>, note: &FindingNote, indent: usize) -> io::R
 
 /// Returns what `note` advises. That its cause is unknown is in the headline.
 pub(crate) fn advice(note: &FindingNote) -> Option<&str> {
-    let advice = note.fix.trim_start_matches(CAUSE_UNKNOWN).trim_start_matches("; ");
+    let advice = if let FixKind::CauseUnknown(fact) = note.fix.kind() { fact.as_str() } else { &*note.fix };
     (!advice.is_empty()).then_some(advice)
 }
 

@@ -202,7 +202,7 @@ mod tests {
         let earlier = explained(&[VOTE, OTHER_VOTE, &loss("rename")], "double-vote");
         let independent = explained(&[VOTE, &loss("rename"), OTHER_VOTE], "not-linearizable");
         for report in [earlier, independent] {
-            assert!(matches!(&report.findings[..], [rule] if rule.fix == "vote once" && rule.caused_by.is_empty()));
+            assert!(matches!(&report.findings[..], [rule] if &*rule.fix == "vote once" && rule.caused_by.is_empty()));
         }
     }
 

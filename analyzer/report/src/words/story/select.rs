@@ -182,7 +182,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
                 step.gap = Some(names::count(number - previous - 1, "more step"));
             }
             if is_responsible && finding.detector == TEST_FAILED {
-                step.fields = text::message_of_failure(&finding.title, &witness.text);
+                step.fields = text::message_of_failure(finding, &witness.text);
             }
             previous = number;
             self.push(step);

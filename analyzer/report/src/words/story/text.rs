@@ -14,6 +14,7 @@ use peerscope_trace::model::Event;
 use super::lanes::{Owner, task_name};
 use super::roughly;
 use crate::plumbing::is_injection;
+use crate::report::FindingNote;
 use crate::words::names::{self, name, safe};
 use crate::words::{event_text, with_own_fields};
 
@@ -91,9 +92,9 @@ pub(super) fn hold(injection: Event<'_>) -> String {
     injection.field("for").map_or("preempted".into(), |ns| format!("paused for {}", roughly(ns)))
 }
 
-/// Returns the message in the `title` of a failed test, unless its `witness` has it already.
-pub(super) fn message_of_failure(title: &str, witness: &str) -> String {
-    let message = title.split_once(": ").map_or("", |(_, message)| message);
+/// Returns the message of a failed test, unless its `witness` has it already.
+pub(super) fn message_of_failure(finding: &FindingNote, witness: &str) -> String {
+    let message = finding.failure.as_ref().map_or("", |failure| &failure.message);
     if witness.contains(message) { String::new() } else { safe(message, MAX_QUOTE) }
 }
 

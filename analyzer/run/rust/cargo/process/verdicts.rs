@@ -1,16 +1,27 @@
 //! Decides the result of each test of a process that has ended.
 
+use peerscope_detect::recorded;
 use peerscope_trace::text::duration;
 
 use super::{Log, Process};
-use crate::outcome::SPINS;
 use crate::rust::cargo::output::{Output, Panic};
 use crate::rust::cargo::protocol::{Hang, Kind};
 use crate::rust::cargo::symbols::Symbols;
 use crate::supervisor::End;
 
 /// A message and a line.
-type Failure = (String, Option<String>);
+pub(super) struct Failure {
+    pub(super) why: String,
+    pub(super) src: Option<String>,
+    /// One of the kinds in [`recorded`].
+    pub(super) cause: Option<String>,
+}
+
+impl Failure {
+    fn new(why: impl Into<String>, src: Option<String>) -> Failure {
+        Failure { why: why.into(), src, cause: None }
+    }
+}
 
 pub(super) enum Verdict {
     Passed,
@@ -58,9 +69,9 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
             Some(failure) => Verdict::Failed(failure),
             None if leader.is_none() && !is_reported || has_crashed && !has_ended => Verdict::Aborted,
             None if !has_ended && !is_orderly => Verdict::Unknown,
-            None if output.results.has_failed(name).unwrap_or(panic.is_some()) => {
-                Verdict::Failed(reason(output.results.error(name), panic).unwrap_or(("the test failed".into(), None)))
-            }
+            None if output.results.has_failed(name).unwrap_or(panic.is_some()) => Verdict::Failed(
+                reason(output.results.error(name), panic).unwrap_or(Failure::new("the test failed", None)),
+            ),
             None if output.skipped.iter().any(|skipped| skipped == name) => Verdict::Ignored,
             None => Verdict::Passed,
         }
@@ -81,7 +92,7 @@ fn decisive<'o>(own: &'o Panic, log: &Log, output: &'o Output) -> &'o Panic {
 }
 
 fn reason(error: Option<&str>, panic: Option<&Panic>) -> Option<Failure> {
-    error.map(|error| (error.into(), None)).or_else(|| panic.map(|it| (it.message.clone(), it.src.clone())))
+    error.map(|error| Failure::new(error, None)).or_else(|| panic.map(|it| Failure::new(&it.message, it.src.clone())))
 }
 
 fn describe(log: &Log, end: End, output: &Output, reason: Option<Failure>, symbols: &Symbols) -> Option<Failure> {
@@ -94,15 +105,16 @@ fn describe(log: &Log, end: End, output: &Output, reason: Option<Failure>, symbo
         if let Some(words) = &output.last_words {
             why += &format!("; its last output was \"{words}\"");
         }
-        return reason.or(Some((why, None)));
+        return reason.or(Some(Failure::new(why, None)));
     };
     let why = match hang {
-        Hang::Spinning => SPINS.into(),
+        Hang::Spinning => "a thread spins on memory that no other thread changes".into(),
         Hang::Reading => {
             "it was stopped after 30 million atomic reads with no write; a thread spins, or computes for long".into()
         }
         Hang::Endless => format!("it did not finish in {} of simulated time", duration::format(last.stamp)),
         Hang::Blocked | Hang::Deadlock => return None,
     };
-    Some((why, symbols.src(last.origin).map(|src| src.to_string())))
+    let cause = (hang == Hang::Spinning).then(|| recorded::SPINS.into());
+    Some(Failure { why, src: symbols.src(last.origin).map(|src| src.to_string()), cause })
 }

@@ -5,7 +5,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_report::report::instrumentation::WRONG_MAPPING;
+use peerscope_detect::recorded::{WRONG_LOG_MAPPING, WRONG_MAPPING};
 
 use super::calls::{Call, Calls};
 use super::fields::{self, INDEXES, Purpose};
@@ -99,7 +99,8 @@ pub(super) struct Layout {
     pub(super) has_standard_votes: bool,
     /// What the values of a role mean, if it is a mere number.
     roles: BTreeMap<i64, i64>,
-    pub(super) gaps: Vec<String>,
+    /// The kind of each gap, if the analyzer decides by it, and its text.
+    pub(super) gaps: Vec<(Option<&'static str>, String)>,
 }
 
 /// The number of a peer's steps that set up or restore its state.
@@ -175,70 +176,72 @@ impl Layout {
         (layout.start, layout.has_standard_messages) = (best.start, !messages.into_iter().any(Tally::fails));
         let fails = |key: Key| keys[key as usize].fails();
         let log = [Key::Log, Key::Commit, Key::Applied, Key::Next, Key::Match];
-        let (all, of_log) = (format!("{WRONG_MAPPING}:"), format!("{WRONG_MAPPING} for the log:"));
+        let all = (Some(WRONG_MAPPING), "the Raft state mapping failed verification:");
+        let of_log = (Some(WRONG_LOG_MAPPING), "the Raft state mapping failed verification for the log:");
         let has_other_commit = layout.initial.get(Key::Commit) > 1 || fails(Key::Commit);
-        let checks: [(bool, &[Key], &str, &str, &str); 9] = [
-            (fails(Key::Term), Key::ALL, "term", &all, "requests carry another term"),
+        let checks: [(bool, &[Key], &str, _, &str); 9] = [
+            (fails(Key::Term), Key::ALL, "term", all, "requests carry another term"),
             (
                 fails(Key::Role),
                 &[Key::Role, Key::Next, Key::Match],
                 "role",
-                &all,
+                all,
                 "peers that are no leaders send entries",
             ),
-            (followers.fails(), &[Key::Role, Key::Next, Key::Match], "role", &all, "leaders accept another's entries"),
+            (followers.fails(), &[Key::Role, Key::Next, Key::Match], "role", all, "leaders accept another's entries"),
             (
                 fails(Key::Vote),
                 &[Key::Vote],
                 "vote",
-                "votes, because",
+                (None, "votes, because"),
                 "the mapped field does not hold the candidate's index",
             ),
-            (layout.initial.log.len() > 1, &log, "log", &of_log, "a new peer has several entries"),
+            (layout.initial.log.len() > 1, &log, "log", of_log, "a new peer has several entries"),
             (
                 best.compactions.fails(),
                 &log,
                 "snapshot_index",
-                &of_log,
+                of_log,
                 "no mapped field says where a compacted log begins",
             ),
             (
                 best.applies.fails(),
                 &log,
                 "log",
-                &of_log,
+                of_log,
                 "the applied commands differ from the entries at their indexes",
             ),
             (
                 has_other_commit,
                 &log[1..],
                 "commit",
-                "commits, because",
+                (None, "commits, because"),
                 "the mapped field is not the last committed index",
             ),
             (
                 fails(Key::Next),
                 &[Key::Next],
                 "next_index",
-                "nextIndex, because",
+                (None, "nextIndex, because"),
                 "some requests do not begin at the last value seen in the mapped field",
             ),
         ];
-        for (has_failed, keys, name, effect, why) in checks {
+        for (has_failed, keys, name, (kind, effect), why) in checks {
             if has_failed && layout.has(keys[0]) {
                 layout.wrong.extend(keys);
                 // The right field fails too, if it changes unseen, or before another task sends the request.
                 let condition = if keys[0] == Key::Next { "if that is the wrong field, " } else { "" };
                 let remedy = format!("{condition}add `{name} = \"FIELD\"` under [rust] in peerscope.toml");
-                layout.gaps.push(format!("{effect} {why}; {remedy}"));
+                layout.gaps.push((kind, format!("{effect} {why}; {remedy}")));
             }
         }
         if !layout.has_standard_votes {
-            layout.gaps.push("the last index in requests, because it is not 0 for an empty log".into());
+            layout.gaps.push((None, "the last index in requests, because it is not 0 for an empty log".into()));
         }
         if !layout.has_standard_messages {
             layout.wrong.extend([Key::Next, Key::Match]);
-            layout.gaps.push(format!("{of_log} requests have no `prev_log_index` that counts from 1"));
+            let (kind, effect) = of_log;
+            layout.gaps.push((kind, format!("{effect} requests have no `prev_log_index` that counts from 1")));
         }
         layout
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_detect::detect::gaps::inferred;
+use peerscope_detect::kinds::GapKind;
 use peerscope_run::supervisor::End;
 use peerscope_trace::text::duration;
 
@@ -72,7 +72,7 @@ fn conclusion(results: &RunResults) -> String {
 /// Counts the lesser gaps of a run, as the last line of a search does.
 fn count_gaps(results: &RunResults) -> usize {
     // Only the locks of our crate ask for the checks of risky uses, so their lack for other locks is not counted.
-    let of_detectors = results.gaps(Verbosity::Normal).iter().filter(|gap| gap.why != inferred::WHY).count();
+    let of_detectors = results.gaps(Verbosity::Normal).iter().filter(|gap| gap.kind != GapKind::InferredLocks).count();
     let in_real_time = results.outcome.real_time.len();
     let without_events = usize::from(results.outcome.silent.is_some());
     of_detectors + in_real_time + without_events

@@ -17,8 +17,6 @@ use crate::results::Exit;
 const MAX_NAMED: usize = 3;
 /// The characters of each of those names.
 const MAX_NAME_LENGTH: usize = 100;
-/// The words by which the gap of a test with few runs is recognized.
-const FEW_RUNS: &str = " had few runs: ";
 
 impl Summary {
     /// Returns the exit status of the search.
@@ -77,7 +75,8 @@ fn enter_test(test: &Test, account: &mut Account) {
     if result == TestResult::Passed
         && let Some(why) = &test.shortfall
     {
-        account.add_lesser([format!("{name}{FEW_RUNS}{why}")]);
+        account.add_lesser([format!("{name} had few runs: {why}")]);
+        account.with_few_runs += 1;
     }
     if let Some(cause) = &test.real_time {
         account.add_lesser([format!("{name} ran only in real time: {cause}")]);
@@ -91,7 +90,7 @@ fn enter_test(test: &Test, account: &mut Account) {
 }
 
 fn ends_by_testers_race(run: &Kept) -> bool {
-    run.verdict.provocation.doubt == Some(Doubt::KilledPeer.to_string())
+    run.verdict.provocation.doubt_kind == Some(Doubt::KilledPeer)
 }
 
 /// Returns the parts of the last line that say what was not checked. That line already counts the unfinished tests.
@@ -111,8 +110,7 @@ pub(crate) fn totals(summary: &Summary) -> Vec<String> {
     let account = of(summary);
     let lesser = account.count_lesser();
     if lesser > 0 {
-        let are_all_few_runs = account.texts().filter(|text| text.contains(FEW_RUNS)).count() == lesser;
-        let kind = if are_all_few_runs { " (few runs)" } else { "" };
+        let kind = if account.with_few_runs == lesser { " (few runs)" } else { "" };
         parts.push(format!("{}{kind}", plural(lesser as u64, "coverage gap")));
     }
     parts

@@ -188,7 +188,7 @@ impl Summary {
 /// Whether one of the `gaps` casts doubt on the detector with this `name`.
 fn is_distrusted(name: &str, gaps: &Account) -> bool {
     let Some(detector) = registry::find(name) else { return false };
-    gaps.texts().any(|gap| distrusts(gap, detector))
+    gaps.wrong_mapping.is_some_and(|part| distrusts(part, detector))
 }
 
 /// Returns the command that replays a failure which the user has saved as `failure.toml`.

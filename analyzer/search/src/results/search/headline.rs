@@ -109,11 +109,10 @@ fn symptom(test: &Test, run: &Kept) -> Option<String> {
 /// Returns the message of one of our own checks that has failed in `run`, with its line if it is a panic.
 fn message_of_own_check(test: &Test, run: &Kept) -> String {
     // These messages end with the diagnosis, so they get more room than a title.
-    let title = first_line(run, MAX_MESSAGE);
-    let message = title.trim_start_matches(&format!("test `{}` failed: ", test.id));
+    let message = message(run, MAX_MESSAGE);
     match run.verdict.finding() {
         (Some(TASK_PANICKED), Some(line)) if is_proved(test, run) => format!("{message} ({line})"),
-        _ => message.to_owned(),
+        _ => message,
     }
 }
 
@@ -201,11 +200,16 @@ fn failed_runs(test: &Test, found: &Found) -> String {
 
 /// Returns the first line of the message of a failure, whether that counts or not. It is escaped.
 pub(crate) fn title(run: &Kept) -> String {
-    first_line(run, MAX_NAME)
+    first_line(run.verdict.message().unwrap_or_default(), MAX_NAME)
 }
 
-fn first_line(run: &Kept, most_characters: usize) -> String {
-    let message = run.verdict.message().unwrap_or_default();
+/// Returns the message of the test that has failed in `run`, or else the title of its failure.
+pub(crate) fn message(run: &Kept, most_characters: usize) -> String {
+    let own = run.verdict.test_failure.as_ref().map(|failure| failure.message.as_str()).filter(|it| !it.is_empty());
+    first_line(own.or(run.verdict.message()).unwrap_or_default(), most_characters)
+}
+
+fn first_line(message: &str, most_characters: usize) -> String {
     let first_line = message.lines().next().unwrap_or_default();
     Escaped(clip(first_line, most_characters)).to_string()
 }

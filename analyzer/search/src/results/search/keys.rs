@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use peerscope_detect::detect::registry;
-use peerscope_detect::diagnose::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use peerscope_detect::finding::{TASK_PANICKED, TEST_FAILED};
+use peerscope_detect::kinds::FixKind;
 use peerscope_explore::schedule::Sources;
 use peerscope_explore::{code_at, is_test_code};
 use peerscope_format::vocabulary::Kind;
@@ -103,10 +103,7 @@ pub(crate) fn names(test: &TestId, verdict: &Verdict, sources: Sources<'_>) -> V
 /// Returns the keys that follow from the `finding` of a failure's root cause, and from its witnesses.
 fn of_finding<'s>(finding: &'s FindingNote, verdict: &Verdict) -> Vec<Key<'s>> {
     let mut keys = Vec::new();
-    if finding.is_misordered_delivery() {
-        keys.push(Key::Delivery);
-    }
-    keys.extend(wrong_read(&finding.fix, verdict));
+    keys.extend(of_fix(finding.fix.kind(), verdict));
 
     let involves_several_tasks =
         matches!(finding.detector, registry::DEADLOCK_CYCLE | registry::STUCK_TASK | registry::DATA_RACE);
@@ -131,16 +128,15 @@ fn of_finding<'s>(finding: &'s FindingNote, verdict: &Verdict) -> Vec<Key<'s>> {
     keys
 }
 
-/// Returns the key of a wrong read, which is recognized by the advice `fix` of its finding. Returns `None` for any other advice.
-fn wrong_read(fix: &str, verdict: &Verdict) -> Option<Key<'static>> {
-    // An experiment has proved another cause, a write that a loss of power has undone.
-    if verdict.lost_write().is_some() {
-        return None;
-    }
+/// Returns the key of a bug that shows in several ways, which all get the same `fix`.
+fn of_fix(fix: &FixKind, verdict: &Verdict) -> Option<Key<'static>> {
     match fix {
-        ACKNOWLEDGE_AFTER_COMMIT => Some(Key::EarlyAcknowledgement),
-        READ_THROUGH_MAJORITY => Some(Key::StaleRead),
-        _ => None,
+        FixKind::DeliverInOrder => Some(Key::Delivery),
+        // An experiment has proved another cause of a wrong read, a write that a loss of power has undone.
+        _ if verdict.lost_write().is_some() => None,
+        FixKind::AcknowledgeAfterCommit => Some(Key::EarlyAcknowledgement),
+        FixKind::ReadThroughMajority => Some(Key::StaleRead),
+        FixKind::Other | FixKind::CauseUnknown(_) => None,
     }
 }
 

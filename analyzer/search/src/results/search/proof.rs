@@ -3,6 +3,7 @@
 use peerscope_detect::course;
 use peerscope_detect::detect::registry;
 use peerscope_detect::finding::TASK_PANICKED;
+use peerscope_detect::kinds::Check;
 use peerscope_report::report::twin::{Cause, CauseKind};
 
 use crate::Verdict;
@@ -31,7 +32,8 @@ impl Proof {
         // A lab's tester also reports failed checks by a panic.
         let is_in_tester = is_lab && line.is_some_and(course::is_tester_file);
         let is_panic = detector == Some(TASK_PANICKED) && !is_in_tester;
-        let is_rule = verdict.is_proved() || is_lab && verdict.message().is_some_and(course::is_broken_rule);
+        let check = verdict.test_failure.as_ref().and_then(|failure| failure.check);
+        let is_rule = verdict.is_proved() || is_lab && check.is_some_and(Check::is_broken_rule);
         let is_hang = verdict.provocation.endless_wait.is_some();
         let has_cause = verdict.deciding.as_ref().is_some_and(|choice| !is_lab || !is_vague_in_lab(choice));
         if is_rule || is_panic || is_hang || has_cause { Proof::Proved } else { Proof::Unexplained }
@@ -52,6 +54,8 @@ pub(super) fn is_vague_in_lab(choice: &Cause) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use peerscope_detect::finding::TestFailure;
+
     use super::Proof::{Proved, Stall, Unexplained};
     use super::*;
     use crate::causes;
@@ -78,15 +82,13 @@ mod tests {
 
     #[test]
     fn a_rule_that_the_driver_checks_is_proved() {
-        let proof = |message: &str| {
-            let mut verdict = verdict("test-failed", "raft.go:3");
-            verdict.failure.as_mut().unwrap().1 = format!("test `TestPeerscopeScenario` failed: {message}");
-            Proof::of(&verdict, true)
+        let proof = |check| {
+            let test_failure = Some(TestFailure { message: "any words".into(), check: Some(check), spins: false });
+            Proof::of(&Verdict { test_failure, ..verdict("test-failed", "raft.go:3") }, true)
         };
-        assert_eq!(proof("peer 0 restarts with a snapshot up to index 9, and its first write erases it"), Proved);
-        assert_eq!(proof("peer 1 delivers a snapshot for index 1 that no service has taken"), Proved);
-        assert_eq!(proof("peer 2 applies command 23 at index 18, where command 53 was applied before"), Proved);
-        assert_eq!(proof("failed to reach agreement 30s after the last fault: peer 1 has applied 2 of 3"), Unexplained);
+        assert_eq!(proof(Check::ErasedSnapshot), Proved);
+        assert_eq!(proof(Check::WrongDelivery), Proved);
+        assert_eq!(proof(Check::NoRecovery), Unexplained);
     }
 
     #[test]

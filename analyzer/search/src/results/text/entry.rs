@@ -13,10 +13,12 @@ use peerscope_run::captured::OUTPUT;
 use super::names::{Names, quote_one};
 use super::provocation::{self, Role};
 use crate::Verdict;
-use crate::results::limits::{MAX_MESSAGE, MAX_REASON};
+use crate::results::limits::{MAX_MESSAGE, MAX_NAME, MAX_REASON};
 use crate::results::run::next::Next;
 use crate::results::search::bug::Bug;
-use crate::results::search::headline::{counts, is_named_by_finding, is_named_by_request, plural, title, with_cause};
+use crate::results::search::headline::{
+    counts, is_named_by_finding, is_named_by_request, message, plural, title, with_cause,
+};
 use crate::results::search::{Found, Kept, Test};
 
 /// An entry fits on a small screen, unless what is essential needs more.
@@ -117,12 +119,9 @@ impl<'e> Entry<'e> {
 
     /// Writes the message of the failure, unless the `headline` already has it.
     fn write_message(&self, headline: &str, out: &mut dyn Write) -> io::Result<()> {
-        let title = title(self.run);
-        // A title such as "test `a` failed: ..." has the message after the colon.
-        let message = title.split_once(": ").map_or(&*title, |(_, message)| message);
         // The headline may have more of a long message.
-        let is_said = headline.contains(message.trim_end_matches('…'));
-        if is_said { Ok(()) } else { writeln!(out, "  {title}") }
+        let is_said = headline.contains(message(self.run, MAX_NAME).trim_end_matches('…'));
+        if is_said { Ok(()) } else { writeln!(out, "  {}", title(self.run)) }
     }
 
     /// Writes a line for each failure of the bug: its test, how often that fails, and its finding. Nothing is said twice.

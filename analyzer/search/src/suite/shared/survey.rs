@@ -148,7 +148,7 @@ pub(in crate::suite) fn count_failure_with_files(
     neighbors: Vec<usize>,
 ) -> Option<Done> {
     // The provoker of a survey only screens, and has not judged the run.
-    done.verdict.failure = causes::of_outcome(&done.outcome, context.checks());
+    done.verdict.set_failure(causes::of_outcome(&done.outcome, context.checks()), &done.outcome);
     if !done.verdict.has_failed() {
         return Some(done);
     }

@@ -31,7 +31,7 @@ impl Damage {
             ProblemKind::Truncated | ProblemKind::Corrupt | ProblemKind::Unreadable => None,
         };
         let at = offset.map_or_else(String::new, |offset| format!(" at byte {offset}"));
-        Some(Damage { events, why: format!("{BEFORE}{}{at}: {detail}", kind.name()) })
+        Some(Damage { events, why: format!("before conversion, {}{at}: {detail}", kind.name()) })
     }
 
     fn fields(&self) -> [(&'static str, Value); 2] {
@@ -39,15 +39,13 @@ impl Damage {
     }
 }
 
-/// The prefix of the reason in every `lost` event that a conversion writes for a read problem.
-const BEFORE: &str = "before conversion, ";
-
 /// Converts the problems found while reading a trace.
 pub(super) fn of_trace(trace: &Trace, problems: &[Problem]) -> Vec<Damage> {
     let has_marked = trace.events_of(&[Kind::Lost]).any(|event| event.field("unread") == Some(true));
-    let known: Vec<String> = problems.iter().map(|problem| problem.detail.clone()).collect();
+    let reasons = trace.events_of(&[Kind::Lost]).filter_map(|lost| lost.field::<&str>("why"));
+    let known = BTreeSet::from_iter(reasons);
     // Suspect data that an earlier conversion noted already has its `lost` event.
-    let is_old = |problem: &Problem| problem.kind == ProblemKind::Unexpected && problem.detail.starts_with(BEFORE);
+    let is_old = |problem: &Problem| problem.kind == ProblemKind::Unexpected && known.contains(&*problem.detail);
     let new = problems.iter().filter(|problem| !is_old(problem));
     let damage = |problem: &Problem| Damage::new(problem.kind, problem.offset, &problem.detail, has_marked);
     not_yet_recorded(new.filter_map(damage), &known)
@@ -59,15 +57,14 @@ pub(super) fn of_image(image: &Image, problems: &[wire::Problem]) -> Vec<Damage>
     let has_marked = losses.iter().any(|lost| lost.unread == Some(true));
     let damage =
         |problem: &wire::Problem| Damage::new(problem.kind.into(), Some(problem.offset), &problem.detail, has_marked);
-    let reasons: Vec<String> = losses.iter().filter_map(|lost| lost.why).map(str::to_owned).collect();
+    let reasons: BTreeSet<&str> = losses.iter().filter_map(|lost| lost.why).collect();
     not_yet_recorded(problems.iter().filter_map(damage), &reasons)
 }
 
 /// Drops the damage that an earlier conversion recorded. Only suspect data (0 events lost) can be found a second time,
 /// because unreadable data is not copied.
-fn not_yet_recorded(damage: impl Iterator<Item = Damage>, known: &[String]) -> Vec<Damage> {
-    let known: BTreeSet<String> =
-        known.iter().filter(|why| why.starts_with(BEFORE)).map(|why| without_offsets(why)).collect();
+fn not_yet_recorded(damage: impl Iterator<Item = Damage>, known: &BTreeSet<&str>) -> Vec<Damage> {
+    let known: BTreeSet<String> = known.iter().map(|why| without_offsets(why)).collect();
     damage.filter(|damage| damage.events != Some(0) || !known.contains(&without_offsets(&damage.why))).collect()
 }
 

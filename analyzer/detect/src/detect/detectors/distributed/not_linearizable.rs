@@ -70,7 +70,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         return outcome;
     }
     let Operations { mut objects, unreadable } = Operations::new(facts.trace());
-    outcome.gaps.extend(unreadable.into_iter().map(Gap::everywhere));
+    outcome.gaps.extend(unreadable);
     let time = RealTime::new(facts.trace());
     if time.splits_a_machine() {
         let why = "client processes on one machine recorded no common clock, so only messages order their operations";

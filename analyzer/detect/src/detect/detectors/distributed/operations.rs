@@ -17,6 +17,9 @@ use std::collections::BTreeMap;
 use peerscope_trace::model::{ClientId, ClusterId, EventId, TestId, Trace};
 use rustc_hash::FxHashMap;
 
+use crate::finding::Gap;
+use crate::kinds::GapKind;
+
 /// The kinds of object that the trace format defines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sort {
@@ -66,8 +69,8 @@ pub(crate) struct Object<'t> {
 #[derive(Debug, Default)]
 pub(crate) struct Operations<'t> {
     pub(crate) objects: Vec<Object<'t>>,
-    /// The reasons why some operations cannot be checked, each as a clause.
-    pub(crate) unreadable: Vec<String>,
+    /// The reasons why some operations cannot be checked.
+    pub(crate) unreadable: Vec<Gap>,
 }
 
 impl<'t> Operations<'t> {
@@ -77,7 +80,7 @@ impl<'t> Operations<'t> {
             let why = format!(
                 "{unpaired} `op.call` or `op.return` without a client or a matching call: the history is incomplete"
             );
-            return Operations { objects: Vec::new(), unreadable: vec![why] };
+            return Operations { objects: Vec::new(), unreadable: vec![Gap::everywhere(why)] };
         }
         let mut stores: BTreeMap<(Scope, &str), Vec<Operation<'t>>> = BTreeMap::new();
         for operation in operations {
@@ -88,37 +91,38 @@ impl<'t> Operations<'t> {
         let mut found = Operations::default();
         for ((_, model), operations) in stores {
             let Some(sort) = Sort::of(model) else {
-                let why = if model.is_empty() {
-                    "an `op.call` names no model".into()
+                let gap = if model.is_empty() {
+                    Gap::everywhere("an `op.call` names no model")
                 } else {
-                    format!("unknown model `{model}`")
+                    Gap::everywhere(format!("unknown model `{model}`")).about(GapKind::Unreadable("model"))
                 };
-                found.unreadable.push(why);
+                found.unreadable.push(gap);
                 continue;
             };
             // An operation that cannot be parsed may have changed any of these objects.
             if let Some(strange) = operations.iter().find(|operation| !search::is_readable(sort, operation)) {
                 let name = strange.asked.op.unwrap_or_default();
-                found.unreadable.push(format!("invalid operation `{name}` for model `{model}`"));
+                let gap = Gap::everywhere(format!("invalid operation `{name}` for model `{model}`"));
+                found.unreadable.push(gap.about(GapKind::Unreadable("op")));
                 continue;
             }
             let reads = || operations.iter().filter(|operation| matches!(operation.asked.op, Some("read" | "get")));
             if reads().any(|read| read.returned.is_some() && read.result.is_none()) {
-                found
-                    .unreadable
-                    .push("missing `result` in `op.return` of a read; write it even if it is empty or null".into());
+                let why = "missing `result` in `op.return` of a read; write it even if it is empty or null";
+                found.unreadable.push(Gap::everywhere(why));
             }
             let is_argument = |args| match args {
                 ValueRef::List(list) => !list.is_empty(),
                 other => !matches!(other, ValueRef::Null | ValueRef::Text("")),
             };
             if reads().any(|read| read.asked.key.is_none() && read.asked.args.is_some_and(is_argument)) {
-                found.unreadable.push("`op.call` of a read has `args` but no `key`; write the key in `key`".into());
+                let why = "`op.call` of a read has `args` but no `key`; write the key in `key`";
+                found.unreadable.push(Gap::everywhere(why));
                 continue;
             }
             found.objects.extend(by_key(sort, operations));
         }
-        found.unreadable.sort();
+        found.unreadable.sort_by(|one, other| one.why.cmp(&other.why));
         found.unreadable.dedup();
         found
     }

@@ -60,7 +60,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let blocking = blocking(facts.trace());
     if pends.values().any(|(hold, _)| !blocking.contains_key(&hold.lock)) {
         let why = "the trace does not record whether some locks are async or blocking";
-        gaps.push(Gap::everywhere(why).advise("record `awaited` in `lock.new`"));
+        gaps.push(Gap::everywhere(why).ask_to_record("record `awaited` in `lock.new`"));
     }
     let blocks = pends.into_values().filter(|(hold, _)| blocking.get(&hold.lock) == Some(&true));
     let cases = blocks.flat_map(|(hold, pend)| {

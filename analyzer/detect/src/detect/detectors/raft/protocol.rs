@@ -10,6 +10,7 @@ use rustc_hash::FxHashSet;
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Facts, Voted};
 use crate::finding::Gap;
+use crate::kinds::GapKind;
 
 /// The gaps of a detector that depends on these event kinds. They cover missing parts of the trace, peers that record
 /// no Raft state, programs that never record a kind which others do, and events that name no peer.
@@ -19,12 +20,13 @@ pub(crate) fn gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     gaps.extend(kinds.iter().filter_map(|kind| unwritten(facts, *kind)));
     gaps.extend(gaps::peerless(facts, kinds));
     if kinds.iter().any(|kind| [Kind::Commit, Kind::Apply, Kind::Snapshot].contains(kind)) {
-        gaps.extend(gaps::of_peers(facts, facts.unread_advances().iter().copied().collect(), |one| {
+        let gap = gaps::of_peers(facts, facts.unread_advances().iter().copied().collect(), |one| {
             format!(
                 "{} `commit`, `apply` or `snapshot` without a readable index",
                 if one { "records" } else { "record" }
             )
-        }));
+        });
+        gaps.extend(gap.map(|gap| gap.about(GapKind::Unreadable("index"))));
     }
     gaps
 }
@@ -46,7 +48,9 @@ pub(crate) fn log_gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
         format!("{} after a gap in the log; the earlier entries are unknown", if one { "appends" } else { "append" })
     });
     gaps.extend(gap.map(|gap| {
-        gap.advise("record `snapshot` where a snapshot is installed, and mark state read after a restart as `restored`")
+        gap.ask_to_record(
+            "record `snapshot` where a snapshot is installed, and mark state read after a restart as `restored`",
+        )
     }));
     gaps
 }

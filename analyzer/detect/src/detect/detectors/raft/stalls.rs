@@ -15,6 +15,7 @@ use crate::detect::gaps;
 use crate::facts::Facts;
 use crate::facts::raft::rounds::{Reply, Request, Round, Sender, number};
 use crate::finding::{Finding, Gap, Nature, Object};
+use crate::kinds::GapKind;
 
 /// The events from which rounds are built, and the state that they are compared with.
 pub(crate) const KINDS: &[Kind] = &[
@@ -234,7 +235,10 @@ pub(crate) fn append_gaps(facts: &Facts<'_>) -> Vec<Gap> {
         unrecorded(facts, with_ids(facts, &facts.rounds().incomplete_appends), "AppendEntries round trips in full");
     let advice = "record `prev_index` and `count` in the request, `success` in the reply, and the reply's arrival; \
         with a lab adapter, name the message fields as in Figure 2";
-    gaps::missing_parts(facts).into_iter().chain(gap.map(|gap| gap.advise(advice))).collect()
+    gaps::missing_parts(facts)
+        .into_iter()
+        .chain(gap.map(|gap| gap.about(GapKind::MessageFields).advise(advice)))
+        .collect()
 }
 
 /// The gaps of a detector that counts election rounds.
@@ -242,12 +246,15 @@ pub(crate) fn vote_gaps(facts: &Facts<'_>) -> Vec<Gap> {
     let gap = unrecorded(facts, with_ids(facts, &facts.rounds().incomplete_votes), "RequestVote round trips in full");
     let advice = "record `granted` in the reply, and the reply's arrival; \
         with a lab adapter, name the message fields as in Figure 2";
-    gaps::missing_parts(facts).into_iter().chain(gap.map(|gap| gap.advise(advice))).collect()
+    gaps::missing_parts(facts)
+        .into_iter()
+        .chain(gap.map(|gap| gap.about(GapKind::MessageFields).advise(advice)))
+        .collect()
 }
 
 /// A gap for the senders whose quorum is unknown.
 pub(crate) fn membership_gap(facts: &Facts<'_>, senders: &[Sender]) -> Option<Gap> {
     let unknown = senders.iter().filter(|sender| voters(facts, sender.peer, sender.first).is_none());
     let gap = unrecorded(facts, unknown.map(|sender| sender.peer).collect(), "the cluster's members")?;
-    Some(gap.advise("record `members` in `peer.start`"))
+    Some(gap.ask_to_record("record `members` in `peer.start`"))
 }

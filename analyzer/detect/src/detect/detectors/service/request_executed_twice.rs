@@ -160,7 +160,7 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
                 .into();
         } else if first.digest != second.digest {
             finding.title += ", whose commands differ";
-            finding.fix = format!("give every retry of a call the same client id and sequence number; {FIX}");
+            finding.fix = format!("give every retry of a call the same client id and sequence number; {FIX}").into();
         } else {
             finding.fix = FIX.into();
         }

@@ -28,7 +28,7 @@ pub(super) const PASSES: (&str, &str) = (r#""verdict":"fail""#, r#""verdict":"pa
 fn advice(detector: &str, removed: &[&str], replaced: &[(&str, &str)]) -> String {
     let trace = trace_from_jsonl(&events(detector, removed, replaced));
     let run = registry::find(detector).unwrap().run;
-    run(&Facts::new(&trace, &[]), &Thresholds::default()).findings.remove(0).fix
+    run(&Facts::new(&trace, &[]), &Thresholds::default()).findings.remove(0).fix.to_string()
 }
 
 #[test]

@@ -166,7 +166,8 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
         Evidence::Command(submission, field) => {
             finding.title = format!("{} is submitted to Raft as {other}", name(request));
             finding.fix =
-                format!("set the command's `{field}` to {own} for this request, in the clerk and in the handler");
+                format!("set the command's `{field}` to {own} for this request, in the clerk and in the handler")
+                    .into();
             shared::witness_submission(trace, &mut finding, submission);
             if let Some(applied) = request.applied.first().map(|position| &facts.service().replicas.applied[*position])
             {

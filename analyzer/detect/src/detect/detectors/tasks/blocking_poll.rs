@@ -14,7 +14,7 @@ use crate::describe::Words;
 use crate::detect::chains::{self, finish};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::{Blocker, Facts, Outlook, Root, Stuck, Wait, WaitOn, blocked_thread, queued_in};
+use crate::facts::{Blocker, Doubt, Facts, Outlook, Root, Stuck, Wait, WaitOn, blocked_thread, queued_in};
 use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
@@ -63,7 +63,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
     if gaps::written(facts, &[Kind::TaskPoll]) && !facts.trace().may_have_field(Kind::TaskSpawn, "thread") {
         let why = "the trace does not record which async tasks are pinned to one thread";
-        gaps.push(Gap::everywhere(why).advise("record `thread` in `task.spawn`"));
+        gaps.push(Gap::everywhere(why).ask_to_record("record `thread` in `task.spawn`"));
     }
     let mut findings = if is_alone_nowhere(facts) { Vec::new() } else { delays(facts) };
     findings.extend(blocked_polls(facts).into_iter().filter_map(|(wait, kept)| hang(facts, wait, &kept)));
@@ -107,7 +107,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
         _ if chains::is_blocked_forever(facts, blocker) => (Class::Happened, Nature::Violation, None),
         _ if chains::is_idle(facts, blocker.wait.task) => return None,
         _ if graph.causes().stalled.contains(&blocker.wait.task) => {
-            (Class::Suspected, Nature::Violation, Some("something else can still run"))
+            (Class::Suspected, Nature::Violation, Some(Doubt::OthersCanRun))
         }
         _ if matches!(blocker.wait.on, WaitOn::Lock(_)) || !kept.iter().any(|stuck| is_ready(facts, stuck)) => {
             return None;

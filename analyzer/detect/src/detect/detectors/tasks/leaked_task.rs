@@ -18,7 +18,7 @@ use crate::detect::gaps::{self, missing_parts};
 use crate::detect::shared_advice;
 use crate::facts::sync::wait_graph::{flag, objects};
 use crate::facts::trace::stops::test_ends;
-use crate::facts::{Facts, Root, Stuck, WaitOn};
+use crate::facts::{Doubt, Facts, Root, Stuck, WaitOn};
 use crate::finding::{Class, Finding, Nature, Object, Outcome};
 
 /// The declaration.
@@ -274,8 +274,7 @@ fn serves(event: Event<'_>) -> [bool; 2] {
 fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received: bool) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let test = trace.event(end).test().map_or_else(String::new, |test| format!(" `{}`", trace.tests().name(test)));
-    let doubt =
-        may_be_received.then_some("a goroutine or callback of the test can still run, and may receive the value");
+    let doubt = may_be_received.then_some(Doubt::MayBeReceived);
     let waiting = words.waiting(facts, &stuck.wait);
     let title = format!("{waiting} and is still blocked after test{test} passed{}", but(doubt));
     report(facts, stuck, (end, format!("test{test} passes")), title, class(doubt))

@@ -53,7 +53,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         trace.may_have_field(Kind::TaskPend, "wakers") || trace.may_have_field(Kind::TaskSpawn, "thread");
     if gaps::written(facts, &[Kind::TaskPend]) && !records_wakers {
         let why = "the trace does not record whether pending async tasks have wakers";
-        gaps.push(Gap::everywhere(why).advise("record `wakers` in `task.pend` when the count is 0"));
+        gaps.push(Gap::everywhere(why).ask_to_record("record `wakers` in `task.pend` when the count is 0"));
     }
     let graph = facts.wait_graph();
     let forsaken = |stuck: &&Stuck| stuck.root == Root::Forsaken(stuck.wait.task);

@@ -15,7 +15,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::gaps::{self, missing_parts};
 use crate::detect::shared_advice;
 use crate::facts::trace::stops::test_ends;
-use crate::facts::{Certainty, Cycle, Facts, Root, Stuck, WAITING_KINDS, WaitOn};
+use crate::facts::{Certainty, Cycle, Doubt, Facts, Root, Stuck, WAITING_KINDS, WaitOn};
 use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
 
 /// The declaration.
@@ -112,7 +112,7 @@ fn blocked_by_cycle(
     facts: &Facts<'_>,
     stuck: &Stuck,
     cycle: &Cycle,
-    (doubt, closed): (Option<&str>, EventId),
+    (doubt, closed): (Option<Doubt>, EventId),
 ) -> Finding {
     let mut finding = chained(facts, stuck, chains::class(doubt), closed);
     // The finding for the cycle names all of its tasks, so a few are enough for the link.
@@ -241,7 +241,8 @@ fn cut_waits(facts: &Facts<'_>, stuck: &[&Stuck]) -> Option<Gap> {
     };
     let example =
         format!("{} {}", Words(trace).waiter(&first.wait), chains::chain(facts, facts.wait_graph(), first.wait.task));
-    Some(Gap::of(peers, format!("{who} where the trace is truncated and may yet continue: {example}")))
+    let end = facts.coverage().ending.clause();
+    Some(Gap::of(peers, format!("{who} where {end} and may yet continue: {example}")))
 }
 
 #[cfg(test)]

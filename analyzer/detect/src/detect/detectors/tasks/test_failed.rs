@@ -13,13 +13,13 @@ use peerscope_trace::model::{Event, EventId, PeerId, TestId, Trace};
 use peerscope_trace::text::duration;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::course;
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::trace::failures::{Failure, is_failed_assertion};
 use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
-use crate::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, Witness};
+use crate::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, TestFailure, Witness};
+use crate::kinds::Check;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -97,6 +97,8 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
     let progress = last_progress(trace, cluster, failure.event);
     let fix = if has_dump { "run `peerscope stuck` on this file to see where its goroutines wait" } else { "" };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, failure.event, title, fix);
+    let check = failure.check(trace);
+    finding.failure = Some(TestFailure { message, check, spins: failure.cause == Some(crate::recorded::SPINS) });
     finding.witnesses.extend(progress);
     let active = || cluster.iter().filter_map(|(peer, state)| Some((*peer, *state, state.changed?)));
     // A test that stops all its peers before it reports the failure is cleaning up.
@@ -117,7 +119,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
         }
         None if is_exit => finding.witness(failure.event, "the process ends"),
         // A driver names the line that has sent or saved the wrong thing, which ran earlier.
-        None if course::is_broken_rule(&finding.title) && trace.event(failure.event).src().is_some() => {
+        None if check.is_some_and(Check::is_broken_rule) && trace.event(failure.event).src().is_some() => {
             finding.witness(failure.event, "the scenario's check fails, and names this line");
         }
         None => match &failure.subtest {
@@ -273,8 +275,7 @@ mod tests {
             {{"ts":1,"task":1,"kind":"log","msg":"working"}}
             error test-failed: the run failed: it was stopped at its time limit
               log the test fails
-            gap test-failed: {}"#,
-            crate::detect::gaps::STOPPED
+            gap test-failed: the run was stopped; later events are unknown"#
         ));
     }
 

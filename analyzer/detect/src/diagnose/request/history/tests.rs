@@ -1,9 +1,9 @@
 //! Tests which fate the history of a write decides, and which advice follows from it.
 
 use crate::detect::detector::Thresholds;
-use crate::diagnose::request::{ACKNOWLEDGE_AFTER_COMMIT, READ_THROUGH_MAJORITY};
 use crate::facts::Facts;
-use crate::finding::{CAUSE_UNKNOWN, Finding};
+use crate::finding::Finding;
+use crate::kinds::{Fix, FixKind};
 use crate::testing::trace_from_jsonl;
 
 /// Peer 0 leads, and all three peers have committed entry 1.
@@ -51,7 +51,7 @@ fn finding(parts: &[&str]) -> (Finding, String) {
 fn a_write_that_is_never_committed_was_acknowledged_early() {
     let (early, clause) = finding(&[START, &cut_off(0), PUT, APPEND, ACKNOWLEDGE, OVERWRITE, GET, ANSWER]);
     assert_eq!(clause, r#"peer 0 acknowledges "v1" before its entry 2 is committed"#);
-    assert_eq!(early.fix, ACKNOWLEDGE_AFTER_COMMIT);
+    assert_eq!(early.fix.kind(), &FixKind::AcknowledgeAfterCommit);
     assert_eq!(
         Vec::from_iter(early.witnesses.iter().map(|witness| &*witness.text)),
         [
@@ -65,7 +65,7 @@ fn a_write_that_is_never_committed_was_acknowledged_early() {
     );
     let (late, clause) = finding(&[START, PUT, APPEND, OVERWRITE, ACKNOWLEDGE, CHECK]);
     assert_eq!(clause, r#"peer 0 acknowledges "v1" after its entry 2 was overwritten"#);
-    assert_eq!(late.fix, ACKNOWLEDGE_AFTER_COMMIT);
+    assert_eq!(late.fix.kind(), &FixKind::AcknowledgeAfterCommit);
 }
 
 #[test]
@@ -78,14 +78,14 @@ fn a_committed_write_that_is_removed_is_lost() {
 fn a_follower_that_lags_has_not_lost_the_write() {
     let (lag, clause) = finding(&[START, PUT, APPEND, COMMIT, ACKNOWLEDGE, CHECK]);
     assert_eq!(clause, "peer 2 stays behind: the write is entry 2, and it has committed only up to 1");
-    assert_eq!(lag.fix, CAUSE_UNKNOWN);
+    assert_eq!(lag.fix, Fix::cause_unknown(""));
 }
 
 #[test]
 fn only_a_read_without_an_entry_is_called_stale() {
     let (stale, clause) = finding(&[START, PUT, APPEND, COMMIT, ACKNOWLEDGE, GET, ANSWER]);
     assert!(clause.starts_with("a stale read: peer 2 answers without a log entry"), "{clause}");
-    assert_eq!(stale.fix, READ_THROUGH_MAJORITY);
+    assert_eq!(stale.fix.kind(), &FixKind::ReadThroughMajority);
 
     let entry_of_read = r#""peer":0,"term":1,"kind":"log.append","first":3,"entries":[{"term":1}]"#;
     let (logged, clause) = finding(&[START, PUT, APPEND, COMMIT, ACKNOWLEDGE, GET, entry_of_read, ANSWER]);
@@ -96,15 +96,15 @@ fn only_a_read_without_an_entry_is_called_stale() {
 fn without_a_log_the_partitions_decide() {
     let (early, clause) = finding(&[START_WITHOUT_RAFT, &cut_off(0), PUT, ACKNOWLEDGE, GET, ANSWER]);
     assert_eq!(clause, r#"peer 0 acknowledges "v1" while it is cut off"#);
-    assert_eq!(early.fix, ACKNOWLEDGE_AFTER_COMMIT);
+    assert_eq!(early.fix.kind(), &FixKind::AcknowledgeAfterCommit);
 
     let (stale, clause) = finding(&[START_WITHOUT_RAFT, &cut_off(2), PUT, ACKNOWLEDGE, GET, ANSWER]);
     assert_eq!(clause, "a stale read: peer 2 answers while it is cut off");
-    assert_eq!(stale.fix, READ_THROUGH_MAJORITY);
+    assert_eq!(stale.fix.kind(), &FixKind::ReadThroughMajority);
 
     let heal = r#""kind":"fault","what":"heal","peers":[0,2]"#;
-    assert_eq!(finding(&[START_WITHOUT_RAFT, &cut_off(2), PUT, ACKNOWLEDGE, heal, GET, ANSWER]).0.fix, "");
-    assert_eq!(finding(&[START_WITHOUT_RAFT, PUT, ACKNOWLEDGE, &cut_off(2), GET, ANSWER]).0.fix, "");
+    assert_eq!(finding(&[START_WITHOUT_RAFT, &cut_off(2), PUT, ACKNOWLEDGE, heal, GET, ANSWER]).0.fix, Fix::default());
+    assert_eq!(finding(&[START_WITHOUT_RAFT, PUT, ACKNOWLEDGE, &cut_off(2), GET, ANSWER]).0.fix, Fix::default());
 }
 
 #[test]

@@ -7,14 +7,8 @@ use crate::describe::Words;
 use crate::diagnose::request::attempt::shorten;
 use crate::facts::{Facts, Link, canonical_role};
 use crate::finding::{Finding, Witness};
+use crate::kinds::{Fix, FixKind};
 use crate::nodes;
-
-/// The fix for every write that is acknowledged too early. They are one bug.
-pub const ACKNOWLEDGE_AFTER_COMMIT: &str =
-    "acknowledge a write only once a majority has stored it, and the entry committed at its index is its own";
-/// The fix for every stale read. They are one bug.
-pub const READ_THROUGH_MAJORITY: &str =
-    "answer a read only after a majority has replied to a request that was sent for it";
 
 impl History {
     /// Adds the steps of the write of `value`, its fate, and the advice for that.
@@ -35,8 +29,8 @@ impl History {
             finding.title += &format!("; {}", self.clause(facts, fate, &value));
         }
         match self.fate {
-            Some(Fate::AcknowledgedEarly) => finding.fix = ACKNOWLEDGE_AFTER_COMMIT.into(),
-            Some(Fate::ReadIsStale) => finding.fix = READ_THROUGH_MAJORITY.into(),
+            Some(Fate::AcknowledgedEarly) => finding.fix = Fix::of(FixKind::AcknowledgeAfterCommit),
+            Some(Fate::ReadIsStale) => finding.fix = Fix::of(FixKind::ReadThroughMajority),
             // The history does not show why an entry was removed, or why a peer does not catch up.
             Some(Fate::Lost | Fate::ReplicaLags) | None => {}
         }

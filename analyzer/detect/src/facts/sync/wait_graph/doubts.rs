@@ -3,11 +3,67 @@
 //! For example, a task other than the holder may release the lock, a reader may be allowed to overtake a waiting
 //! writer, or an RPC may time out. Such a cycle is not treated as a certain deadlock.
 
+use std::fmt;
+
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{EventId, TaskId};
 
 use super::{Blocker, Cycle, Step, WaitGraph, blocked_thread, flag, wanted};
 use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
+use crate::kinds::Ending;
+
+/// Why a task that seems to be blocked forever may still continue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Doubt {
+    /// The async holder of a lock may have given its guard to another task.
+    GuardMayHaveMoved,
+    /// A reader may overtake the writer that waits.
+    ReadersMayPass,
+    /// Other tasks than their holders release such locks.
+    ReleasedByOthers,
+    /// The program has code that can do so.
+    Handoff,
+    /// A call may have a timeout that the trace does not reach.
+    SetsTimer(Ending),
+    /// The same, because earlier calls had one.
+    TimesOut(Ending),
+    /// An async task also waits for something else.
+    MayBeWoken,
+    /// Untracked code may end the wait.
+    MayCallBack,
+    /// A lost event may have.
+    EventsLost,
+    /// Another task may yet end the wait of a blocked thread.
+    OthersCanRun,
+    /// Code of a test that has passed may still receive what the task sends.
+    MayBeReceived,
+    /// Only the open waits of the trace were read.
+    OnlyOpenWaits,
+    /// The input is a dump of goroutines.
+    OnlyDump,
+}
+
+impl fmt::Display for Doubt {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(match self {
+            Doubt::GuardMayHaveMoved => {
+                "the async task spawned or signaled other tasks after acquiring the lock, and may have passed the guard on"
+            }
+            Doubt::ReadersMayPass => "it is unknown whether this lock queues readers after a waiting writer",
+            Doubt::ReleasedByOthers => "other tasks release such locks in this trace",
+            Doubt::Handoff => "the program has code that unlocks this mutex without locking it",
+            Doubt::SetsTimer(end) => return write!(out, "a call has set a timer, and {}", end.clause()),
+            Doubt::TimesOut(end) => return write!(out, "such calls have timed out before, and {}", end.clause()),
+            Doubt::MayBeWoken => "an async task can also be woken by something else",
+            Doubt::MayCallBack => "untracked code may still run a callback",
+            Doubt::EventsLost => "events are missing, which may hide a task that still runs",
+            Doubt::OthersCanRun => "something else can still run",
+            Doubt::MayBeReceived => "a goroutine or callback of the test can still run, and may receive the value",
+            Doubt::OnlyOpenWaits => "only the open waits were read; `peerscope stuck` reads all events",
+            Doubt::OnlyDump => "a dump shows only one moment",
+        })
+    }
+}
 
 /// Why a task waits for itself.
 pub(crate) struct Own {
@@ -43,16 +99,16 @@ pub(crate) fn own_hold(facts: &Facts<'_>, graph: &WaitGraph, wait: &Wait) -> Opt
 
 impl Own {
     /// The reason why the task may still continue, or `None` if it cannot.
-    fn doubt(&self, facts: &Facts<'_>, wait: &Wait) -> Option<&'static str> {
+    fn doubt(&self, facts: &Facts<'_>, wait: &Wait) -> Option<Doubt> {
         if facts.holds().released_by_others(self.hold.lock) {
-            return Some(RELEASED_BY_OTHERS);
+            return Some(Doubt::ReleasedByOthers);
         }
         // The guard of a lock that blocks its thread is not `Send`.
         if blocked_thread(facts.trace().event(wait.begin)).is_none() && may_have_moved(facts, &self.hold) {
-            return Some(GUARD_MAY_HAVE_MOVED);
+            return Some(Doubt::GuardMayHaveMoved);
         }
         let may_pass = self.writer.is_some() && facts.holds().policy(self.hold.lock).is_none();
-        may_pass.then_some(READERS_MAY_PASS)
+        may_pass.then_some(Doubt::ReadersMayPass)
     }
 }
 
@@ -71,9 +127,6 @@ pub(super) fn may_have_passed_on(facts: &Facts<'_>, task: TaskId, acquire: Event
     since.len() > SOON || kinds.any(|kind| matches!(kind, Some(Kind::TaskSpawn | Kind::ChanSent)))
 }
 
-const GUARD_MAY_HAVE_MOVED: &str =
-    "the async task spawned or signaled other tasks after acquiring the lock, and may have passed the guard on";
-pub(super) const READERS_MAY_PASS: &str = "it is unknown whether this lock queues readers after a waiting writer";
 /// Whether the caller has set a timer since the call began, which may be the call's timeout.
 fn sets_timer(facts: &Facts<'_>, call: &Wait) -> bool {
     /// The most events to search. The code that sets up a call records only a few.
@@ -81,11 +134,6 @@ fn sets_timer(facts: &Facts<'_>, call: &Wait) -> bool {
     let since = facts.trace().task_events(call.task).after(call.begin);
     since.iter().take(SOON).any(|event| facts.trace().event(event).kind() == Some(Kind::TimerSet))
 }
-
-pub(super) const SETS_TIMER: &str = "a call has set a timer, and the trace is truncated";
-pub(super) const RELEASED_BY_OTHERS: &str = "other tasks release such locks in this trace";
-pub(super) const HANDOFF: &str = "the program has code that unlocks this mutex without locking it";
-pub(super) const TIMES_OUT: &str = "such calls have timed out before, and the trace is truncated";
 
 /// Whether `wait` is for a read lock that is compatible with the hold at `acquire`, and it is unknown whether this lock
 /// queues readers after a waiting writer.
@@ -97,9 +145,9 @@ pub(crate) fn may_pass_writer(facts: &Facts<'_>, wait: &Wait, acquire: EventId) 
 }
 
 /// The reason why a cycle may still resolve, or `None` if its tasks can never continue.
-pub(super) fn doubt(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle) -> Option<&'static str> {
+pub(super) fn doubt(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle) -> Option<Doubt> {
     if cycle.steps.iter().any(|step| is_handoff(facts, &step.wait)) {
-        return Some(HANDOFF);
+        return Some(Doubt::Handoff);
     }
     if let [step] = &cycle.steps[..]
         && let Some(own) = own_hold(facts, graph, &step.wait)
@@ -111,19 +159,21 @@ pub(super) fn doubt(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle) -> Opti
         _ => false,
     };
     if cycle.steps.iter().any(released) {
-        return Some(RELEASED_BY_OTHERS);
+        return Some(Doubt::ReleasedByOthers);
     }
     let may_pass = |step: &Step| match step.blocker {
         Blocker::Holder { acquire, .. } => may_pass_writer(facts, &step.wait, acquire),
         _ => false,
     };
     if cycle.steps.iter().any(may_pass) {
-        return Some(READERS_MAY_PASS);
+        return Some(Doubt::ReadersMayPass);
     }
     let calls = cycle.steps.iter().filter(|step| facts.coverage().cut_off && matches!(step.wait.on, WaitOn::Rpc(_)));
     let doubt = |step: &Step| match step.wait.on {
-        WaitOn::Rpc(rpc) if facts.rpcs().has_timed_out(facts.rpcs().get(rpc).method) => Some(TIMES_OUT),
-        _ => sets_timer(facts, &step.wait).then_some(SETS_TIMER),
+        WaitOn::Rpc(rpc) if facts.rpcs().has_timed_out(facts.rpcs().get(rpc).method) => {
+            Some(Doubt::TimesOut(facts.coverage().ending))
+        }
+        _ => sets_timer(facts, &step.wait).then_some(Doubt::SetsTimer(facts.coverage().ending)),
     };
     calls.filter_map(doubt).next()
 }

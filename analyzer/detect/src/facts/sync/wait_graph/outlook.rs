@@ -6,14 +6,10 @@
 
 use peerscope_trace::model::{Dense, SourceId, TaskId};
 
-use super::doubts::{self, HANDOFF, READERS_MAY_PASS, RELEASED_BY_OTHERS, SETS_TIMER, TIMES_OUT};
+use super::doubts::{self, Doubt};
 use super::processes::LONG_NS;
 use super::{Blocker, Cycle, Moment, Root, Stuck, WaitGraph};
 use crate::facts::{Facts, Wait, WaitOn};
-
-const MAY_BE_WOKEN: &str = "an async task can also be woken by something else";
-const MAY_CALL_BACK: &str = "untracked code may still run a callback";
-const EVENTS_LOST: &str = "events are missing, which may hide a task that still runs";
 
 /// Whether a task can ever continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,7 +19,7 @@ pub enum Outlook {
     /// Its wait may never end, and that is no bug: a daemon, or a leftover of a killed peer or a passed test.
     Idle,
     /// It is blocked forever unless this doubt applies.
-    Uncertain(&'static str),
+    Uncertain(Doubt),
     /// Nothing can end its wait.
     Hung,
 }
@@ -70,7 +66,9 @@ impl WaitGraph {
                     }
                     let hold = facts.holds().began_at(acquire);
                     let is_released = hold.is_some_and(|hold| doubts::may_be_released_by_others(facts, &hold));
-                    doubts::is_handoff(facts, last).then_some(HANDOFF).or(is_released.then_some(RELEASED_BY_OTHERS))
+                    doubts::is_handoff(facts, last)
+                        .then_some(Doubt::Handoff)
+                        .or(is_released.then_some(Doubt::ReleasedByOthers))
                 }
                 _ if moment.is_leftover(wait) => return Outlook::Idle,
                 Root::Standstill | Root::Forsaken(_) if may_idle && ends_in_daemon => return Outlook::Idle,
@@ -80,8 +78,10 @@ impl WaitGraph {
                     return Outlook::Idle;
                 }
                 Root::Standstill if self.is_proven(last.task) => None,
-                Root::Standstill if facts.losses().are_in(source) && !moment.is_alone(source) => Some(EVENTS_LOST),
-                Root::Standstill => moment.process(last.task).expects_callbacks.then_some(MAY_CALL_BACK),
+                Root::Standstill if facts.losses().are_in(source) && !moment.is_alone(source) => {
+                    Some(Doubt::EventsLost)
+                }
+                Root::Standstill => moment.process(last.task).expects_callbacks.then_some(Doubt::MayCallBack),
                 _ => return Outlook::Continues,
             };
             doubt.filter(|doubt| !moment.settles(doubt, last, awake)).map_or(Outlook::Hung, Outlook::Uncertain)
@@ -94,7 +94,7 @@ impl WaitGraph {
         let is_active = |wait: &Wait| wait.on != WaitOn::Poll && moment.schedule.active.contains(&wait.task);
         // Two futures of one task may take turns with a lock, however long each holds it.
         let is_settled = cycle.steps.len() > 1 && waits().all(|wait| moment.is_long_ago(wait.begin));
-        let woken = (waits().any(is_active) && !is_settled).then_some(MAY_BE_WOKEN);
+        let woken = (waits().any(is_active) && !is_settled).then_some(Doubt::MayBeWoken);
         let mut all = doubts::doubt(moment.facts, self, cycle).into_iter().chain(woken);
         all.find(|doubt| !waits().all(|wait| moment.settles(doubt, wait, awake)))
             .map_or(Outlook::Hung, Outlook::Uncertain)
@@ -109,16 +109,16 @@ impl Moment<'_, '_> {
     }
 
     /// Whether `wait` has lasted long enough, or its process is so clearly stuck, that `doubt` can be dismissed.
-    fn settles(&self, doubt: &str, wait: &Wait, awake: &[bool]) -> bool {
+    fn settles(&self, doubt: &Doubt, wait: &Wait, awake: &[bool]) -> bool {
         let process = self.process(wait.task);
         let is_asleep = !awake[self.facts.trace().tasks().scope(wait.task).index()];
         let is_refuted = match doubt {
             // A reader that may pass does so at once.
-            READERS_MAY_PASS => true,
-            SETS_TIMER | TIMES_OUT => false,
-            EVENTS_LOST => process.final_census().is_some(),
+            Doubt::ReadersMayPass => true,
+            Doubt::SetsTimer(_) | Doubt::TimesOut(_) => false,
+            Doubt::EventsLost => process.final_census().is_some(),
             // The code that might have helped has had the whole run to do so.
-            HANDOFF | MAY_CALL_BACK if process.was_aborted => true,
+            Doubt::Handoff | Doubt::MayCallBack if process.was_aborted => true,
             _ => is_asleep && (!process.expects_callbacks || process.was_aborted),
         };
         process.is_frozen() || self.is_long_ago(wait.begin) && (is_refuted || process.was_given_up)

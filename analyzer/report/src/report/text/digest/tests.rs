@@ -131,7 +131,7 @@ fn a_statement_is_kept_if_only_the_line_of_a_stall_at_its_distance_does_not_fit(
 fn the_fact_after_cause_unknown_is_not_repeated_from_the_headline() {
     let mut report = check(DOUBLE_VOTE);
     let failure = report.findings.iter_mut().find(|it| it.detector == "test-failed").expect("a failed test");
-    failure.fix = "cause unknown; Get has not returned".into();
+    failure.fix = peerscope_detect::kinds::Fix::cause_unknown("Get has not returned");
     assert!(digest(&report, "test-failed", "", 30).0.contains("cause unknown; Get has not returned"));
     assert!(digest(&report, "test-failed", "failed: Get has not returned", 30).0.ends_with("  cause unknown\n"));
 }

@@ -118,14 +118,8 @@ fn label_of(run: &Kept) -> &'static str {
     if needs_other_test {
         return SHUFFLED;
     }
-    // A verdict stores the reason only as text, so the text of each labeled reason is compared with it.
-    let Some(words) = &run.verdict.provocation.doubt else { return WITH_DELAYS };
-    for (doubt, label) in &LABELS {
-        if doubt.to_string() == *words {
-            return label;
-        }
-    }
-    WITH_DELAYS
+    let doubt = run.verdict.provocation.doubt_kind.as_ref();
+    LABELS.iter().find(|(labeled, _)| Some(labeled) == doubt).map_or(WITH_DELAYS, |(_, label)| label)
 }
 
 /// Describes a failure that does not count by its deciding choice, or else by its message and its replay.

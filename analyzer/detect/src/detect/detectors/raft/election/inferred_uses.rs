@@ -15,6 +15,7 @@ use crate::detect::gaps;
 use crate::facts::raft::exchanges::reply_content;
 use crate::facts::{Facts, Rpc};
 use crate::finding::Gap;
+use crate::kinds::GapKind;
 
 /// By caller and term of the request: the first return of a usable reply that no `reply.used` names.
 type Unused = FxHashMap<(Option<PeerId>, Option<Term>), EventId>;
@@ -66,7 +67,7 @@ impl<'f, 't> InferredUses<'f, 't> {
                 if one { "calls" } else { "call" }
             )
         })?;
-        Some(gap.advise("write reply_used!(peer, rpc, ...)"))
+        Some(gap.about(GapKind::MissingMacro).advise("write reply_used!(peer, rpc, ...)"))
     }
 }
 

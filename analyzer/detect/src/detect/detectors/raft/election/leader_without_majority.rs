@@ -98,7 +98,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             if one { "records" } else { "record" }
         )
     });
-    outcome.gaps.extend(unknown.map(|gap| gap.advise("record `members` in `peer.start`, or record `config`")));
+    outcome.gaps.extend(unknown.map(|gap| gap.ask_to_record("record `members` in `peer.start`, or record `config`")));
     outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
         format!("{}, but some voters do not record their votes", if one { "leads" } else { "lead" })
     }));

@@ -23,6 +23,7 @@ use crate::facts::raft::exchanges::{REPLICATION, is_consensus, is_named};
 use crate::facts::sync::sockets::is_over_connection;
 use crate::facts::{Facts, Rpc};
 use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::kinds::GapKind;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -97,9 +98,15 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             }
         }
     }
-    outcome.gaps.extend(gaps::of_peers(facts, unknown, |one| {
-        format!("{} a request or the use of its reply without a readable term", if one { "records" } else { "record" })
-    }));
+    outcome.gaps.extend(
+        gaps::of_peers(facts, unknown, |one| {
+            format!(
+                "{} a request or the use of its reply without a readable term",
+                if one { "records" } else { "record" }
+            )
+        })
+        .map(|gap| gap.about(GapKind::Unreadable("term"))),
+    );
     outcome.gaps.extend(gaps::of_peers(facts, unasked, |one| {
         format!("{} on replies whose requests are not in the trace", if one { "acts" } else { "act" })
     }));
@@ -113,7 +120,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let gap = gaps::of_peers(facts, without_verdict, |one| {
         format!("{} replies that do not show whether a vote was granted", if one { "receives" } else { "receive" })
     });
-    outcome.gaps.extend(gap.map(|gap| gap.advise("record `granted` in the reply, or name its field as in Figure 2")));
+    outcome
+        .gaps
+        .extend(gap.map(|gap| gap.ask_to_record("record `granted` in the reply, or name its field as in Figure 2")));
     outcome.gaps.extend(gaps::unpaired_rpcs(facts));
     outcome
         .gaps
@@ -348,7 +357,7 @@ fn uses_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let gap = gaps::of_peers(facts, trace.peers().ids().filter(blind).collect(), |one| {
         format!("{} replies and {}", if one { "receives" } else { "receive" }, gaps::never(facts, one, "`reply.used`"))
     })?;
-    Some(gaps::advise_to_write(facts, gap, "add reply_used! where a reply is acted on"))
+    Some(gaps::advise_to_write(facts, gap, "add reply_used! where a reply is acted on").about(GapKind::ReplyUses))
 }
 
 /// Uses that name neither a request nor a message.
@@ -367,9 +376,8 @@ fn uses_unnamed(facts: &Facts<'_>) -> Option<Gap> {
     let count = peers.len();
     let name = if count == 1 { "names" } else { "name" };
     let by = if named.is_empty() { String::new() } else { format!(" of {}", Words(trace).peers(&named)) };
-    (count > 0).then(|| {
-        Gap::of(named, format!("{count} `reply.used`{by} {name} no RPC")).advise("write reply_used!(peer, rpc, ...)")
-    })
+    let gap = Gap::of(named, format!("{count} `reply.used`{by} {name} no RPC")).about(GapKind::ReplyUses);
+    (count > 0).then(|| gap.advise("write reply_used!(peer, rpc, ...)"))
 }
 
 /// Coverage gaps for replies that are one-way messages: some have no recorded term, or a peer with a role or term
@@ -388,7 +396,7 @@ fn answers_by_message(facts: &Facts<'_>, termless: Vec<PeerId>) -> Vec<Gap> {
     let unused = gaps::of_peers(facts, unused.collect(), |one| {
         format!("{} messages and {}", if one { "receives" } else { "receive" }, gaps::never(facts, one, "`reply.used`"))
     });
-    termless.into_iter().chain(unused).collect()
+    termless.into_iter().chain(unused.map(|gap| gap.about(GapKind::ReplyUses))).collect()
 }
 
 #[cfg(test)]

@@ -22,6 +22,7 @@ use crate::detect::gaps::{self, missing_parts};
 use crate::facts::raft::changes::Changes;
 use crate::facts::{Claim, Facts};
 use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::kinds::GapKind;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -268,7 +269,7 @@ fn strange_roles(facts: &Facts<'_>) -> Option<Gap> {
     let gap = gaps::of_peers(facts, strange.iter().map(|(peer, ..)| *peer).collect(), |one| {
         format!("{} the unknown {roles} {}", if one { "records" } else { "record" }, enumerate(&names))
     })?;
-    Some(gap.advise("expected follower, candidate, leader, precandidate or learner"))
+    Some(gap.about(GapKind::Unreadable("role")).advise("expected follower, candidate, leader, precandidate or learner"))
 }
 
 #[cfg(test)]

@@ -114,7 +114,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
     if unheard {
         let why = "several terms have split votes, but the arrival of the vote requests is not recorded";
-        gaps.push(Gap::everywhere(why).advise("record `rpc.recv` or `msg.recv` where requests arrive"));
+        gaps.push(Gap::everywhere(why).ask_to_record("record `rpc.recv` or `msg.recv` where requests arrive"));
     }
     let why = |one| format!("{}, and may have been leader", gaps::never(facts, one, "`role`"));
     gaps.extend(gaps::of_peers(facts, roleless, why));

@@ -14,8 +14,8 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{limits, stalls};
 use crate::detect::gaps;
 use crate::facts::{Facts, Link, PeerStates, STATE_KINDS};
-use crate::finding::cause_unknown;
 use crate::finding::{Finding, Outcome};
+use crate::kinds::Fix;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -147,7 +147,7 @@ fn check<'t>(facts: &Facts<'t>, failure: Event<'t>, events: &[Event<'t>]) -> Opt
     let title = format!("no election is started by {} in {length} without a leader", words.peers(&live));
     let Some(timer) = timer else {
         let mut finding = limits::error(failure, failure, title);
-        finding.fix = cause_unknown("");
+        finding.fix = Fix::cause_unknown("");
         finding.witness(silence.since.id(), "the silence begins");
         finding.order_witnesses();
         return Some(finding);
@@ -171,7 +171,7 @@ fn report(
     // A loop is not at fault if it keeps spawning tasks that never begin. A panic may have ended their pool's threads.
     if let Some(spawn) = first_stalled_spawn(trace, last, since, failure, limit) {
         let mut finding = limits::error(failure, failure, title);
-        finding.fix = cause_unknown("");
+        finding.fix = Fix::cause_unknown("");
         if let Some(panic) = last_panic(trace, failure) {
             finding.witness(panic.id(), "a task panics");
         }
@@ -204,7 +204,7 @@ fn report(
     };
     let mut finding = limits::error(failure, shown, title);
     if !is_explained {
-        finding.fix = cause_unknown("");
+        finding.fix = Fix::cause_unknown("");
     } else if shown.kind() == Some(Kind::RpcSend) {
         finding.fix = "wait for each reply in a task of its own: a lost request can take seconds to return".into();
     }

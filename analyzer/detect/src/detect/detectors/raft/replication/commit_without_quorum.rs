@@ -151,7 +151,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             if one { "records" } else { "record" }
         )
     });
-    outcome.gaps.extend(gap.map(|gap| gap.advise("record `members` in `peer.start`, or record `config`")));
+    outcome.gaps.extend(gap.map(|gap| gap.ask_to_record("record `members` in `peer.start`, or record `config`")));
     outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
         format!(
             "{} entries, but the logs of some voters are not fully recorded",

@@ -80,7 +80,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let [overwrites, says] = if one { ["overwrites", "records"] } else { ["overwrite", "record"] };
         format!("{overwrites} entries and never {says} whether later entries are kept")
     });
-    outcome.gaps.extend(gap.map(|gap| gap.advise("record `log.truncate` where entries are removed")));
+    outcome.gaps.extend(gap.map(|gap| gap.ask_to_record("record `log.truncate` where entries are removed")));
     outcome
 }
 
@@ -216,7 +216,7 @@ mod tests {
             r#""peer":0,"kind":"log.append","first":1,"entries":[{"term":3,"digest":"a"}]"#,
         ]);
         assert_eq!(finding.key_event, finding.witnesses[0].event);
-        assert_eq!(finding.fix, "");
+        assert_eq!(&*finding.fix, "");
     }
 
     #[test]

@@ -21,6 +21,7 @@ use crate::facts::raft::exchanges::{is_command, is_named, is_prevote, last_of_re
 use crate::facts::raft::rounds::message::assumed_term;
 use crate::finding::ANSWER_BEFORE_PERSIST;
 use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::kinds::GapKind;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -126,7 +127,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }));
     let advice = "record `granted`, or `success` and `index`, in the reply; with a lab adapter, name the message fields \
         as in Figure 2";
-    gaps.extend(unrecorded.map(|gap| gap.advise(advice)));
+    gaps.extend(unrecorded.map(|gap| gap.about(GapKind::MessageFields).advise(advice)));
     Outcome::new(walk.findings, gaps)
 }
 

@@ -18,8 +18,8 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, origins, protocol};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
-use crate::finding::DELIVER_IN_ORDER;
 use crate::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::kinds::{Fix, FixKind};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -87,9 +87,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let gap = gaps::of_peers(facts, unsure, |one| {
         format!("{} entries that may or may not be commands", if one { "skips" } else { "skip" })
     });
-    outcome
-        .gaps
-        .extend(gap.map(|gap| gap.advise("record `apply` for each entry, and `snapshot` where one is installed")));
+    outcome.gaps.extend(
+        gap.map(|gap| gap.ask_to_record("record `apply` for each entry, and `snapshot` where one is installed")),
+    );
     outcome
 }
 
@@ -197,7 +197,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     if let Some(applied) = applied_before_snapshot(facts, jump) {
         finding.key_event = jump.from.event;
         finding.title = format!("{before} although it has applied entry {last}, and continues with the next entry");
-        finding.fix = DELIVER_IN_ORDER.into();
+        finding.fix = Fix::of(FixKind::DeliverInOrder);
         finding.witness(applied, reaching(words, jump.peer, Mark { index: last, event: applied }));
     } else {
         finding.witness(by_another, format!("{} applies entry {missing}", words.actor(by_another)));

@@ -13,8 +13,8 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, origins};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Facts, Mark};
-use crate::finding::DELIVER_IN_ORDER;
 use crate::finding::{Class, Finding, Nature, Object, Outcome};
+use crate::kinds::{Fix, FixKind};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -81,13 +81,13 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
         format!("{peer} applies entry {index}{again}{after}")
     };
     let fix = if is_restart {
-        origins::RESTORE_LAST_APPLIED
+        origins::RESTORE_LAST_APPLIED.into()
     } else if is_snapshot || trace.event(from.event).restored() && !is_again {
-        DELIVER_IN_ORDER
+        Fix::of(FixKind::DeliverInOrder)
     } else if !is_again && trace.event(from.event).task() != trace.event(advance.to.event).task() {
-        "deliver all entries from one task: two tasks that send to the service can overtake each other"
+        "deliver all entries from one task: two tasks that send to the service can overtake each other".into()
     } else {
-        ""
+        Fix::default()
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     finding.witness(from.event, before);
@@ -99,7 +99,7 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
         && let Some((write, applied)) = origins::restored_applied(facts, advance.to.event)
         && applied < index
     {
-        origins::blame(facts, &mut finding, write, fix);
+        origins::blame(facts, &mut finding, write, origins::RESTORE_LAST_APPLIED);
     }
     finding
 }

@@ -147,7 +147,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let raced = gaps::of_peers(facts, walk.raced, |one| {
         format!("{} without a write that raced with the kill", if one { "restarts" } else { "restart" })
     });
-    gaps.extend(raced.map(|gap| gap.advise("record `peer.stop` before the tester copies the disk")));
+    gaps.extend(raced.map(|gap| gap.ask_to_record("record `peer.stop` before the tester copies the disk")));
     Outcome::new(walk.findings, gaps)
 }
 

@@ -76,7 +76,10 @@ impl Run {
 
     /// The advice of the first finding, if the program is written in `language`.
     fn fix(&self, language: &str) -> String {
-        self.detect(&json!({"peerscope": 1, "meta": {"language": language}}).to_string(), "fail").remove(0).fix
+        self.detect(&json!({"peerscope": 1, "meta": {"language": language}}).to_string(), "fail")
+            .remove(0)
+            .fix
+            .to_string()
     }
 
     fn detect(&self, header: &str, verdict: &str) -> Vec<Finding> {
