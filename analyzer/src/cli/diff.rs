@@ -6,7 +6,6 @@ use peerscope_report::diff;
 use peerscope_report::report;
 use peerscope_search::results::Exit;
 use peerscope_search::soak::kept_runs;
-use peerscope_trace::read;
 
 use super::args::Format;
 use super::{Failure, input, output, progress, runs};
@@ -82,8 +81,7 @@ fn list(path: &Path, prefer_failing: bool) -> Result<(Runs, bool), Failure> {
             return Ok((passing, false));
         }
     }
-    let runs = read::list_runs(path).map_err(|error| Failure::Input(error.to_string()))?;
-    Ok((runs.into_iter().map(|run| run.files).collect(), false))
+    Ok((runs::list(path)?.into_iter().map(|run| run.files).collect(), false))
 }
 
 /// Removes `inner` from `runs` if it is a proper subset, as in `diff runs runs/7`.

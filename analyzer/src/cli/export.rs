@@ -10,7 +10,7 @@ use crate::tables::{self, Input, Table};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use peerscope_detect::facts::Facts;
 use peerscope_search::results::Exit;
-use peerscope_trace::read::{self, Reading};
+use peerscope_trace::read::Reading;
 
 use self::rows::{Format, Writer};
 use super::args::filters::Filters;
@@ -64,7 +64,7 @@ fn named_runs(args: &Args) -> Vec<Result<(String, Vec<PathBuf>), Failure>> {
     }
     let (mut runs, mut seen) = (Vec::new(), HashSet::new());
     for path in &args.traces {
-        let listed = read::list_runs(path).map_err(|error| runs.push(Err(Failure::Input(error.to_string()))));
+        let listed = runs::list(path).map_err(|failure| runs.push(Err(failure)));
         for run in listed.unwrap_or_default() {
             let inside = Some(path.join(&run.name)).filter(|inside| run.files[0].starts_with(inside));
             let name =

@@ -22,7 +22,7 @@ use peerscope_run::program::Program;
 use peerscope_run::rust::cargo;
 use peerscope_run::supervisor::Supervisor;
 use peerscope_run::target::{Follower, followed};
-use peerscope_run::{cache, go, simulation};
+use peerscope_run::{cache, go, latest, simulation};
 use peerscope_search::results::Exit;
 use peerscope_search::schedules;
 use peerscope_trace::read;
@@ -125,6 +125,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let place = Place::new(args.output.as_deref(), path).map_err(Failure::Input)?;
     let variables = place.variables().map_err(Failure::Input)?;
     move_old_trace(place.path())?;
+    latest::set(root.as_deref(), place.path(), Some(place.path()));
     let signals = Signals::block(FETCHED);
     let mut program = Command::new(overlay.as_ref().map_or(path.as_os_str(), |it| it.program(&args.command)));
     program.args(&args.command[1..]).envs(variables);

@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 
 use peerscope_report::report::escape::quoted;
 use peerscope_run::latest::{self, Latest};
+use peerscope_run::simulation::recipe::Recipe;
 use peerscope_search::bugs::List;
+use peerscope_trace::read::{self, RunFiles};
 
 use super::{Failure, input, progress};
 
@@ -57,6 +59,15 @@ fn of_latest(choose: fn(Latest) -> Option<PathBuf>) -> Result<PathBuf, Failure> 
     };
     input::say(&[format!("reading the latest run, {}", quoted(&path))]);
     Ok(path)
+}
+
+/// Lists the runs in and below `path`. The replays in the folder of a simulated run are no runs of their own.
+pub(super) fn list(path: &Path) -> Result<Vec<RunFiles>, Failure> {
+    let mut runs = read::list_runs(path).map_err(|error| Failure::Input(error.to_string()))?;
+    if Recipe::is_in(path) {
+        runs.retain(|run| run.files.iter().any(|file| file.parent() == Some(path)));
+    }
+    Ok(runs)
 }
 
 /// Whether an `argument` that could also be a source file or a function is a bug, a folder or a trace.

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use peerscope_explore::schedule::Date;
-use peerscope_run::go;
 use peerscope_run::launcher::Launcher;
 use peerscope_run::rust::cargo;
 use peerscope_run::session::Options;
+use peerscope_run::{go, latest};
 use peerscope_search::Provoker;
 use peerscope_search::results::soak::Summary;
 use peerscope_search::results::{self, Exit, Results};
@@ -165,7 +165,11 @@ fn execute(args: Args) -> Result<Summary, Failure> {
         verify,
         launcher,
     };
-    Ok(soak::run(&plan)?)
+    let summary = soak::run(&plan)?;
+    let [passing, failing] = soak::kept_runs(&summary.folder)?.unwrap_or_default();
+    let first_run = failing.iter().chain(&passing).find_map(|traces| traces.first()?.parent());
+    latest::set(plan.launcher.session().source_root(), &summary.folder, first_run);
+    Ok(summary)
 }
 
 /// A folder that no other soak has.

@@ -27,7 +27,7 @@ use peerscope_run::simulation::replay::Replay;
 use peerscope_run::simulation::{digest, earlier};
 use peerscope_run::target::{Follower, Run, Target};
 use peerscope_run::wrapper::Wrapper;
-use peerscope_run::{Error, cache, go};
+use peerscope_run::{Error, cache, go, latest};
 use peerscope_search::causes::independent;
 use peerscope_search::results::Exit;
 use peerscope_search::results::run::RunResults;
@@ -224,6 +224,7 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
         None => schedules::Fitted::default(),
     };
     let directory = cache::run_directory(args.output.as_deref())?;
+    latest::set(launcher.session().source_root(), &directory, Some(&directory));
     let Args { verbose, values, save, format, .. } = args;
     let wanted = Wanted { keep: args.keep || args.output.is_some(), verbose, values, save, format };
     let mut printed = Printed::default();

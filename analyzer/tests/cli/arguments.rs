@@ -131,3 +131,29 @@ fn explain_lists_all_detectors_and_describes_each() {
         assert_eq!(peerscope(&["explain", &format!("{name}/3")]).out, one.out);
     }
 }
+
+#[test]
+#[cfg(unix)]
+fn without_an_argument_a_command_reads_the_latest_run_of_its_project() {
+    let folder = Folder::new();
+    folder.file("go.mod", "");
+    folder.file("clean.jsonl", CLEAN);
+    folder.file("7", TWO_LEADERS);
+    let run = |line: &str| peerscope_in(folder.0.path(), &Vec::from_iter(line.split(' ')));
+    assert!(run("check").err.contains("has no run yet"));
+    assert!(run("check 8").err.contains("has no bug 8"));
+    assert_eq!(run("check 7").status, 1, "a file hides the bug with its number");
+
+    assert_eq!(run("run -o first -- cp 7 first/a.jsonl").status, 0);
+    assert_eq!(run("check").status, 1);
+    assert_eq!(run("run -o second -- cp clean.jsonl second").status, 0);
+    for line in ["check", "log", "stuck", "stats", "info", "export", "convert -", "follow 5"] {
+        let done = run(line);
+        let note = done.err.lines().find(|line| line.contains("reading the latest run"));
+        assert!(done.status == 0 && note.is_some_and(|note| note.contains("second")), "{line}: {}", done.err);
+    }
+    assert!(run("convert clean.jsonl").err.contains("name both <IN> and <OUT>"));
+
+    assert_eq!(run("run -- true").status, 0);
+    assert!(run("check").err.contains("was not kept"), "an older run is not taken instead");
+}

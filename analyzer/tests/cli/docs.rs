@@ -152,6 +152,7 @@ fn settings_features_and_header_keys_are_documented() {
 fn json_keys_are_documented() {
     // These write private files, in the cache or beside a run's trace.
     let private = [
+        "run/src/latest.rs",
         "search/src/bugs.rs",
         "search/src/saved.rs",
         "compare/progress.rs",

@@ -25,7 +25,11 @@ fn bugs_keep_their_numbers_until_they_are_closed() {
     project.expect(&search, 1, "found bug 2 again\nThis is bug 2\nnot did not recur");
     let screen = "This is bug 2\nnot ^2\\. \nreport.txt\nnot ^passed: ";
     project.expect(&format!("script -qec \"{search}\" /dev/null"), 1, screen);
-    project.expect(&search.replace("search", "search --seed 1"), 1, "This is bug 1\nnot bug 2");
+    project.expect(
+        &search.replace("search", "search --seed 1"),
+        1,
+        "This is bug 2\nnext: peerscope view 2$\nnot bug 1",
+    );
 
     for edit in ["/wrong half/d", "s/^func TestHalf.*/& t.Skip()/"] {
         let line =

@@ -189,6 +189,7 @@ fn the_commands_of_an_open_bug_outlive_its_search() {
     for command in ["log", "stats", "info", "export", "lines"] {
         project.expect(&format!("peerscope {command} 1 >/dev/null"), 0, "");
     }
+    project.expect("peerscope export 1 --own --columns run", 0, "pscope$\nnot ^values");
     project.expect("peerscope convert 1 -", 0, "ticket 6 follows");
     project.expect("peerscope why 1", 0, "Number: last \\+ 2");
     project.expect("peerscope why 2", 2, "no bug 2");

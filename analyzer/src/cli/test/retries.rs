@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use peerscope_report::report::escape::Escaped;
+use peerscope_run::latest;
 use peerscope_run::launcher::Launcher;
 use peerscope_run::session::Session;
 use peerscope_run::target::Run;
@@ -46,6 +47,7 @@ impl Retries<'_> {
         text::write_excused(&ledger.excused, &mut printed.after)?;
 
         let folder = done.folder.clone();
+        latest::set(launcher.session().source_root(), &folder, Some(&folder));
         let (results, verdict) = RunResults::of_search(done, launcher, wanted.values.into())?;
         let exit = results.exit();
         if exit == Exit::Found {
