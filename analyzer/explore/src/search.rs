@@ -134,6 +134,11 @@ impl Search {
         }
     }
 
+    /// Whether the runs so far have used sockets on which it injects faults.
+    pub fn has_network_faults(&self) -> bool {
+        self.network.is_used()
+    }
+
     /// Returns where it has tried pauses, for [`Search::resume`].
     pub fn tried(&self) -> Tried {
         self.pauses.tried()

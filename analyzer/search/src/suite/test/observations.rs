@@ -66,8 +66,12 @@ fn observe_first_run(test: &mut Searched, done: &Done) {
     test.situation.profile = Profile::of(outcome);
     test.simulated_time = Duration::from_nanos(outcome.simulated_ns);
     // A run that does not report its choices may have made some.
-    test.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
-    test.is_concurrent = outcome.choices().is_none_or(|choices| choices.contains("order") || choices.contains("clock"));
+    let has_made_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
+    let has_timing = outcome.choices().is_none_or(|choices| choices.contains("order") || choices.contains("clock"));
+    // A fault of the network can break even a test with one task.
+    let gets_network_faults = test.provoker.search().has_network_faults();
+    test.has_choices = has_made_choices || gets_network_faults;
+    test.is_concurrent = has_timing || gets_network_faults;
     // The names of subtests can differ from run to run, so this one may not exist any more.
     let is_missing_subtest = test.is_subtest() && outcome.subtests.is_empty() && !done.verdict.has_failed();
     // A test that does not exist needs no runs, and no line in the report.
@@ -126,5 +130,7 @@ pub(in crate::suite) fn parts(test: &Searched, kind: RunKind, outcome: &Outcome)
 /// Whether the test with this name has made no choice of its own, unlike the code that ran before it.
 pub(in crate::suite) fn is_sequential(outcome: &Outcome, name: &str) -> bool {
     let key = format!("sequential.{name}");
-    outcome.traces.iter().flat_map(|trace| trace.sources()).any(|source| source.header.meta(&key).is_some())
+    let has = |key: &str| outcome.traces.iter().flat_map(|it| it.sources()).any(|it| it.header.meta(key).is_some());
+    // Sending a datagram is no choice, but a search can lose or repeat it.
+    has(&key) && !has("datagrams")
 }
