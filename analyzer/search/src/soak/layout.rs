@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use peerscope_report::report::twin::PASSING;
 use peerscope_run::os::listing;
 use peerscope_run::outcome::CHILDREN;
 use peerscope_run::place::candidates;
@@ -72,7 +73,23 @@ pub(super) fn has_unchecked(folder: &Path, checked: &[PathBuf]) -> bool {
     }
 
     let Ok(entries) = listing::entries(folder) else { return true };
-    let mut directories = entries.iter().filter(|path| path.is_dir() && !path.is_symlink());
+    // The passing twin of a provoked failure was checked as a run of its own.
+    let mut directories = entries.iter().filter(|path| path.is_dir() && !path.is_symlink() && !path.ends_with(PASSING));
     // Of all subdirectories, only that of the child processes is checked.
     directories.any(|directory| has_unchecked(directory, if directory.ends_with(CHILDREN) { checked } else { &[] }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trace_in_a_subdirectory_is_unchecked_unless_it_is_the_passing_twin() {
+        for (name, is_unchecked) in [("logs", true), (PASSING, false)] {
+            let run = tempfile::tempdir().unwrap();
+            fs::create_dir(run.path().join(name)).unwrap();
+            fs::write(run.path().join(name).join("a.jsonl"), "").unwrap();
+            assert_eq!(has_unchecked(run.path(), &[]), is_unchecked, "{name}");
+        }
+    }
 }
