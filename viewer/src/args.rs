@@ -8,12 +8,12 @@ use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgGroup, CommandFactory, Parser};
 use peerscope_report::report::escape::{clip, escape};
 use peerscope_report::report::moment::{Moment, Position};
+use peerscope_report::words::filter::Query;
 
-use crate::control::command::{NAMED, sign};
-use crate::control::source::{SOURCE_COMMANDS, View};
+use crate::control::command::{NAMED, Named, sign};
+use crate::control::view::View;
 use crate::export::raster;
 use crate::time::axis::Axis;
-use peerscope_report::words::filter::Query;
 
 /// Where to go once the run is open.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,11 +77,6 @@ pub struct Wish {
     pub follow: bool,
     /// Whether to start with everything outside the selected event's causal past dimmed.
     pub past: bool,
-}
-
-/// The options that [`Wish`] lacks, because it was released as an exhaustive struct.
-#[derive(Clone, Debug, Default)]
-pub struct Extras {
     pub(crate) view: Option<View>,
     pub(crate) filter: Option<String>,
     pub(crate) settings: Option<PathBuf>,
@@ -160,8 +155,7 @@ const MAX_QUOTE: usize = 80;
 /// The text of `--help`: the options and all keyboard shortcuts.
 pub fn help() -> String {
     let mut text = format!("{}\n{AFTER_HELP}", Options::command().render_help());
-    let named = NAMED.iter().map(|named| (named.title, named.keys));
-    for (title, keys) in named.chain(SOURCE_COMMANDS.iter().map(|(title, _, keys)| (*title, *keys))) {
+    for Named { title, keys, .. } in NAMED {
         let keys: Vec<String> = keys.iter().map(|key| sign(key, cfg!(target_os = "macos"))).collect();
         text.push_str(&format!("  {:<28} {title}\n", keys.join(", ")));
     }
@@ -173,15 +167,10 @@ pub fn help() -> String {
 /// # Errors
 /// Returns a one-line message if the arguments are invalid.
 pub fn parse(args: impl IntoIterator<Item = OsString>) -> Result<Args, String> {
-    parse_all(args).map(|(args, _)| args)
-}
-
-/// As [`parse`], with the remaining options.
-pub fn parse_all(args: impl IntoIterator<Item = OsString>) -> Result<(Args, Extras), String> {
     let options = match Options::try_parse_from(args) {
         Ok(options) => options,
-        Err(error) if error.kind() == ErrorKind::DisplayHelp => return Ok((Args::Help, Extras::default())),
-        Err(error) if error.kind() == ErrorKind::DisplayVersion => return Ok((Args::Version, Extras::default())),
+        Err(error) if error.kind() == ErrorKind::DisplayHelp => return Ok(Args::Help),
+        Err(error) if error.kind() == ErrorKind::DisplayVersion => return Ok(Args::Version),
         Err(error) => return Err(one_line(error)),
     };
     let Options {
@@ -207,8 +196,8 @@ pub fn parse_all(args: impl IntoIterator<Item = OsString>) -> Result<(Args, Extr
     let files = svg.chain(png).collect::<Result<Vec<_>, _>>()?;
     let screenshot = (!files.is_empty()).then_some(Screenshot { files, size, light });
     let axis = if sim { Axis::Simulated } else { axis };
-    let wish = Wish { traces, at, axis, waiting, past, follow };
-    Ok((Args::View { wish, screenshot }, Extras { view, filter, settings, diagram, compare }))
+    let wish = Wish { traces, at, axis, waiting, past, follow, view, filter, settings, diagram, compare };
+    Ok(Args::View { wish, screenshot })
 }
 
 /// Rejects any other extension, so that a typo cannot overwrite a trace.
@@ -286,7 +275,7 @@ mod tests {
         assert_eq!(read("a.pscope --help"), Ok(Args::Help));
         assert_eq!(read("--version"), Ok(Args::Version));
         let traces = vec!["a".into()];
-        let wish = Wish { traces, axis: Axis::Simulated, waiting: true, past: true, follow: true, at: None };
+        let wish = Wish { traces, axis: Axis::Simulated, waiting: true, past: true, follow: true, ..Wish::default() };
         assert_eq!(read("a --sim --waiting --past --follow"), Ok(Args::View { wish, screenshot: None }));
         for axis in Axis::ALL {
             let wish = Wish { traces: vec!["a".into()], axis, ..Wish::default() };

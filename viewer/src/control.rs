@@ -3,6 +3,6 @@
 pub mod bookmarks;
 pub mod command;
 pub mod recent;
-pub(crate) mod source;
 pub mod state;
 pub(crate) mod tab;
+pub(crate) mod view;

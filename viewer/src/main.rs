@@ -18,7 +18,7 @@ fn main() -> ExitCode {
 }
 
 fn run() -> Result<(), String> {
-    let (args, extras) = args::parse_all(std::env::args_os().skip(1)).map_err(|why| format!("{why} (see --help)"))?;
+    let args = args::parse(std::env::args_os().skip(1)).map_err(|why| format!("{why} (see --help)"))?;
     match args {
         Args::Help => print(&args::help()),
         Args::Version => print(&format!("peerscope-viewer {}\n", env!("CARGO_PKG_VERSION"))),
@@ -28,8 +28,8 @@ fn run() -> Result<(), String> {
                 wish.traces.iter().try_for_each(|path| remedy::check_readable(path))?;
             }
             match screenshot {
-                Some(screenshot) => screenshot::take_with(wish, extras, &screenshot),
-                None => window::run_with(wish, extras),
+                Some(screenshot) => screenshot::take(wish, &screenshot),
+                None => window::run(wish),
             }
         }
     }

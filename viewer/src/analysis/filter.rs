@@ -19,7 +19,7 @@ use peerscope_report::words::filter::Query;
 
 /// A row of toggles.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Facet {
+pub enum Facet {
     Peer,
     Topic,
 }

@@ -6,11 +6,16 @@
 use std::path::PathBuf;
 
 use eframe::egui::{Key, KeyboardShortcut, ModifierNames, Modifiers};
+use peerscope_report::report::provenance::StepId;
 use peerscope_trace::model::{EventId, TestId};
 
+use crate::analysis::filter::Facet;
 use crate::analysis::found::Found;
 use crate::analysis::statistics::Counted;
 use crate::control::state::Grouping;
+use crate::control::tab::Tab;
+use crate::control::view::View;
+use crate::data::comparison::Position;
 use crate::render::layout::RowOf;
 use crate::time::timescale::Span;
 
@@ -230,6 +235,90 @@ pub enum Command {
     TogglePalette,
     /// Show or hide the list of keyboard shortcuts.
     ToggleHelp,
+    /// Ask for a folder of traces or logs, and open it.
+    AskForFolder,
+    /// Put this view in the middle of the window.
+    ShowView(View),
+    /// Switch between the story and the timeline.
+    ToggleStory,
+    /// Switch between the log in the whole window and the timeline.
+    ToggleFullLog,
+    /// Switch between the comparison with the passing run and the timeline.
+    ToggleComparison,
+    /// Go to other events of that comparison.
+    Compare(Position),
+    /// Go to the next difference between the runs.
+    NextDifference,
+    /// Go to the previous one.
+    PreviousDifference,
+    /// Open a tab, and bring it to the front.
+    OpenTab(Tab),
+    /// Close a tab.
+    CloseTab(Tab),
+    /// Return to the default tabs, in their default places.
+    ResetLayout,
+    /// Give the log or the comparison the whole window, or show the other panels again.
+    Alone(bool),
+    /// Show the selection in the log, with all events if it is not one of the user's lines.
+    ShowInLog,
+    /// Draw what led to the selected event.
+    DrawPast,
+    /// Draw the marked range, or else the visible one.
+    DrawRange,
+    /// Go to a page of such a diagram.
+    Page(usize),
+    /// Add locks and tasks to it, or remove them.
+    ToggleInternals,
+    /// Switch the log between the user's lines and all events.
+    ToggleOwnLines,
+    /// Switch the log between one column and a column for each peer.
+    ToggleColumns,
+    /// Restrict the filter to one term, or to none.
+    KeepTerm(Option<u64>),
+    /// Switch off the peer or topic with this name.
+    HideNamed(Facet, String),
+    /// Switch off all peers or topics but the one with this name.
+    KeepOnly(Facet, String),
+    /// Switch the peer or topic with this index on or off.
+    Switch(Facet, usize),
+    /// Switch all others off.
+    Solo(Facet, usize),
+    /// Switch all peers or all topics on.
+    SwitchAllOn(Facet),
+    /// Show or hide the source pane.
+    ToggleSource,
+    /// Select the next statement of the same goroutine.
+    NextStatement,
+    /// Select the previous one.
+    PreviousStatement,
+    /// Select a statement.
+    SelectStatement(StepId),
+    /// Select the step in this row of the finding's story. It is a statement or an operation, which has no event.
+    SelectStep(usize),
+    /// Select the statement that wrote a value, given as its statement and its index there.
+    GoToWriter(StepId, usize),
+    /// Select the line with this number in the source pane's file.
+    SelectLine(usize),
+    /// List the recorded executions of the selected line.
+    ListExecutions,
+    /// Restrict that list to the visible range.
+    ListVisibleRange,
+    /// Close that list.
+    CloseExecutions,
+    /// Select the execution with this index in the list.
+    SelectExecution(usize),
+    /// Select the next execution.
+    NextExecution,
+    /// Select the previous one.
+    PreviousExecution,
+    /// Replay the run to print this expression at the listed line. An empty one returns to the recorded values.
+    Evaluate(String),
+    /// Replay the run to record the listed line.
+    ReplayExecutions,
+    /// Replay the run to count the lines of the source pane's file.
+    ReplayCounts,
+    /// Stop the replay.
+    CancelReplay,
 }
 
 /// A command that appears in the menus and the help, with its name and shortcuts.
@@ -253,7 +342,8 @@ const fn with(modifiers: Modifiers, key: Key) -> KeyboardShortcut {
 }
 
 /// Ctrl and Shift, or Cmd and Shift.
-pub(super) const COMMAND_SHIFT: Modifiers = Modifiers::COMMAND.plus(Modifiers::SHIFT);
+const COMMAND_SHIFT: Modifiers = Modifiers::COMMAND.plus(Modifiers::SHIFT);
+const SHIFT_ALT: Modifiers = Modifiers::SHIFT.plus(Modifiers::ALT);
 
 macro_rules! named {
     ($($name:literal $title:literal $command:ident [$($keys:expr),*])+) => {
@@ -330,6 +420,23 @@ pub const NAMED: &[Named] = named! {
     "toggle-palette" "Go to…" TogglePalette [key(Key::G), with(Modifiers::COMMAND, Key::P)]
     "toggle-legend" "Legend" ToggleLegend [key(Key::L)]
     "toggle-help" "Keyboard shortcuts" ToggleHelp [key(Key::Questionmark), key(Key::F1)]
+    "open-folder" "Open a folder…" AskForFolder [with(COMMAND_SHIFT, Key::O)]
+    "toggle-comparison" "Failing and passing run" ToggleComparison [with(Modifiers::SHIFT, Key::Y)]
+    "previous-difference" "Previous difference between the runs" PreviousDifference [with(SHIFT_ALT, Key::D)]
+    "next-difference" "Next difference between the runs" NextDifference [with(Modifiers::ALT, Key::D)]
+    "toggle-story" "Story or timeline" ToggleStory [key(Key::Y)]
+    "draw-range" "Diagram of the time range" DrawRange [with(Modifiers::SHIFT, Key::Z)]
+    "draw-past" "Diagram of what led to the event" DrawPast [key(Key::Z)]
+    "toggle-full-log" "Log in the whole window" ToggleFullLog [key(Key::Num9)]
+    "toggle-own-lines" "Your lines or all events in the log" ToggleOwnLines [with(Modifiers::SHIFT, Key::L)]
+    "toggle-columns" "One column or one per peer in the log" ToggleColumns [with(Modifiers::ALT, Key::L)]
+    "toggle-source" "Source pane" ToggleSource [key(Key::Num8)]
+    "close-executions" "Close the list of executions" CloseExecutions [with(SHIFT_ALT, Key::E)]
+    "list-executions" "List the executions of the line" ListExecutions [with(Modifiers::ALT, Key::E)]
+    "previous-execution" "Previous execution" PreviousExecution [with(Modifiers::SHIFT, Key::F7)]
+    "next-execution" "Next execution" NextExecution [with(Modifiers::SHIFT, Key::F8)]
+    "previous-statement" "Previous statement" PreviousStatement [key(Key::F7), with(Modifiers::ALT, Key::K)]
+    "next-statement" "Next statement" NextStatement [key(Key::F8), with(Modifiers::ALT, Key::J)]
 };
 
 /// Formats a shortcut for display, such as `?` or `Shift+←`, using only symbols that the window's fonts have. `is_mac`
@@ -408,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn every_command_without_an_argument_has_a_name() {
+    fn every_command_without_an_argument_has_a_name_or_a_button() {
         // Compare the enum's unit variants, read from this file, with the `Debug` names of the named commands.
         let source = include_str!("command.rs");
         let body = source.split("pub enum Command {").nth(1).and_then(|rest| rest.split("\n}\n").next());
@@ -416,6 +523,15 @@ mod tests {
         let unit = variants.filter(|line| line.ends_with(',') && line.chars().all(|c| c.is_alphanumeric() || c == ','));
         let named: BTreeSet<String> = NAMED.iter().map(|named| format!("{:?}", named.command)).collect();
         let all: BTreeSet<String> = unit.map(|line| line.trim_end_matches(',').to_owned()).collect();
-        assert_eq!(named, all);
+        let only_buttons = [
+            "CancelReplay",
+            "ListVisibleRange",
+            "ReplayCounts",
+            "ReplayExecutions",
+            "ResetLayout",
+            "ShowInLog",
+            "ToggleInternals",
+        ];
+        assert_eq!(Vec::from_iter(all.difference(&named)), only_buttons);
     }
 }

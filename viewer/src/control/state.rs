@@ -50,7 +50,7 @@ use crate::analysis::statistics::Counted;
 use crate::control::bookmarks::Bookmark;
 use crate::control::command::Command;
 use crate::control::recent::Recent;
-use crate::control::source::View;
+use crate::control::view::View;
 use crate::data::comparison::Position;
 use crate::render::arrangement::Arrangement;
 use crate::render::layout::{Folded, Layout};
@@ -213,6 +213,8 @@ pub struct State {
 pub enum Effect {
     /// Ask for files.
     AskForFiles,
+    /// Ask for a folder, and open it.
+    AskForFolder,
     /// Ask where to save a picture of the main view.
     SavePicture,
     /// Open these files or folders.
@@ -354,6 +356,63 @@ impl State {
 
     /// Changes the state. Without a run, commands that need one do nothing.
     pub fn apply(&mut self, command: &Command, loaded: Option<&Loaded>) -> Option<Effect> {
+        match command {
+            Command::AskForFolder => return Some(Effect::AskForFolder),
+            Command::ToggleSource => self.shows_source ^= true,
+            Command::ToggleStory => return self.toggle_view(View::Story, loaded?),
+            Command::ToggleFullLog if self.preferred == View::Log && self.is_alone(loaded?) => {
+                return self.show(View::Timeline, loaded?);
+            }
+            Command::ToggleFullLog => return self.show(View::Log, loaded?),
+            Command::OpenTab(tab) => return self.open_tab(*tab, loaded?),
+            Command::CloseTab(tab) => return self.close_tab(*tab, loaded?),
+            Command::ResetLayout => self.reset_tabs(),
+            Command::Alone(is_alone) => self.tabs.is_alone = *is_alone,
+            Command::ShowInLog => return self.show_in_log(loaded?),
+            Command::HideNamed(facet, name) => self.hide_named(*facet, name),
+            Command::KeepOnly(facet, name) => self.keep_only(*facet, name, loaded?),
+            Command::ToggleComparison => return self.toggle_view(View::Comparison, loaded?),
+            Command::Compare(position) => self.comparison = *position,
+            Command::NextDifference => return self.step_difference(1, loaded?),
+            Command::PreviousDifference => return self.step_difference(-1, loaded?),
+            Command::SelectStep(row) => self.select_step(*row, loaded?),
+            Command::ShowView(view) => return self.show(*view, loaded?),
+            Command::DrawPast => return self.draw_past(loaded?),
+            Command::DrawRange => return self.draw_range(loaded?),
+            Command::Page(page) => self.question.as_mut()?.page = *page,
+            Command::ToggleInternals => {
+                let question = self.question.as_mut()?;
+                (question.has_internals, question.page) = (!question.has_internals, 0);
+            }
+            Command::ToggleOwnLines => self.wants_own_lines = Some(!self.shows_own_lines(loaded?)),
+            Command::ToggleColumns => self.tabs.is_log_merged ^= true,
+            Command::KeepTerm(term) => self.set_filter(Filter { term: *term, ..self.filter.clone() }),
+            Command::Switch(facet, _) | Command::Solo(facet, _) | Command::SwitchAllOn(facet) => {
+                self.switch(command, *facet, loaded?.filtered.as_ref()?);
+            }
+            Command::SelectLine(line) => self.select_line(*line, loaded?),
+            Command::ListExecutions => return self.show_executions(loaded?),
+            Command::SelectExecution(index) => self.select_execution(*index, loaded?),
+            Command::NextExecution => return self.step_to_execution(loaded?, true),
+            Command::PreviousExecution => return self.step_to_execution(loaded?, false),
+            // These only start or end a process, which the application does.
+            Command::ListVisibleRange
+            | Command::CloseExecutions
+            | Command::Evaluate(_)
+            | Command::ReplayExecutions
+            | Command::ReplayCounts
+            | Command::CancelReplay => {}
+            Command::NextStatement
+            | Command::PreviousStatement
+            | Command::SelectStatement(_)
+            | Command::GoToWriter(..) => return self.go_to_statement(command, loaded?),
+            _ => return self.apply_in_view(command, loaded),
+        }
+        None
+    }
+
+    /// Executes a command whose meaning depends on the main view, or that may need another one.
+    fn apply_in_view(&mut self, command: &Command, loaded: Option<&Loaded>) -> Option<Effect> {
         if loaded.is_some_and(|loaded| self.step_in_list(command, loaded)) {
             return None;
         }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// A panel. Its name is part of the stored layout, and must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Tab {
+pub enum Tab {
     Story,
     Timeline,
     Log,

@@ -23,7 +23,7 @@ const CONTEXT: usize = 3;
 
 /// Which events the diagrams show.
 #[derive(Clone, Copy, Debug, Default, Hash, PartialEq, Eq)]
-pub(crate) struct Position {
+pub struct Position {
     /// The index of the difference at which the runs part.
     pub(crate) difference: usize,
     /// The runs part on page 0. The pages before it are negative.

@@ -38,12 +38,6 @@ pub use self::time::{duration, moment, on_clock};
 pub(crate) use self::time::{event_time, moment_in, on_clock_in};
 pub use self::tooltips::{block_tooltip, event_tooltips};
 
-// The released names of the tooltips.
-pub use self::{
-    block_tooltip as block_story, bundle_tooltip as bundle_story, event_tooltips as event_stories,
-    leg_tooltip as leg_story, tie_tooltip as tie_story,
-};
-
 /// The label of a problem. A trace without an end is called truncated, as in reports.
 pub(crate) fn problem(kind: ProblemKind) -> &'static str {
     match kind {

@@ -32,13 +32,7 @@ use crate::render::layout::RowOf;
 use crate::render::picture::{Band, Break, Bundle, Focus, Hatch, Link, Marker, Picture, Placed, Row};
 use crate::time::timescale::Tick;
 
-/// Paints the blocks, arrows, hatches, markers and grid lines of `picture`. `labels` returns a block's labels, longest
-/// first, and is called only for blocks that are wide enough.
-pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &dyn Fn(&Placed) -> Vec<String>) {
-    picture_with(painter, picture, palette, labels, Extras::NONE, &|| ());
-}
-
-/// What is drawn besides the contents of a picture, whose public fields cannot grow.
+/// What is drawn besides the contents of a picture. It borrows from the run, which a picture does not.
 #[derive(Clone, Copy)]
 pub(crate) struct Extras<'a> {
     pub(crate) names: &'a captions::Names<'a>,
@@ -52,9 +46,11 @@ impl Extras<'_> {
         Extras { names: &|_| None, bands: &[], band_labels: &|_| Default::default(), endings: &|_| None };
 }
 
-/// The same with `extras`. It calls `paint_marks` just before the labels are painted, so that those marks
-/// cover none.
-pub(crate) fn picture_with(
+/// Paints the blocks, arrows, hatches, markers and grid lines of `picture`. `labels` returns a block's labels, longest
+/// first, and is called only for blocks that are wide enough.
+///
+/// It calls `paint_marks` just before the labels are painted, so that those marks cover none.
+pub(crate) fn picture(
     painter: &Painter,
     picture: &Picture,
     palette: Palette,

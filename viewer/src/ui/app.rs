@@ -13,6 +13,7 @@ mod fonts;
 mod keys;
 mod message;
 mod offers;
+mod options;
 mod outside;
 mod panes;
 mod past;
@@ -20,7 +21,6 @@ mod questions;
 mod recent;
 mod saving;
 mod searching;
-mod source;
 mod tabs;
 #[cfg(test)]
 mod tests;
@@ -49,9 +49,8 @@ use self::saving::Saving;
 use self::searching::Searching;
 pub(crate) use self::tabs::Layout;
 use crate::analysis::past::LookingBack;
-use crate::args::{At, Extras};
+use crate::args::{At, Wish};
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
 use crate::control::state::{Effect, Loaded, Settings, State, Theme};
 use crate::control::tab::Tab;
 use crate::data::run::Run;
@@ -104,7 +103,7 @@ pub struct App {
     /// Whether a report has arrived that the state has not processed yet.
     has_new_report: bool,
     /// The options from the command line. The view is taken once it is shown.
-    extras: Extras,
+    wish: Wish,
     dock: Dock,
     /// The tab in the place of the main view, and its area, as of the last frame.
     diagram: Option<(Tab, Rect)>,
@@ -156,7 +155,7 @@ impl App {
             reselect: None,
             at: None,
             has_new_report: false,
-            extras: Extras::default(),
+            wish: Wish::default(),
             dock: Dock::default(),
             diagram: None,
             menu: None,
@@ -186,7 +185,7 @@ impl App {
             Ok(search) => self.search = search,
             Err(why) => return self.message = Some(Message::refused(&why)),
         }
-        self.passing = std::mem::take(&mut self.extras.compare);
+        self.passing = std::mem::take(&mut self.wish.compare);
         self.following = None;
         self.state.set_live(false);
         self.load(context, Attempt { paths, at, ..Attempt::default() });
@@ -255,17 +254,16 @@ impl App {
         self.look_back(&context);
         self.poll_editor();
         self.refilter(&context);
-        let (mut commands, mut source_commands) = (Vec::new(), Vec::new());
+        let mut commands = Vec::new();
         files::dropped(&context, &mut commands);
         if self.asking.is_none() && !self.asks_for_picture() {
             let is_covered = self.state.help || self.state.legend || self.state.palette || self.state.noting.is_some();
-            keys::pressed_for_source(&context, is_covered, &mut source_commands);
             keys::pressed(&context, is_covered, &mut commands);
-            if !commands.is_empty() || !source_commands.is_empty() {
+            if !commands.is_empty() {
                 self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
             }
         }
-        self.panels(ui, &mut commands, &mut source_commands);
+        self.panels(ui, &mut commands);
         self.context_menu(&context);
         files::hovered(&context);
         if self.state.help {
@@ -288,7 +286,6 @@ impl App {
             }
             context.request_repaint();
         }
-        self.apply_source(&context, &source_commands);
         if self.go_to_place() || self.go_to_view(&context) {
             // As after a key press, show no tooltip for whatever is now under the pointer.
             self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
@@ -313,8 +310,17 @@ impl App {
         if bar::toggled_by(command).is_some_and(|tab| tab != Tab::Log && self.uncovers(context, tab)) {
             return;
         }
-        match self.state.apply(command, self.loaded.as_ref()) {
+        if *command == Command::ToggleSource && self.uncovers(context, Tab::Source) {
+            return;
+        }
+        if *command == Command::ResetLayout {
+            self.dock = Dock::default();
+        }
+        let effect = self.state.apply(command, self.loaded.as_ref());
+        self.ask_for(context, command);
+        match effect {
             None => {}
+            Some(Effect::AskForFolder) => self.browse(true),
             Some(Effect::AskForFiles) => self.asking = Some(Asking::default()),
             Some(Effect::SavePicture) => self.save_picture(),
             Some(Effect::Open(paths)) => self.open(context, paths, None),
@@ -355,7 +361,7 @@ impl App {
         let attempt = Attempt { is_open: false, is_outlined: false, axis: self.axis, ..attempt };
         // A reload needs no outline, because the previous run is still shown.
         let wants_outline = !attempt.again && !self.is_patient && self.axis == Axis::Real;
-        let (paths, settings) = (attempt.paths.clone(), self.extras.settings.clone());
+        let (paths, settings) = (attempt.paths.clone(), self.wish.settings.clone());
         let wake = move || wake.request_repaint();
         self.loading =
             Some(Loading::with_settings(paths, self.passing.clone(), settings, self.axis, wants_outline, wake));
@@ -451,7 +457,7 @@ impl App {
         }
         // The other causes of a search are listed in the sidebar, which a wide view would hide.
         if !self.attempt.again && self.search.as_ref().is_some_and(|search| search.index.causes.len() > 1) {
-            self.state.apply_source(&SourceCommand::Alone(false), Some(loaded));
+            self.state.apply(&Command::Alone(false), Some(loaded));
         }
         loaded.judge(report);
         if self.attempt.is_live {
@@ -489,23 +495,23 @@ impl App {
         true
     }
 
-    fn panels(&mut self, ui: &mut Ui, commands: &mut Vec<Command>, source_commands: &mut Vec<SourceCommand>) {
+    fn panels(&mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
         // A live run reloads often, so it shows a short status instead of progress.
         let progress = self.loading.as_ref().filter(|_| !self.attempt.is_live).map(Loading::progress);
         let loaded = self.loaded.as_ref();
         let state = &self.state;
-        Panel::top("bar").show(ui, |ui| bar::show_all(ui, state, loaded, progress, commands, source_commands));
+        Panel::top("bar").show(ui, |ui| bar::show(ui, state, loaded, progress, commands));
         if let Some(message) = &self.message {
             let shown = Panel::top("message").show(ui, |ui| message.show(ui, commands)).inner;
             if !shown {
                 (self.message, self.failed) = (None, None);
             }
         }
-        self.filter_bar(ui, commands, source_commands);
+        self.filter_bar(ui, commands);
         let has_toggles = self.has_toggles();
         let search = self.search.as_ref();
         let Some(loaded) = &self.loaded else {
-            let failure = panes::start_screen(ui, &self.state, search, progress, commands, source_commands).err();
+            let failure = panes::start_screen(ui, &self.state, search, progress, commands).err();
             self.message = failure.map(|why| Message::refused(&why)).or(self.message.take());
             return;
         };
@@ -513,7 +519,7 @@ impl App {
             // A log that has come to the front needs the filter's result.
             ui.ctx().request_repaint();
         }
-        let panes = Panes { state: &self.state, loaded, search, has_toggles, commands, source_commands };
+        let panes = Panes { state: &self.state, loaded, search, has_toggles, commands };
         let measured = panes.show(ui, &mut self.dock);
         self.diagram = measured.diagram;
         if let Some(strip) = measured.strip

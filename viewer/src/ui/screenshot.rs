@@ -13,7 +13,7 @@ use eframe::egui::{
 };
 use peerscope_report::report::escape::escape;
 
-use crate::args::{Extras, Format, Screenshot, Wish};
+use crate::args::{Format, Screenshot, Wish};
 use crate::control::state::{Settings, Theme};
 use crate::export::raster::{Image, Raster};
 pub use crate::export::raster::{MOST_PIXELS, SIDES, is_possible, possible};
@@ -33,20 +33,15 @@ const PASSES: usize = 8;
 /// # Errors
 /// Returns a one-line message if the traces cannot be read, the position does not exist, or a file cannot be written.
 pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
-    take_with(wish, Extras::default(), screenshot)
-}
-
-/// As [`take`], with the remaining options.
-pub fn take_with(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(), String> {
     // Check the output paths first, so that a typo is reported without waiting for the load.
-    let inputs = [&wish.traces[..], &extras.compare].concat();
+    let inputs = [&wish.traces[..], &wish.compare].concat();
     let target = |(file, format): &(PathBuf, Format)| {
         let target = target::of(file, &inputs).map_err(|error| describe(file, &error))?;
         Ok((target, *format))
     };
     let files = screenshot.files.iter().map(target).collect::<Result<Vec<_>, String>>()?;
     let title = title(&wish.traces);
-    let (studio, shapes) = draw(wish, extras, screenshot)?;
+    let (studio, shapes) = draw(wish, screenshot)?;
     for (file, format) in files {
         let written = match format {
             Format::Png => write(&file, |out| encode(out, &studio.image(shapes.clone()))),
@@ -117,15 +112,13 @@ fn title(traces: &[PathBuf]) -> String {
 }
 
 /// Runs the app without a window. Returns the final frame's shapes, and the context that can rasterize them.
-fn draw(wish: Wish, extras: Extras, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape>), String> {
-    let Wish { traces, at, axis, waiting, past, .. } = wish;
+fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape>), String> {
+    let Wish { traces, at, waiting, past, diagram: is_diagram, .. } = wish.clone();
     check_size(screenshot.size)?;
     let theme = if screenshot.light { Theme::Light } else { Theme::Dark };
     let mut studio = Studio::new(screenshot.size);
     let mut app = App::patient(Settings { theme, waiting, past, ..Settings::default() });
-    app.show_on(axis);
-    let is_diagram = extras.diagram;
-    app.start_with(extras);
+    app.start_with(&wish);
     app.ask_with(ask::find_program());
     if !traces.is_empty() {
         app.open(&studio.context, traces, at);
@@ -281,8 +274,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("story.svg");
         let screenshot = Screenshot { files: vec![(file.clone(), Format::Svg)], size: (1280, 720), light: true };
-        take_with(wish(trace(), None), Extras { diagram: true, ..Extras::default() }, &screenshot)
-            .expect("it is drawn");
+        take(Wish { diagram: true, ..wish(trace(), None) }, &screenshot).expect("it is drawn");
         let drawing = fs::read_to_string(file).expect("it was written");
         assert!(drawing.contains(">peer 0<") && !drawing.contains(">Findings<") && !drawing.contains(">File<"));
     }

@@ -31,7 +31,6 @@ use peerscope_trace::model::EventId;
 pub(crate) use self::corner::ask_for_lanes;
 pub(crate) use self::pointer::pointed_at;
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::lanes::known::stops_early;
 use crate::data::scene::Stream;
@@ -93,17 +92,6 @@ struct Timeline<'a> {
 /// Shows the timeline in the remaining space of `ui`, and pushes the commands from mouse input to `commands`. Returns
 /// the size of the strip, in points.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) -> (f32, f32) {
-    show_all(ui, state, loaded, commands, &mut Vec::new())
-}
-
-/// As [`show`], with the commands of the marks of executions.
-pub(crate) fn show_all(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) -> (f32, f32) {
     let all = ui.available_rect_before_wrap();
     ui.advance_cursor_after_rect(all);
     let parts = Parts::new(all, gutter::width(ui, all), state.layout.height());
@@ -126,7 +114,7 @@ pub(crate) fn show_all(
     range::show(&timeline, ui);
     flags::show(&timeline, ui, commands);
     exits::show(&timeline, ui, &picture, commands);
-    let is_on_execution = executions::on_peers(&timeline, ui, source_commands);
+    let is_on_execution = executions::on_peers(&timeline, ui, commands);
     if !is_on_execution {
         hover::show(&timeline, &picture, &bands, strip);
     }
@@ -222,7 +210,7 @@ impl Timeline<'_> {
             let band_labels = |stream: &Stream| (words::stream_labels(trace, stream), words::stream_end(trace, stream));
             let endings = |shade: &Shade| if trace.endings().is_empty() { None } else { shade.ending(scene) };
             let extras = paint::Extras { names: &names, bands, band_labels: &band_labels, endings: &endings };
-            paint::picture_with(&painter, picture, self.palette, &labels, extras, &|| {
+            paint::picture(&painter, picture, self.palette, &labels, extras, &|| {
                 selection::paint(self, &painter, picture);
                 found::on_lanes(self, &painter);
             });

@@ -9,8 +9,8 @@ use eframe::egui::{Context, Ui, ViewportBuilder, ViewportCommand};
 use eframe::{CreationContext, Frame, NativeOptions, Storage};
 use peerscope_report::report::escape::{clip, escape};
 
-use crate::args::{Extras, Wish};
-use crate::control::source::SourceCommand;
+use crate::args::Wish;
+use crate::control::command::Command;
 use crate::control::state::Settings;
 use crate::control::tab::Tab;
 use crate::input::ask;
@@ -30,11 +30,6 @@ const LAYOUT: &str = "layout";
 /// # Errors
 /// Returns a one-line message if there is no usable display.
 pub fn run(wish: Wish) -> Result<(), String> {
-    run_with(wish, Extras::default())
-}
-
-/// As [`run`], with the remaining options.
-pub fn run_with(wish: Wish, extras: Extras) -> Result<(), String> {
     if !has_display() {
         return Err(no_display("neither DISPLAY nor WAYLAND_DISPLAY is set"));
     }
@@ -46,7 +41,7 @@ pub fn run_with(wish: Wish, extras: Extras) -> Result<(), String> {
         .with_min_inner_size([640.0, 360.0]);
     let options = NativeOptions { viewport, ..NativeOptions::default() };
     let create = |context: &CreationContext<'_>| {
-        let window: Box<dyn eframe::App> = Box::new(Window::new(context, wish, extras));
+        let window: Box<dyn eframe::App> = Box::new(Window::new(context, wish));
         Ok(window)
     };
     eframe::run_native(APP_ID, options, Box::new(create)).map_err(|error| match error {
@@ -91,8 +86,8 @@ struct Window {
 }
 
 impl Window {
-    fn new(context: &CreationContext<'_>, wish: Wish, extras: Extras) -> Window {
-        let Wish { traces, at, axis, waiting, past, follow } = wish;
+    fn new(context: &CreationContext<'_>, wish: Wish) -> Window {
+        let Wish { traces, at, waiting, past, follow, .. } = wish.clone();
         let settings = context.storage.and_then(|storage| eframe::get_value(storage, SETTINGS));
         let mut settings: Settings = settings.unwrap_or_default();
         let from_flags = [waiting && !settings.waiting, past && !settings.past];
@@ -104,10 +99,9 @@ impl Window {
             app.state.tabs.raised.push(Tab::Waiting);
         }
         if context.storage.is_some_and(hides_source) {
-            app.apply_source(&context.egui_ctx, &[SourceCommand::Toggle]);
+            app.apply(&context.egui_ctx, &Command::ToggleSource);
         }
-        app.show_on(axis);
-        app.start_with(extras);
+        app.start_with(&wish);
         app.ask_with(ask::find_program());
         let title = title(&traces);
         if follow {

@@ -6,8 +6,8 @@ use super::navigation::Step;
 use super::{Effect, Loaded, State};
 use crate::analysis::filter::{Facet, Filter, Filtered, Log, peer_name};
 use crate::control::command::Command;
-use crate::control::source::{SourceCommand, View};
 use crate::control::tab::Tab;
+use crate::control::view::View;
 use crate::data::words::names;
 use peerscope_report::words::filter::Query;
 
@@ -28,19 +28,19 @@ impl State {
         }
     }
 
-    pub(super) fn switch(&mut self, command: &SourceCommand, facet: Facet, filtered: &Filtered) {
+    pub(super) fn switch(&mut self, command: &Command, facet: Facet, filtered: &Filtered) {
         let mut filter = self.filter.clone();
         let hidden = &mut filter.hidden[facet as usize];
         for (index, toggle) in filtered.toggles[facet as usize].iter().enumerate() {
             let was_off = hidden.remove(&toggle.name);
             let is_off = match *command {
-                SourceCommand::Switch(_, chosen) => was_off != (index == chosen),
-                SourceCommand::Solo(_, chosen) => index != chosen,
+                Command::Switch(_, chosen) => was_off != (index == chosen),
+                Command::Solo(_, chosen) => index != chosen,
                 _ => false,
             };
             hidden.extend(is_off.then(|| toggle.name.clone()));
         }
-        if *command == SourceCommand::SwitchAllOn(facet) {
+        if *command == Command::SwitchAllOn(facet) {
             hidden.clear();
         }
         self.set_filter(filter);

@@ -5,7 +5,7 @@ use peerscope_report::words::story::{StepKind, Story};
 use peerscope_trace::vocabulary::Kind;
 
 use super::{Loaded, State};
-use crate::control::source::View;
+use crate::control::view::View;
 use crate::time::axis::Axis;
 
 impl State {

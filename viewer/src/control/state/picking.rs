@@ -9,7 +9,7 @@ use peerscope_trace::model::{EventId, TestId};
 
 use super::navigation::{Step, whole};
 use super::{Effect, Loaded, State};
-use crate::control::source::View;
+use crate::control::view::View;
 use crate::data::comparison::Position;
 use crate::data::lane::{Place, Subject, Track};
 use crate::time::timescale::Span;

@@ -8,7 +8,7 @@ use peerscope_trace::model::{Dense, EventId};
 
 use super::{Effect, Loaded, State};
 use crate::control::command::Command;
-use crate::control::source::View;
+use crate::control::view::View;
 use crate::time::timescale::Span;
 
 impl State {

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Effect, Loaded, Settings, State};
-use crate::control::source::View;
 use crate::control::tab::Tab;
+use crate::control::view::View;
 
 /// The height of a step that keeps a story easy to read, in points.
 const STEP_HEIGHT: f32 = 26.0;

@@ -376,6 +376,7 @@ fn without_a_run_only_file_and_quit_commands_have_effects() {
         let effect = state.apply(&named.command, None);
         let expected = match named.command {
             Command::AskForFiles => Some(Effect::AskForFiles),
+            Command::AskForFolder => Some(Effect::AskForFolder),
             Command::SavePicture => Some(Effect::SavePicture),
             Command::Reload => Some(Effect::Reload),
             Command::Quit => Some(Effect::Quit),

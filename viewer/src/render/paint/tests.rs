@@ -24,7 +24,8 @@ fn painted(shown: &Picture, palette: Palette, labels: &dyn Fn(&Placed) -> Vec<St
     let mut raster = Raster::default();
     let mut frame = || {
         let input = RawInput { screen_rect: Some(rect), time: Some(0.0), ..RawInput::default() };
-        let mut output = context.run_ui(input, |ui| picture(&ui.painter_at(rect), shown, palette, labels));
+        let mut output =
+            context.run_ui(input, |ui| picture(&ui.painter_at(rect), shown, palette, labels, Extras::NONE, &|| ()));
         raster.update(&output.textures_delta);
         output.textures_delta.clear();
         output.shapes
@@ -382,7 +383,8 @@ fn lost_messages_are_not_as_red_as_findings() {
 fn contrasts(context: &Context, raster: &mut Raster, shown: &Picture, palette: Palette) -> Vec<f32> {
     let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(80.0, 64.0));
     let labels = |_: &Placed| vec!["leader 1".to_owned()];
-    let mut output = context.run_ui(RawInput::default(), |ui| picture(&ui.painter_at(rect), shown, palette, &labels));
+    let mut output = context
+        .run_ui(RawInput::default(), |ui| picture(&ui.painter_at(rect), shown, palette, &labels, Extras::NONE, &|| ()));
     raster.update(&output.textures_delta);
     output.textures_delta.clear();
     let (texts, rest): (Vec<_>, _) = output.shapes.into_iter().partition(|it| matches!(it.shape, Shape::Text(_)));
@@ -473,7 +475,7 @@ fn a_call_has_its_name_only_where_that_covers_nothing() {
         let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(400.0, 200.0));
         let mut output = Context::default().run_ui(RawInput::default(), |ui| {
             let extras = Extras { names: &|_| Some("RequestVote".into()), ..Extras::NONE };
-            picture_with(&ui.painter_at(rect), &shown, dark(), &no_labels, extras, &|| ());
+            picture(&ui.painter_at(rect), &shown, dark(), &no_labels, extras, &|| ());
         });
         output.textures_delta.clear();
         output.shapes.iter().filter(|it| matches!(it.shape, Shape::Text(_))).count()

@@ -10,9 +10,10 @@ use egui_tiles::{Container, LinearDir, Tile, TileId, Tiles, Tree};
 
 use self::chrome::{BAR, Chrome};
 pub(crate) use self::plan::Plan;
-use crate::control::source::{SourceCommand, View};
+use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::control::tab::Tab;
+use crate::control::view::View;
 
 /// The places of the tabs.
 pub(super) struct Dock {
@@ -90,7 +91,7 @@ impl Dock {
         &mut self,
         ui: &mut Ui,
         is_alone: bool,
-        commands: &mut Vec<SourceCommand>,
+        commands: &mut Vec<Command>,
         content: &mut dyn FnMut(&mut Ui, Tab),
     ) {
         let dragged = self.tree.dragged_id(ui.ctx());

@@ -3,7 +3,6 @@
 use eframe::egui::{Context, Event, Key, KeyboardShortcut, Popup};
 
 use crate::control::command::{Command, NAMED};
-use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
 
 /// Consumes the pressed keys and pushes their commands, in table order. A focused text field or an open menu keeps all
 /// keys, and any other focused widget keeps the keys that operate it. While the `help` is shown, only its own keys and
@@ -33,19 +32,6 @@ pub(super) fn pressed(context: &Context, help: bool, commands: &mut Vec<Command>
         // Count every press, because a key can repeat faster than frames are drawn.
         let presses = context.input_mut(|input| input.count_and_consume_key(key.modifiers, key.logical_key));
         commands.extend(std::iter::repeat_n(command, presses.min(32)).cloned());
-    }
-}
-
-/// Takes the keys of the source pane. Call it before [`pressed`], whose `J` would also match `Alt+J`.
-pub(super) fn pressed_for_source(context: &Context, help: bool, commands: &mut Vec<SourceCommand>) {
-    if help || context.text_edit_focused() || Popup::is_any_open(context) {
-        return;
-    }
-    for (_, command, keys) in SOURCE_COMMANDS {
-        for key in *keys {
-            let presses = context.input_mut(|input| input.count_and_consume_key(key.modifiers, key.logical_key));
-            commands.extend(std::iter::repeat_n(command.clone(), presses.min(32)));
-        }
     }
 }
 

@@ -10,23 +10,17 @@ use peerscope_trace::model::{Dense, EventId};
 use super::App;
 use crate::analysis::filter::{Facet, peer_name};
 use crate::control::command::Command;
-use crate::control::source::{SourceCommand, View};
 use crate::control::state::{Loaded, State};
 use crate::control::tab::Tab;
+use crate::control::view::View;
 use crate::data::words::names;
 use crate::ui::right_click::{self, Target};
 
 /// The most holders of a lock that get an entry.
 const MAX_HOLDERS: usize = 3;
 
-#[derive(Clone)]
-enum Action {
-    Command(Command),
-    Source(SourceCommand),
-}
-
 /// A title, and what a click on it does, in order.
-type Entry = (String, Vec<Action>);
+type Entry = (String, Vec<Command>);
 
 /// An open menu. Its entries are fixed when it opens.
 pub(super) struct Menu {
@@ -63,9 +57,9 @@ impl App {
                     if index > 0 {
                         ui.separator();
                     }
-                    for (title, actions) in section {
+                    for (title, commands) in section {
                         if ui.button(title).clicked() {
-                            chosen.clone_from(actions);
+                            chosen.clone_from(commands);
                             ui.close();
                         }
                     }
@@ -75,11 +69,8 @@ impl App {
         if shown.is_none() {
             self.menu = None;
         }
-        for action in chosen {
-            match action {
-                Action::Command(command) => self.apply(context, &command),
-                Action::Source(command) => self.apply_source(context, &[command]),
-            }
+        for command in chosen {
+            self.apply(context, &command);
             context.request_repaint();
         }
     }
@@ -90,16 +81,16 @@ fn sections(target: Target, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
         Target::Event(event) => of_event(event, state, loaded),
         Target::Finding(finding) => of_finding(finding, state, loaded),
         Target::Line(line) => {
-            let select = Action::Source(SourceCommand::SelectLine(line));
-            let list = Action::Source(SourceCommand::ListExecutions);
+            let select = Command::SelectLine(line);
+            let list = Command::ListExecutions;
             vec![vec![
                 entry(&format!("List the executions of line {line}"), &select, list),
-                entry("Open in editor", &select, Action::Command(Command::OpenSource)),
+                entry("Open in editor", &select, Command::OpenSource),
             ]]
         }
         Target::Timeline(event, of_lane) => {
             let mut sections = event.map(|event| of_event(event, state, loaded)).unwrap_or_default();
-            let entries = of_lane.into_iter().map(|(title, command)| (title.into(), vec![Action::Command(command)]));
+            let entries = of_lane.into_iter().map(|(title, command)| (title.into(), vec![command]));
             sections.push(entries.collect());
             sections
         }
@@ -107,12 +98,12 @@ fn sections(target: Target, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
 }
 
 /// An entry that selects something, and then acts on the selection.
-fn entry(title: &str, select: &Action, action: Action) -> Entry {
-    (title.to_owned(), vec![select.clone(), action])
+fn entry(title: &str, select: &Command, command: Command) -> Entry {
+    (title.to_owned(), vec![select.clone(), command])
 }
 
-fn open(tab: Tab) -> Action {
-    Action::Source(SourceCommand::Open(tab))
+fn open(tab: Tab) -> Command {
+    Command::OpenTab(tab)
 }
 
 fn of_event(event: EventId, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
@@ -120,25 +111,25 @@ fn of_event(event: EventId, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
     if event.index() >= trace.len() {
         return Vec::new();
     }
-    let select = Action::Command(Command::Select(event));
+    let select = Command::Select(event);
     let view = state.main_view(loaded);
-    let mut show = vec![entry("What led to this?", &select, Action::Source(SourceCommand::DrawPast))];
+    let mut show = vec![entry("What led to this?", &select, Command::DrawPast)];
     if view != View::Timeline {
         show.push(entry("Show on the timeline", &select, open(Tab::Timeline)));
     }
     if view != View::Log {
-        show.push(entry("Show in the log", &select, Action::Source(SourceCommand::ShowInLog)));
+        show.push(entry("Show in the log", &select, Command::ShowInLog));
     }
     if trace.event(event).src().is_some() {
         show.push(entry("Show the source line", &select, open(Tab::Source)));
-        show.push(entry("Open in editor", &select, Action::Command(Command::OpenSource)));
+        show.push(entry("Open in editor", &select, Command::OpenSource));
     }
     let mut keep = Vec::new();
     if state.event.is_some_and(|selected| selected != event) {
-        keep.push(entry("Measure from the selected event", &select, Action::Command(Command::MeasureSince)));
+        keep.push(entry("Measure from the selected event", &select, Command::MeasureSince));
     }
-    keep.push(entry("Bookmark…", &select, Action::Command(Command::Bookmark)));
-    keep.push(entry("Copy as text", &select, Action::Command(Command::Copy)));
+    keep.push(entry("Bookmark…", &select, Command::Bookmark));
+    keep.push(entry("Copy as text", &select, Command::Copy));
     vec![holders(event, loaded), show, filters(event, state, loaded), keep]
 }
 
@@ -148,7 +139,7 @@ fn holders(event: EventId, loaded: &Loaded) -> Vec<Entry> {
         let Some(wait) = facts.waits().began_at(event) else { return Vec::new() };
         let entry = |acquire: EventId| {
             let title = format!("Go to the holder: {}", names::author(facts.trace(), acquire));
-            (title, vec![Action::Command(Command::Select(acquire))])
+            (title, vec![Command::Select(acquire)])
         };
         facts.holders(&wait).all.iter().take(MAX_HOLDERS).map(|holder| entry(holder.hold.acquire)).collect()
     })
@@ -167,13 +158,13 @@ fn filters(event: EventId, state: &State, loaded: &Loaded) -> Vec<Entry> {
     subjects.push((Facet::Topic, format!("topic {name}"), name));
     let mut entries = Vec::new();
     for (facet, title, name) in subjects {
-        let only = ("Show only", SourceCommand::KeepOnly(facet, name.clone()));
-        for (verb, command) in [only, ("Hide", SourceCommand::Hide(facet, name))] {
-            let mut actions = vec![Action::Source(command)];
+        let only = ("Show only", Command::KeepOnly(facet, name.clone()));
+        for (verb, command) in [only, ("Hide", Command::HideNamed(facet, name))] {
+            let mut commands = vec![command];
             if state.is_unfiltered_story(loaded) {
-                actions.push(open(Tab::Log));
+                commands.push(open(Tab::Log));
             }
-            entries.push((format!("{verb} {title}"), actions));
+            entries.push((format!("{verb} {title}"), commands));
         }
     }
     entries
@@ -181,19 +172,19 @@ fn filters(event: EventId, state: &State, loaded: &Loaded) -> Vec<Entry> {
 
 fn of_finding(index: usize, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
     let Some(finding) = loaded.report.as_ref().and_then(|report| report.findings.get(index)) else { return Vec::new() };
-    let select = Action::Command(Command::SelectFinding(index));
+    let select = Command::SelectFinding(index);
     let mut show = vec![
         entry("Show the story", &select, open(Tab::Story)),
         entry("Show on the timeline", &select, open(Tab::Timeline)),
-        entry("Show in the log", &select, Action::Source(SourceCommand::ShowInLog)),
+        entry("Show in the log", &select, Command::ShowInLog),
     ];
     if !state.alone {
-        show.push(entry("Show only its lanes", &select, Action::Command(Command::ToggleAlone)));
+        show.push(entry("Show only its lanes", &select, Command::ToggleAlone));
     }
     let mut source = Vec::new();
     if finding.witnesses.iter().any(|witness| witness.src.is_some()) {
         source.push(entry("Show the source line", &select, open(Tab::Source)));
-        source.push(entry("Open in editor", &select, Action::Command(Command::OpenSource)));
+        source.push(entry("Open in editor", &select, Command::OpenSource));
     }
-    vec![show, source, vec![entry("Copy as text", &select, Action::Command(Command::Copy))]]
+    vec![show, source, vec![entry("Copy as text", &select, Command::Copy)]]
 }

@@ -5,9 +5,9 @@ use eframe::egui::{CentralPanel, Frame, Margin, Panel, Rect, ScrollArea, Ui};
 use super::dock::Dock;
 use super::welcome;
 use crate::control::command::Command;
-use crate::control::source::{SourceCommand, View};
 use crate::control::state::{Loaded, State};
 use crate::control::tab::Tab;
+use crate::control::view::View;
 use crate::input::load::Progress;
 use crate::input::search::Search;
 use crate::render::colors::Palette;
@@ -40,7 +40,6 @@ pub(super) struct Panes<'a> {
     /// Whether the toggles of peers and topics are shown.
     pub(super) has_toggles: bool,
     pub(super) commands: &'a mut Vec<Command>,
-    pub(super) source_commands: &'a mut Vec<SourceCommand>,
 }
 
 impl Panes<'_> {
@@ -61,7 +60,7 @@ impl Panes<'_> {
         let mut from_tabs = Vec::new();
         dock.show(ui, is_alone, &mut from_tabs, &mut |ui, tab| {
             if self.has_toggles && above_toggles == Some(tab) {
-                let show = |ui: &mut Ui| toggles::show(ui, self.state, self.loaded, has_log, self.source_commands);
+                let show = |ui: &mut Ui| toggles::show(ui, self.state, self.loaded, has_log, self.commands);
                 Panel::top("toggles").show(ui, show);
             }
             let area = self.content(ui, tab, &mut measured);
@@ -69,7 +68,7 @@ impl Panes<'_> {
                 measured.diagram = Some((tab, area));
             }
         });
-        self.source_commands.append(&mut from_tabs);
+        self.commands.append(&mut from_tabs);
         if measured.cluster.and_then(|height| dock.fit(Tab::Cluster, height)).is_some() {
             ui.ctx().request_repaint();
         }
@@ -83,7 +82,7 @@ impl Panes<'_> {
             return;
         }
         let panel = Panel::bottom("source, heading").resizable(false).exact_size(source::HEADING + 4.0);
-        panel.show(ui, |ui| source::show(ui, self.state, self.loaded, self.commands, self.source_commands));
+        panel.show(ui, |ui| source::show(ui, self.state, self.loaded, self.commands));
         if self.loaded.sources.is_any_found() {
             ui.ctx().request_repaint();
         }
@@ -93,22 +92,22 @@ impl Panes<'_> {
     fn content(&mut self, ui: &mut Ui, tab: Tab, measured: &mut Measured) -> Rect {
         let Panes { state, loaded, .. } = *self;
         if tab == state.main_view(loaded).tab() && state.is_alone(loaded) {
-            details::below_log(ui, state, loaded, self.commands, self.source_commands);
+            details::below_log(ui, state, loaded, self.commands);
         }
         let area = ui.available_rect_before_wrap();
         let frame = Frame::new().fill(ui.visuals().panel_fill).inner_margin(margin(tab));
         CentralPanel::default().frame(frame).show(ui, |ui| match tab {
             Tab::Story => self.story(ui),
             Tab::Timeline => {
-                measured.strip = Some(timeline::show_all(ui, state, loaded, self.commands, self.source_commands));
+                measured.strip = Some(timeline::show(ui, state, loaded, self.commands));
             }
             Tab::Log => log::show(ui, state, loaded, self.commands),
-            Tab::Comparison => comparison::show(ui, state, loaded, self.commands, self.source_commands),
+            Tab::Comparison => comparison::show(ui, state, loaded, self.commands),
             Tab::Findings => self.findings(ui),
             Tab::Details if state.settings.findings => {
-                details::of_selected_event(ui, state, loaded, self.commands, self.source_commands);
+                details::of_selected_event(ui, state, loaded, self.commands);
             }
-            Tab::Details => details::show_all(ui, state, loaded, self.commands, self.source_commands),
+            Tab::Details => details::show(ui, state, loaded, self.commands),
             Tab::Events => events::show(ui, state, loaded, self.commands),
             Tab::Waiting => waiting::show(ui, state, loaded, self.commands),
             Tab::Statistics => statistics::show(ui, state, loaded, self.commands),
@@ -117,14 +116,14 @@ impl Panes<'_> {
                 measured.cluster = Some(cluster::height(content.as_ref()));
                 cluster::show(ui, content.as_ref(), loaded, self.commands);
             }
-            Tab::Source => source::show(ui, state, loaded, self.commands, self.source_commands),
+            Tab::Source => source::show(ui, state, loaded, self.commands),
             Tab::Retired => {}
         });
         area
     }
 
     fn story(&mut self, ui: &mut Ui) {
-        story::caption(ui, self.state, self.loaded, self.source_commands);
+        story::caption(ui, self.state, self.loaded, self.commands);
         let Some(story) = self.state.story_of_tab(self.loaded) else {
             let why = match self.state.question {
                 Some(_) => "No event in this range matches the filter.",
@@ -134,9 +133,7 @@ impl Panes<'_> {
             return;
         };
         let diagram = Diagram::new(ui.painter(), &story, ui.available_size(), Palette::of(ui.visuals()));
-        let show = |ui: &mut Ui| {
-            story::show(ui, (&story, &diagram), self.state, self.loaded, self.commands, self.source_commands)
-        };
+        let show = |ui: &mut Ui| story::show(ui, (&story, &diagram), self.state, self.loaded, self.commands);
         CentralPanel::no_frame().show(ui, show);
     }
 
@@ -166,13 +163,12 @@ pub(super) fn start_screen(
     search: Option<&Search>,
     progress: Option<Progress>,
     commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
 ) -> Result<(), String> {
     if let Some(search) = search {
         let panel = Panel::left("causes").resizable(false).exact_size(CAUSES_WIDTH.min(ui.available_width() / 2.0));
         panel.show(ui, |ui| scrolled(ui, |ui| causes::show(ui, search, commands)));
     }
-    CentralPanel::default().show(ui, |ui| welcome::show(ui, state, progress, commands, source_commands)).inner
+    CentralPanel::default().show(ui, |ui| welcome::show(ui, state, progress, commands)).inner
 }
 
 fn scrolled(ui: &mut Ui, content: impl FnOnce(&mut Ui)) {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use eframe::egui::Context;
 
 use super::App;
-use crate::control::source::SourceCommand;
+use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::input::ask::{Asker, Effort, Listed, Scope};
 use crate::input::source::{SourceFile, split};
@@ -40,12 +40,12 @@ impl App {
     }
 
     /// Starts or ends the process that `command` needs, after the state has applied it.
-    pub(super) fn ask_for(&mut self, context: &Context, command: &SourceCommand) {
+    pub(super) fn ask_for(&mut self, context: &Context, command: &Command) {
         let Some(asker) = self.asker(context) else { return };
         let Some(loaded) = &mut self.loaded else { return };
         let open = loaded.answers.list().map(|list| list.listed.clone());
         match (command, open) {
-            (SourceCommand::ListExecutions, open) => {
+            (Command::ListExecutions, open) => {
                 let Some(src) = self.state.source_location(loaded) else { return };
                 let Some(scope) = self.state.scope(loaded) else { return };
                 // A second click must not cancel the replay of an expression.
@@ -53,24 +53,24 @@ impl App {
                     loaded.answers.open_list(&asker, Listed { scope, src, expression: None, time: None }, Effort::Read);
                 }
             }
-            (SourceCommand::Evaluate(text), Some(open)) => {
+            (Command::Evaluate(text), Some(open)) => {
                 let expression = Some(text.trim().to_owned()).filter(|text| !text.is_empty());
                 let effort = if expression.is_some() { Effort::Replay } else { Effort::Read };
                 loaded.answers.open_list(&asker, Listed { expression, ..open }, effort);
             }
-            (SourceCommand::ListVisibleRange, Some(open)) => {
+            (Command::ListVisibleRange, Some(open)) => {
                 let moment = |place| loaded.scene.moment(loaded.run.trace(), place);
                 let time = Some(Span::new(moment(self.state.view.begin), moment(self.state.view.end)));
                 loaded.answers.open_list(&asker, Listed { time, ..open }, Effort::Read);
             }
-            (SourceCommand::ReplayExecutions, Some(open)) => loaded.answers.open_list(&asker, open, Effort::Replay),
-            (SourceCommand::ReplayCounts, _) => {
+            (Command::ReplayExecutions, Some(open)) => loaded.answers.open_list(&asker, open, Effort::Replay),
+            (Command::ReplayCounts, _) => {
                 if let Some((scope, name, file)) = shown_file(&self.state, loaded) {
                     loaded.answers.count(&asker, scope, &name, file, Effort::Replay);
                 }
             }
-            (SourceCommand::CancelReplay, _) => loaded.answers.cancel_replay(),
-            (SourceCommand::CloseExecutions, _) => loaded.answers.close_list(),
+            (Command::CancelReplay, _) => loaded.answers.cancel_replay(),
+            (Command::CloseExecutions, _) => loaded.answers.close_list(),
             _ => {}
         }
     }

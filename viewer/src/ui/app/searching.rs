@@ -12,9 +12,9 @@ use super::message::Message;
 use crate::analysis::filter::{Filter, Filtered};
 use crate::analysis::search::Search;
 use crate::control::command::Command;
-use crate::control::source::{SourceCommand, View};
 use crate::control::state::Loaded;
 use crate::control::tab::Tab;
+use crate::control::view::View;
 use crate::data::run::Run;
 use crate::data::words::names;
 use crate::ui::latest::AT_ONCE;
@@ -87,12 +87,7 @@ impl App {
         }
     }
 
-    pub(super) fn filter_bar(
-        &mut self,
-        ui: &mut Ui,
-        commands: &mut Vec<Command>,
-        source_commands: &mut Vec<SourceCommand>,
-    ) {
+    pub(super) fn filter_bar(&mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
         let Some(loaded) = &self.loaded else { return };
         self.searching.line.result = self.count(loaded);
         let needs_toggles = self.needs_toggles();
@@ -113,7 +108,7 @@ impl App {
         });
         if is_edited {
             if self.state.is_unfiltered_story(loaded) {
-                source_commands.push(SourceCommand::Open(Tab::Log));
+                commands.push(Command::OpenTab(Tab::Log));
             }
             self.type_filter(self.searching.line.text.clone());
             ui.ctx().request_repaint();

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::App;
 use super::dock::{Dock, Plan};
-use crate::control::source::SourceCommand;
+use crate::control::command::Command;
 use crate::control::tab::Tab;
 
 /// What is stored about the tabs, apart from the settings.
@@ -38,7 +38,7 @@ impl App {
         // The log in the whole window has the details below it.
         let is_out_of_sight = self.dock.is_covered(tab) || is_alone && tab != Tab::Details;
         if is_out_of_sight {
-            self.state.apply_source(&SourceCommand::Open(tab), self.loaded.as_ref());
+            self.state.apply(&Command::OpenTab(tab), self.loaded.as_ref());
             context.request_repaint();
         } else {
             self.state.tabs.raised.push(tab);

@@ -8,7 +8,6 @@ use peerscope_detect::detect::registry;
 use peerscope_report::report::explain;
 
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
 use crate::control::state::State;
 use crate::input::load::Progress;
 use crate::input::remedy;
@@ -20,7 +19,6 @@ pub(super) fn show(
     state: &State,
     progress: Option<Progress>,
     commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
 ) -> Result<(), String> {
     let height = ui.available_height();
     let recent = &state.settings.recent;
@@ -40,7 +38,7 @@ pub(super) fn show(
             commands.push(Command::AskForFiles);
         }
         if ui.button(RichText::new("Open a folder of traces or logs…").size(15.0)).clicked() {
-            source_commands.push(SourceCommand::AskForFolder);
+            commands.push(Command::AskForFolder);
         }
         if ui.button("Open a sample: a Raft that counts a stale vote").clicked() {
             commands.push(Command::Open(vec![write_sample()?]));

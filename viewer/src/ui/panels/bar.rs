@@ -14,7 +14,6 @@ use peerscope_trace::vocabulary::Body;
 
 use crate::control::command::{Command, NAMED, Named, sign};
 use crate::control::recent::Recent;
-use crate::control::source::{IN_FILE_MENU, SOURCE_COMMANDS, SourceCommand};
 use crate::control::state::{Loaded, State, Theme, Told, told};
 use crate::control::tab::Tab;
 use crate::data::words::{self, names};
@@ -34,7 +33,7 @@ const MAX_PROBLEMS: usize = 12;
 
 /// The menus, each with a title and the names of its commands. An empty name is a separator.
 const MENUS: &[(&str, &[&str])] = &[
-    ("File", &["open", "reload", "save-picture", "", "copy", "open-source", "", "quit"]),
+    ("File", &["open", "open-folder", "reload", "save-picture", "", "copy", "open-source", "", "quit"]),
     (
         "View",
         &[
@@ -113,6 +112,32 @@ const MENUS: &[(&str, &[&str])] = &[
             "led-to",
         ],
     ),
+    (
+        "Show",
+        &[
+            "toggle-comparison",
+            "previous-difference",
+            "next-difference",
+            "toggle-story",
+            "draw-range",
+            "draw-past",
+            "toggle-full-log",
+            "toggle-own-lines",
+            "toggle-columns",
+        ],
+    ),
+    (
+        "Code",
+        &[
+            "toggle-source",
+            "close-executions",
+            "list-executions",
+            "previous-execution",
+            "next-execution",
+            "previous-statement",
+            "next-statement",
+        ],
+    ),
     ("Help", &["toggle-legend", "toggle-help"]),
 ];
 
@@ -140,25 +165,12 @@ pub fn show(
     progress: Option<Progress>,
     commands: &mut Vec<Command>,
 ) {
-    show_all(ui, state, loaded, progress, commands, &mut Vec::new());
-}
-
-/// Like [`show`], but also collects the commands from the source pane's menu.
-pub(crate) fn show_all(
-    ui: &mut Ui,
-    state: &State,
-    loaded: Option<&Loaded>,
-    progress: Option<Progress>,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
     MenuBar::new().ui(ui, |ui| {
         for (title, names) in MENUS {
             if *title == "Help" {
-                super::source::menu(ui, state, source_commands);
-                ui.menu_button("Panels", |ui| fitted(ui, |ui| panels(ui, state, loaded, source_commands)));
+                ui.menu_button("Panels", |ui| fitted(ui, |ui| panels(ui, state, loaded, commands)));
             }
-            ui.menu_button(*title, |ui| fitted(ui, |ui| menu(ui, names, state, commands, source_commands)));
+            ui.menu_button(*title, |ui| fitted(ui, |ui| menu(ui, names, state, commands)));
         }
         ui.separator();
         if let Some(loaded) = loaded {
@@ -198,7 +210,7 @@ fn fitted(ui: &mut Ui, entries: impl FnOnce(&mut Ui)) {
 }
 
 /// The Panels menu, which opens and closes each tab.
-fn panels(ui: &mut Ui, state: &State, loaded: Option<&Loaded>, commands: &mut Vec<SourceCommand>) {
+fn panels(ui: &mut Ui, state: &State, loaded: Option<&Loaded>, commands: &mut Vec<Command>) {
     let height = ui.ctx().content_rect().height();
     for tab in Tab::ALL {
         let is_shown = loaded.is_some_and(|loaded| state.shows(tab, loaded, height));
@@ -206,29 +218,24 @@ fn panels(ui: &mut Ui, state: &State, loaded: Option<&Loaded>, commands: &mut Ve
         let button = Button::new(tab.title()).shortcut_text(key).selected(is_shown);
         let is_offered = loaded.is_some_and(|loaded| loaded.offers(tab));
         if ui.add_enabled(is_offered, button).on_hover_text(tab.about()).clicked() {
-            commands.push(if is_shown { SourceCommand::Close(tab) } else { SourceCommand::Open(tab) });
+            commands.push(if is_shown { Command::CloseTab(tab) } else { Command::OpenTab(tab) });
         }
     }
     ui.separator();
     if ui.button("Reset layout").clicked() {
-        commands.push(SourceCommand::ResetLayout);
+        commands.push(Command::ResetLayout);
     }
 }
 
 fn key_of(tab: Tab) -> Option<&'static KeyboardShortcut> {
-    if tab == Tab::Source {
-        return SOURCE_COMMANDS.iter().find(|(_, command, _)| *command == SourceCommand::Toggle)?.2.first();
-    }
-    NAMED.iter().find(|named| toggled_by(&named.command) == Some(tab))?.keys.first()
+    let is_toggle = |command: &Command| match tab {
+        Tab::Source => *command == Command::ToggleSource,
+        _ => toggled_by(command) == Some(tab),
+    };
+    NAMED.iter().find(|named| is_toggle(&named.command))?.keys.first()
 }
 
-fn menu(
-    ui: &mut Ui,
-    names: &[&str],
-    state: &State,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+fn menu(ui: &mut Ui, names: &[&str], state: &State, commands: &mut Vec<Command>) {
     for name in names {
         let Some(named) = NAMED.iter().find(|named| named.name == *name) else {
             ui.separator();
@@ -240,11 +247,7 @@ fn menu(
             commands.push(named.command.clone());
             ui.close();
         }
-        if named.command != Command::AskForFiles {
-            continue;
-        }
-        super::source::entries(ui, state, &SOURCE_COMMANDS[..IN_FILE_MENU], source_commands);
-        if !state.settings.recent.is_empty() {
+        if named.command == Command::AskForFolder && !state.settings.recent.is_empty() {
             ui.menu_button("Open recent", |ui| {
                 state.settings.recent.iter().for_each(|one| recent(ui, one, commands));
             });
@@ -285,6 +288,7 @@ fn is_on(named: &Named, state: &State) -> bool {
         Command::TogglePast => state.settings.past,
         Command::ToggleEdges => state.settings.edges,
         Command::ToggleHelp => state.help,
+        Command::ToggleSource => state.shows_source,
         Command::ToggleAlone => state.alone,
         Command::ToggleFollow => state.at_end,
         Command::TogglePalette => state.palette,

@@ -13,8 +13,7 @@ use peerscope_report::words::story::{StepKind, Story};
 use peerscope_trace::model::Trace;
 
 use super::story::{has_changed, headings};
-use crate::control::command::Command;
-use crate::control::source::{SOURCE_COMMANDS, SourceCommand};
+use crate::control::command::{Command, NAMED};
 use crate::control::state::{Loaded, State};
 use crate::data::comparison::{Page, Position};
 use crate::data::run::Compared;
@@ -38,16 +37,10 @@ struct Half<'a> {
     drawn: Option<(&'a Story, Diagram)>,
 }
 
-pub(crate) fn show(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let (Some(compared), Some(page)) = (&loaded.run.compared, loaded.comparison(state.comparison)) else { return };
     Panel::top("comparison").show(ui, |ui| {
-        caption(ui, compared, &page, state.comparison, source_commands);
+        caption(ui, compared, &page, state.comparison, commands);
     });
     let palette = Palette::of(ui.visuals());
     let whole = ui.available_rect_before_wrap();
@@ -84,7 +77,7 @@ pub(crate) fn show(
 }
 
 /// Shows where the runs part, and the buttons for the other differences and pages.
-fn caption(ui: &mut Ui, compared: &Compared, page: &Page, position: Position, commands: &mut Vec<SourceCommand>) {
+fn caption(ui: &mut Ui, compared: &Compared, page: &Page, position: Position, commands: &mut Vec<Command>) {
     ui.allocate_ui_with_layout(vec2(ui.available_width(), TITLE), Layout::right_to_left(Align::Center), |ui| {
         let buttons = [
             ("Later", position.page + 1, page.has_later),
@@ -93,12 +86,12 @@ fn caption(ui: &mut Ui, compared: &Compared, page: &Page, position: Position, co
         ];
         for (name, page, is_enabled) in buttons {
             if ui.add_enabled(is_enabled, Button::new(name).small()).clicked() {
-                commands.push(SourceCommand::Compare(Position { page, ..position }));
+                commands.push(Command::Compare(Position { page, ..position }));
             }
         }
         let mut has_internals = position.has_internals;
         if ui.checkbox(&mut has_internals, "Locks and tasks").changed() {
-            commands.push(SourceCommand::Compare(Position { page: 0, has_internals, ..position }));
+            commands.push(Command::Compare(Position { page: 0, has_internals, ..position }));
         }
         ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
             stepper(ui, position.difference, compared.partings.len(), commands);
@@ -109,17 +102,17 @@ fn caption(ui: &mut Ui, compared: &Compared, page: &Page, position: Position, co
 }
 
 /// Shows the number of the current difference between the buttons for its neighbors, if there are several.
-fn stepper(ui: &mut Ui, difference: usize, count: usize, commands: &mut Vec<SourceCommand>) {
+fn stepper(ui: &mut Ui, difference: usize, count: usize, commands: &mut Vec<Command>) {
     if count <= 1 {
         return;
     }
     let number = count.min(difference + 1);
     let buttons = [
-        ("Previous", SourceCommand::PreviousDifference, number > 1),
-        ("Next difference", SourceCommand::NextDifference, number < count),
+        ("Previous", Command::PreviousDifference, number > 1),
+        ("Next difference", Command::NextDifference, number < count),
     ];
     for (name, command, is_enabled) in buttons {
-        let keys = SOURCE_COMMANDS.iter().filter(|(_, listed, _)| *listed == command).flat_map(|(.., keys)| *keys);
+        let keys = NAMED.iter().filter(|named| named.command == command).flat_map(|named| named.keys);
         let hint = String::from_iter(keys.map(|key| ui.ctx().format_shortcut(key)));
         if ui.add_enabled(is_enabled, Button::new(name).small()).on_hover_text(hint).clicked() {
             commands.push(command);

@@ -15,7 +15,6 @@ use peerscope_trace::model::{Dense, EventId};
 use self::finding::Proof;
 use super::focus;
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 
 /// The share of a column's height that the selected event takes, and its height below the log, in points.
@@ -24,65 +23,36 @@ const BELOW_LOG: f32 = 136.0;
 
 /// Shows the details panel.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    show_all(ui, state, loaded, commands, &mut Vec::new());
-}
-
-/// Like [`show`], but also collects the request for a diagram.
-pub(crate) fn show_all(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
     if let (Some(event), None) = (selected(state, loaded), state.finding) {
-        return of_event(ui, event, state, loaded, commands, source_commands);
+        return of_event(ui, event, state, loaded, commands);
     }
-    pane(ui, state, loaded, commands, source_commands);
+    pane(ui, state, loaded, commands);
     scrolled(ui, Id::unique(("details", state.finding)), |ui| contents(ui, state, loaded, commands));
 }
 
 /// Shows only the selected event, for a window whose list of findings has the other details.
-pub(crate) fn of_selected_event(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+pub(crate) fn of_selected_event(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     match selected(state, loaded) {
-        Some(event) => of_event(ui, event, state, loaded, commands, source_commands),
+        Some(event) => of_event(ui, event, state, loaded, commands),
         None => _ = ui.weak("Select an event to see its fields."),
     }
 }
 
 /// Gives the selected event the lower part of a column, so that no list above it can push it out of view.
-fn pane(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+fn pane(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let Some(event) = selected(state, loaded) else { return ui.skip_ahead_auto_ids(1) };
     let panel =
         Panel::bottom("selected event").resizable(false).exact_size(ui.available_height().max(0.0) * EVENT_SHARE);
     let frame = Frame::new().fill(ui.visuals().panel_fill).inner_margin(Margin { top: 6, ..Margin::ZERO });
-    panel.frame(frame).show(ui, |ui| of_event(ui, event, state, loaded, commands, source_commands));
+    panel.frame(frame).show(ui, |ui| of_event(ui, event, state, loaded, commands));
 }
 
 /// Shows the selected event in a strip, which leaves the log its width.
-pub(crate) fn below_log(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+pub(crate) fn below_log(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let (Some(event), true) = (selected(state, loaded), state.settings.details) else { return };
     Panel::bottom("event below the log").resizable(false).exact_size(BELOW_LOG).show(ui, |ui| {
         scrolled(ui, Id::unique(("strip", event)), |ui| {
-            loaded.run.facts(|facts| event::strip(ui, facts, event, state, loaded, commands, source_commands));
+            loaded.run.facts(|facts| event::strip(ui, facts, event, state, loaded, commands));
         });
     });
 }
@@ -100,20 +70,13 @@ fn selected(state: &State, loaded: &Loaded) -> Option<EventId> {
     state.event.filter(|event| event.index() < loaded.run.trace().len())
 }
 
-fn of_event(
-    ui: &mut Ui,
-    event: EventId,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+fn of_event(ui: &mut Ui, event: EventId, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     if let Some(step) = state.step_without_event(loaded) {
         let subject = Id::unique(("statement", event, &step.src));
-        return scrolled(ui, subject, |ui| statement::show(ui, &step, event, loaded, commands, source_commands));
+        return scrolled(ui, subject, |ui| statement::show(ui, &step, event, loaded, commands));
     }
     scrolled(ui, Id::unique(("event", event)), |ui| {
-        loaded.run.facts(|facts| event::show(ui, facts, event, state, loaded, commands, source_commands));
+        loaded.run.facts(|facts| event::show(ui, facts, event, state, loaded, commands));
     });
 }
 

@@ -3,7 +3,6 @@
 use eframe::egui::{Context, Grid, Id, Modal, RichText, ScrollArea};
 
 use crate::control::command::{Command, NAMED, sign};
-use crate::control::source::SOURCE_COMMANDS;
 
 /// The mouse gestures. The keyboard shortcuts come from the table of commands.
 const MOUSE: &[(&str, &str)] = &[
@@ -64,10 +63,9 @@ pub fn show(context: &Context, commands: &mut Vec<Command>) {
 
 /// Each shortcut and mouse gesture, with its description.
 fn lines(is_mac: bool) -> Vec<(String, &'static str)> {
-    let named = NAMED.iter().map(|named| (named.title, named.keys));
-    let keys = named.chain(SOURCE_COMMANDS.iter().map(|(title, _, keys)| (*title, *keys))).map(|(title, keys)| {
-        let keys: Vec<String> = keys.iter().map(|key| sign(key, is_mac)).collect();
-        (keys.join("   "), title)
+    let keys = NAMED.iter().map(|named| {
+        let keys: Vec<String> = named.keys.iter().map(|key| sign(key, is_mac)).collect();
+        (keys.join("   "), named.title)
     });
     keys.chain(MOUSE.iter().map(|(gesture, what)| ((*gesture).to_owned(), *what))).collect()
 }

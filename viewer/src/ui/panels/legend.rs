@@ -159,7 +159,7 @@ fn entry(ui: &mut Ui, sample: Sample, words: &str, palette: Palette) {
     let halves = [rect.with_max_x(rect.center().x), rect.with_min_x(rect.center().x)];
     let bands = Vec::from_iter(streams.iter().zip(halves).map(|(stream, half)| band(stream, half.shrink(3.0))));
     let extras = paint::Extras { bands: &bands, ..paint::Extras::NONE };
-    paint::picture_with(&ui.painter_at(rect), &picture(sample, rect), palette, &label, extras, &|| ());
+    paint::picture(&ui.painter_at(rect), &picture(sample, rect), palette, &label, extras, &|| ());
     ui.label(RichText::new(words).size(12.0));
 }
 

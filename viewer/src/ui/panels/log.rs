@@ -19,8 +19,8 @@ use super::table::{List, MARKS, ROW, Row, Rows};
 use super::{events, prose};
 use crate::analysis::filter::{Facet, peer_name};
 use crate::control::command::Command;
-use crate::control::source::View;
 use crate::control::state::{Loaded, State};
+use crate::control::view::View;
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 
@@ -313,7 +313,7 @@ mod tests {
         let mut bench = Bench::new(loaded(TALK, false));
         let (_search, result) = bench.state.filter.start(Arc::clone(&bench.loaded.run), None, || ());
         bench.loaded.filtered = result.recv().ok();
-        bench.state.apply_source(&crate::control::source::SourceCommand::ToggleOwnLines, Some(&bench.loaded));
+        bench.state.apply(&Command::ToggleOwnLines, Some(&bench.loaded));
         let show = |ui: &mut Ui, bench: &mut Bench| show(ui, &bench.state, &bench.loaded, &mut bench.commands);
         let mut harness = Harness::builder().with_size(vec2(800.0, 200.0)).build_ui_state(show, bench);
         harness.get_by_label("peer 0: asks 2 peers");

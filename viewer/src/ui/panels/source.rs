@@ -12,8 +12,7 @@ mod tests;
 
 use eframe::egui::{Align, Button, Frame, Label, Layout, Margin, Panel, Response, RichText, Ui, vec2};
 
-use crate::control::command::{Command, sign};
-use crate::control::source::{Entry, IN_FILE_MENU, IN_SHOW_MENU, SOURCE_COMMANDS, SourceCommand};
+use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::input::source::{SourceFile, split};
@@ -26,13 +25,7 @@ const LEAST_LIST: f32 = 0.25;
 const MOST_LIST: f32 = 0.85;
 
 /// Shows the pane in `ui`. Without a file to show, it is only a heading that gives the reason.
-pub(crate) fn show(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let src = state.source_location(loaded);
     let place = src.as_deref().and_then(split);
     let file = place.and_then(|(name, _)| loaded.sources.file(name));
@@ -45,13 +38,13 @@ pub(crate) fn show(
         panel.default_size(width * LIST).size_range(width * LEAST_LIST..=width * MOST_LIST).show(ui, |ui| {
             // Otherwise the panel would shrink to its content.
             ui.expand_to_include_rect(ui.available_rect_before_wrap());
-            executions::show(ui, state, loaded, list, source_commands);
+            executions::show(ui, state, loaded, list, commands);
         });
     }
     ui.allocate_ui_with_layout(vec2(ui.available_width(), HEADING), Layout::right_to_left(Align::Center), |ui| {
-        buttons(ui, state, loaded, commands, source_commands);
+        buttons(ui, state, loaded, commands);
         if let Some(request) = place.and_then(|(name, _)| state.counts(loaded, name)) {
-            counts::status(ui, request, source_commands);
+            counts::status(ui, request, commands);
         }
         ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
             if let Some(src) = &src {
@@ -72,26 +65,7 @@ pub(crate) fn show(
         });
     });
     if let Some(((name, line), file)) = place.zip(file) {
-        lines::Lines::new(ui, state, loaded, (name, line), &file).show(ui, commands, source_commands);
-    }
-}
-
-/// The Show and Code menus of the menu bar.
-pub(crate) fn menu(ui: &mut Ui, state: &State, commands: &mut Vec<SourceCommand>) {
-    let (views, code) = SOURCE_COMMANDS[IN_FILE_MENU..].split_at(IN_SHOW_MENU);
-    ui.menu_button("Show", |ui| entries(ui, state, views, commands));
-    ui.menu_button("Code", |ui| entries(ui, state, code, commands));
-}
-
-/// Shows these entries in an open menu.
-pub(super) fn entries(ui: &mut Ui, state: &State, entries: &[Entry], commands: &mut Vec<SourceCommand>) {
-    for (title, command, keys) in entries {
-        let is_on = *command == SourceCommand::Toggle && state.shows_source;
-        let button = Button::new(*title).shortcut_text(sign(&keys[0], ui.ctx().os().is_mac())).selected(is_on);
-        if ui.add(button).clicked() {
-            commands.push(command.clone());
-            ui.close();
-        }
+        lines::Lines::new(ui, state, loaded, (name, line), &file).show(ui, commands);
     }
 }
 
@@ -107,9 +81,9 @@ fn remark(ui: &mut Ui, text: RichText, width: f32) -> Response {
 }
 
 /// A button that cancels the running replay, and what that last reported.
-fn progress(ui: &mut Ui, status: Option<String>, width: f32, commands: &mut Vec<SourceCommand>) {
+fn progress(ui: &mut Ui, status: Option<String>, width: f32, commands: &mut Vec<Command>) {
     if button(ui, "Cancel", "Stop the replay") {
-        commands.push(SourceCommand::CancelReplay);
+        commands.push(Command::CancelReplay);
     }
     remark(ui, RichText::new(status.unwrap_or_else(|| "starting the replay…".to_owned())), width);
 }
@@ -139,23 +113,17 @@ fn author(state: &State, loaded: &Loaded) -> Option<String> {
 }
 
 /// The buttons for stepping, or one that opens the detailed replay. They are added from right to left.
-fn buttons(
-    ui: &mut Ui,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+fn buttons(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     if loaded.run.replay().is_some() {
         let can_step = state.statement(loaded).is_some();
         let steps = [
-            ("Step →", SourceCommand::NextStatement, "Go to this goroutine's next statement (F8)"),
-            ("← Step back", SourceCommand::PreviousStatement, "Go to this goroutine's previous statement (F7)"),
+            ("Step →", Command::NextStatement, "Go to this goroutine's next statement (F8)"),
+            ("← Step back", Command::PreviousStatement, "Go to this goroutine's previous statement (F7)"),
         ];
         for (title, command, about) in steps {
             let button = ui.add_enabled(can_step, Button::new(RichText::new(title).size(12.0)));
             if button.on_hover_text(about).on_disabled_hover_text("The replay has no statement here").clicked() {
-                source_commands.push(command);
+                commands.push(command);
             }
         }
     } else if let Some(folder) = loaded.run.replay_folder()

@@ -10,7 +10,6 @@ use peerscope_report::words::story::{BarKind, StepKind, Story, Subject};
 use peerscope_trace::model::EventId;
 
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
@@ -19,7 +18,7 @@ use crate::render::story::{Diagram, HEADING};
 use crate::ui::right_click::{self, Target};
 
 /// Shows what a requested diagram is about, and the buttons for its other pages.
-pub(crate) fn caption(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<SourceCommand>) {
+pub(crate) fn caption(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let Some(question) = &state.question else { return };
     let excerpt = loaded.excerpt(question);
     let time = |event: EventId| {
@@ -41,12 +40,12 @@ pub(crate) fn caption(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mu
         ui.allocate_ui_with_layout(vec2(ui.available_width(), 22.0), Layout::right_to_left(Align::Center), |ui| {
             for (name, page) in [("Later", later), ("Earlier", earlier)] {
                 if ui.add_enabled(page.is_some(), Button::new(name).small()).clicked() {
-                    commands.extend(page.map(SourceCommand::Page));
+                    commands.extend(page.map(Command::Page));
                 }
             }
             let mut has_internals = question.has_internals;
             if ui.checkbox(&mut has_internals, "Locks and tasks").changed() {
-                commands.push(SourceCommand::ToggleInternals);
+                commands.push(Command::ToggleInternals);
             }
             ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
                 ui.add(Label::new(RichText::new(title).strong()).truncate())
@@ -66,7 +65,6 @@ pub(crate) fn show(
     state: &State,
     loaded: &Loaded,
     commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
 ) {
     let palette = Palette::of(ui.visuals());
     let severity = state.finding_note(loaded).map_or(Severity::Info, |finding| finding.severity);
@@ -107,7 +105,7 @@ pub(crate) fn show(
             }
             right_click::offer(&response, || Target::Event(step.event));
             if response.clicked() && step.actor().is_some() {
-                source_commands.push(SourceCommand::SelectStep(index));
+                commands.push(Command::SelectStep(index));
             } else if response.clicked() {
                 commands.push(Command::Select(step.event));
             }

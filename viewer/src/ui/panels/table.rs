@@ -16,8 +16,8 @@ use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{Dense, EventId};
 
 use crate::control::command::Command;
-use crate::control::source::View;
 use crate::control::state::{Loaded, State};
+use crate::control::view::View;
 use crate::render::colors::Palette;
 use crate::time::timescale::Span;
 use crate::ui::right_click::{self, Target};

@@ -7,7 +7,7 @@ use peerscope_trace::model::Dense;
 
 use super::{choice, search};
 use crate::analysis::filter::{Facet, Filtered, Toggle};
-use crate::control::source::SourceCommand;
+use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::render::colors::Palette;
@@ -19,7 +19,7 @@ const MAX_SHARE: f32 = 0.2;
 const TEXT: f32 = 12.0;
 
 /// `has_log` is whether a log can be seen.
-pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, has_log: bool, commands: &mut Vec<SourceCommand>) {
+pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, has_log: bool, commands: &mut Vec<Command>) {
     let Some(filtered) = &loaded.filtered else { return };
     let spacing = ui.spacing_mut();
     (spacing.item_spacing, spacing.button_padding, spacing.interact_size.y) = (vec2(4.0, 3.0), vec2(6.0, 1.0), 18.0);
@@ -32,7 +32,7 @@ pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, has_log: bool, c
                 columns(ui, state, commands);
             }
             if let Some(term) = choice::term(ui, state.filter.term, &filtered.terms) {
-                commands.push(SourceCommand::KeepTerm(term));
+                commands.push(Command::KeepTerm(term));
             }
             ui.add_space(12.0);
             row(ui, state, filtered, Facet::Peer, counts_lines, commands);
@@ -46,38 +46,31 @@ pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, has_log: bool, c
 }
 
 /// Shows the choice between the user's lines and all events.
-fn scope(ui: &mut Ui, filtered: &Filtered, is_own: bool, commands: &mut Vec<SourceCommand>) {
+fn scope(ui: &mut Ui, filtered: &Filtered, is_own: bool, commands: &mut Vec<Command>) {
     for (title, log, is_on) in
         [("Your lines", &filtered.own_lines, is_own), ("All events", &filtered.all_lines, !is_own)]
     {
         let text = RichText::new(format!("{title} ({})", names::grouped(log.events.len()))).size(TEXT);
         if ui.selectable_label(is_on, text).on_hover_text("Choose what the log lists (Shift+L)").clicked() && !is_on {
-            commands.push(SourceCommand::ToggleOwnLines);
+            commands.push(Command::ToggleOwnLines);
         }
     }
     ui.add_space(12.0);
 }
 
 /// Shows the choice between one column and a column for each peer.
-fn columns(ui: &mut Ui, state: &State, commands: &mut Vec<SourceCommand>) {
+fn columns(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
     for (title, is_merged) in [("Column per peer", false), ("One column", true)] {
         let is_on = is_merged == state.tabs.is_log_merged;
         let label = ui.selectable_label(is_on, RichText::new(title).size(TEXT));
         if label.on_hover_text("Choose how the log is laid out (Alt+L)").clicked() && !is_on {
-            commands.push(SourceCommand::ToggleColumns);
+            commands.push(Command::ToggleColumns);
         }
     }
     ui.add_space(12.0);
 }
 
-fn row(
-    ui: &mut Ui,
-    state: &State,
-    filtered: &Filtered,
-    facet: Facet,
-    counts_lines: bool,
-    commands: &mut Vec<SourceCommand>,
-) {
+fn row(ui: &mut Ui, state: &State, filtered: &Filtered, facet: Facet, counts_lines: bool, commands: &mut Vec<Command>) {
     let (title, all) = if facet == Facet::Peer { ("Peers", "all peers") } else { ("Topics", "all topics") };
     ui.label(RichText::new(title).size(TEXT).weak());
     let hidden = &state.filter.hidden[facet as usize];
@@ -88,16 +81,16 @@ fn row(
         let response = ui.add(button(ui, toggle, count, !hidden.contains(&toggle.name)));
         let response = response.on_hover_text("Click to hide or show it. Right-click to show only this one.");
         if response.secondary_clicked() {
-            commands.push(SourceCommand::Solo(facet, index));
+            commands.push(Command::Solo(facet, index));
         } else if response.clicked() {
-            commands.push(SourceCommand::Switch(facet, index));
+            commands.push(Command::Switch(facet, index));
         }
     }
     if let more @ 1.. = toggles.count() {
         ui.label(RichText::new(format!("and {more} more")).size(TEXT).weak());
     }
     if !hidden.is_empty() && ui.link(RichText::new(all).size(TEXT)).clicked() {
-        commands.push(SourceCommand::SwitchAllOn(facet));
+        commands.push(Command::SwitchAllOn(facet));
     }
 }
 

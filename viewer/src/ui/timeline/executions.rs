@@ -7,7 +7,7 @@
 use eframe::egui::{Pos2, Rect, Sense, Ui, Vec2, WidgetInfo, accesskit::Role, pos2};
 
 use super::Timeline;
-use crate::control::source::SourceCommand;
+use crate::control::command::Command;
 use crate::data::lane::Subject;
 use crate::data::words::names;
 use crate::input::ask::executions::{ByOutcome, Executions};
@@ -38,7 +38,7 @@ pub(super) fn in_overview(timeline: &Timeline<'_>, canvas: &mut Canvas, scale: T
 }
 
 /// Marks the executions at their peers, and handles a click on a mark. Returns whether the pointer is on one.
-pub(super) fn on_peers(timeline: &Timeline<'_>, ui: &Ui, commands: &mut Vec<SourceCommand>) -> bool {
+pub(super) fn on_peers(timeline: &Timeline<'_>, ui: &Ui, commands: &mut Vec<Command>) -> bool {
     let Some(executions) = timeline.loaded.answers.executions() else { return false };
     let Timeline { state, loaded, scale, .. } = *timeline;
     let strip = timeline.parts.strip;
@@ -79,7 +79,7 @@ pub(super) fn on_peers(timeline: &Timeline<'_>, ui: &Ui, commands: &mut Vec<Sour
     };
     response.widget_info(|| WidgetInfo::labeled(Role::Button, true, &text));
     if response.on_hover_text(text).clicked() {
-        commands.push(SourceCommand::SelectExecution(mark.first));
+        commands.push(Command::SelectExecution(mark.first));
     }
     true
 }

@@ -8,8 +8,9 @@ use eframe::egui::{
 };
 use egui_tiles::{Behavior, ResizeState, SimplificationOptions, TabState, Tabs, TileId, Tiles, UiResponse};
 
-use crate::control::source::{SourceCommand, View};
+use crate::control::command::Command;
 use crate::control::tab::Tab;
+use crate::control::view::View;
 use crate::render::colors::Palette;
 
 /// The height of a row of tabs, the margin of a title, and the side of a close button, in points.
@@ -25,7 +26,7 @@ pub(super) struct Chrome<'a> {
     pub(super) closed: &'a [Tab],
     /// Whether the main view has the whole window.
     pub(super) is_alone: bool,
-    pub(super) commands: &'a mut Vec<SourceCommand>,
+    pub(super) commands: &'a mut Vec<Command>,
     /// A tab that was chosen at the `+` of a group.
     pub(super) added: Option<(Tab, TileId)>,
 }
@@ -69,13 +70,12 @@ impl Behavior<Tab> for Chrome<'_> {
         ui.painter().galley(corner.round(), text, color);
         let cross = Align2::RIGHT_CENTER.align_size_within_rect(Vec2::splat(CLOSE), area.shrink(2.0));
         if close_button(ui, id.with("close"), cross, title) || response.clicked_by(PointerButton::Middle) {
-            self.commands.push(SourceCommand::Close(tab));
+            self.commands.push(Command::CloseTab(tab));
         } else if response.clicked() {
-            self.commands.push(SourceCommand::Open(tab));
+            self.commands.push(Command::OpenTab(tab));
         }
         response.context_menu(|ui| {
-            for (title, command) in [("Close", SourceCommand::Close(tab)), ("Reset layout", SourceCommand::ResetLayout)]
-            {
+            for (title, command) in [("Close", Command::CloseTab(tab)), ("Reset layout", Command::ResetLayout)] {
                 if ui.button(title).clicked() {
                     self.commands.push(command);
                 }
@@ -92,7 +92,7 @@ impl Behavior<Tab> for Chrome<'_> {
         let (response, _) = MenuButton::from_button(plus).ui(ui, |ui| {
             for tab in self.closed {
                 if ui.button(tab.title()).on_hover_text(tab.about()).clicked() {
-                    self.commands.push(SourceCommand::Open(*tab));
+                    self.commands.push(Command::OpenTab(*tab));
                     self.added = Some((*tab, group));
                 }
             }
@@ -108,7 +108,7 @@ impl Behavior<Tab> for Chrome<'_> {
         let title = if self.is_alone { "Show the other panels" } else { "Use the whole window" };
         ui.add_space(4.0);
         if ui.small_button(RichText::new(title).size(12.0)).on_hover_cursor(CursorIcon::Default).clicked() {
-            self.commands.push(SourceCommand::Alone(!self.is_alone));
+            self.commands.push(Command::Alone(!self.is_alone));
         }
     }
 

@@ -10,7 +10,6 @@ use peerscope_trace::vocabulary::Kind;
 
 use super::rows::{Link, code, field, heading, title, titled_lines, weak};
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::words::{self, names};
 use crate::render::colors::Palette;
@@ -26,13 +25,12 @@ pub(super) fn show(
     state: &State,
     loaded: &Loaded,
     commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
 ) {
     let trace = facts.trace();
     let clock = loaded.scene.clock();
     head(ui, facts, clock, event);
     fields(facts, event).iter().for_each(|(name, value)| field(ui, name, value));
-    origin(ui, event, state, loaded, commands, source_commands);
+    origin(ui, event, state, loaded, commands);
     // An outline lacks the data to find related events.
     if loaded.is_outline() {
         heading(ui, "Related events");
@@ -71,7 +69,6 @@ pub(super) fn strip(
     state: &State,
     loaded: &Loaded,
     commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
 ) {
     const FIELDS_IN_COLUMN: usize = 6;
     ui.add_space(4.0);
@@ -84,7 +81,7 @@ pub(super) fn strip(
                 fields.iter().for_each(|(name, value)| field(ui, name, value));
             }
         });
-        right.vertical(|ui| origin(ui, event, state, loaded, commands, source_commands));
+        right.vertical(|ui| origin(ui, event, state, loaded, commands));
     });
 }
 
@@ -96,14 +93,7 @@ fn fields(facts: &Facts<'_>, event: EventId) -> Vec<(String, String)> {
 }
 
 /// Shows the source line, and the button that draws the causal past.
-fn origin(
-    ui: &mut Ui,
-    event: EventId,
-    state: &State,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+fn origin(ui: &mut Ui, event: EventId, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let src = loaded.run.trace().event(event).src();
     if source(ui, loaded, src) {
         // After stepping, the selected line is a statement's and not this event's.
@@ -114,7 +104,7 @@ fn origin(
     }
     ui.add_space(4.0);
     if ui.small_button("What led to this?").on_hover_text("Draw its causal past as a sequence diagram (Z)").clicked() {
-        source_commands.push(SourceCommand::DrawPast);
+        commands.push(Command::DrawPast);
     }
 }
 

@@ -7,19 +7,11 @@ use peerscope_trace::model::EventId;
 use super::event::{link, source};
 use super::rows::{heading, text, title, weak};
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
 use crate::control::state::Loaded;
 use crate::data::words::names;
 
 /// `nearest` is the last event of the statement's task before it, or else the task's first.
-pub(super) fn show(
-    ui: &mut Ui,
-    step: &Step,
-    nearest: EventId,
-    loaded: &Loaded,
-    commands: &mut Vec<Command>,
-    source_commands: &mut Vec<SourceCommand>,
-) {
+pub(super) fn show(ui: &mut Ui, step: &Step, nearest: EventId, loaded: &Loaded, commands: &mut Vec<Command>) {
     title(ui, &step.text);
     let what = if step.kind == StepKind::Statement { "statement" } else { "operation" };
     weak(ui, &format!("{what} · {}", names::author(loaded.run.trace(), nearest)));
@@ -32,7 +24,7 @@ pub(super) fn show(
     }
     ui.add_space(4.0);
     if ui.small_button("What led to this?").on_hover_text("Draw its causal past as a sequence diagram (Z)").clicked() {
-        source_commands.push(SourceCommand::DrawPast);
+        commands.push(Command::DrawPast);
     }
     heading(ui, "Nearest event of its task");
     let relation = if nearest < step.event { "after" } else { "before" };

@@ -3,7 +3,7 @@
 use eframe::egui::{Align2, FontId, Response, RichText, Sense, Ui, WidgetInfo, accesskit::Role, vec2};
 
 use super::{button, progress, remark};
-use crate::control::source::SourceCommand;
+use crate::control::command::Command;
 use crate::data::words::names;
 use crate::input::ask::counts::Counts;
 use crate::input::ask::{Answer, Effort, Noted as _, Request};
@@ -39,11 +39,11 @@ fn short(count: usize) -> String {
 }
 
 /// The progress of a replay, or what the counts lack and a button that replays. They are added from right to left.
-pub(super) fn status(ui: &mut Ui, request: &Request<Counts>, commands: &mut Vec<SourceCommand>) {
+pub(super) fn status(ui: &mut Ui, request: &Request<Counts>, commands: &mut Vec<Command>) {
     if request.needs_replay()
         && button(ui, "Count lines", "Build the tests, replay the run, and count this file's lines")
     {
-        commands.push(SourceCommand::ReplayCounts);
+        commands.push(Command::ReplayCounts);
     }
     let width = ui.available_width() * REMARK;
     let warning = ui.visuals().warn_fg_color;

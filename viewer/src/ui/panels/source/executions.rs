@@ -8,7 +8,7 @@ use eframe::egui::{
 use peerscope_report::report::escape::clip;
 
 use super::{HEADING, button, progress, remark};
-use crate::control::source::SourceCommand;
+use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::input::ask::executions::{Execution, Executions};
@@ -27,7 +27,7 @@ const MAX_VALUES: usize = 40;
 /// The share of the list's height that the notes or the selected execution may take.
 const SHARE: f32 = 0.3;
 
-pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, list: &List, commands: &mut Vec<SourceCommand>) {
+pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, list: &List, commands: &mut Vec<Command>) {
     ui.spacing_mut().item_spacing.y = 3.0;
     heading(ui, loaded, list, commands);
     expression(ui, list, commands);
@@ -53,18 +53,18 @@ pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, list: &List, com
     }
 }
 
-fn heading(ui: &mut Ui, loaded: &Loaded, list: &List, commands: &mut Vec<SourceCommand>) {
+fn heading(ui: &mut Ui, loaded: &Loaded, list: &List, commands: &mut Vec<Command>) {
     ui.allocate_ui_with_layout(vec2(ui.available_width(), HEADING), Layout::right_to_left(Align::Center), |ui| {
         if button(ui, "Close list", "Close the list, and remove its marks from the timeline (Shift+Alt+E)") {
-            commands.push(SourceCommand::CloseExecutions);
+            commands.push(Command::CloseExecutions);
         }
         let can_replay = list.request.needs_replay() && loaded.has_simulated_clock();
         if can_replay && button(ui, "Replay", "Build the tests, replay the run, and record this line") {
-            commands.push(SourceCommand::ReplayExecutions);
+            commands.push(Command::ReplayExecutions);
         }
         let is_part = list.listed.time.is_some() || list.request.ready().is_some_and(|it| it.left_out > 0);
         if is_part && button(ui, "List visible range", "List the executions in the time that the timeline shows") {
-            commands.push(SourceCommand::ListVisibleRange);
+            commands.push(Command::ListVisibleRange);
         }
         ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
             remark(ui, RichText::new(title(list)).strong(), ui.available_width());
@@ -87,7 +87,7 @@ fn title(list: &List) -> String {
 }
 
 /// The field of the expression. Each list starts with the expression that it shows.
-fn expression(ui: &mut Ui, list: &List, commands: &mut Vec<SourceCommand>) {
+fn expression(ui: &mut Ui, list: &List, commands: &mut Vec<Command>) {
     let id = Id::unique("expression");
     let typed = ui.data(|data| data.get_temp::<(Listed, String)>(id)).filter(|(listed, _)| *listed == list.listed);
     let mut text = typed.map(|(_, text)| text).or_else(|| list.listed.expression.clone()).unwrap_or_default();
@@ -95,7 +95,7 @@ fn expression(ui: &mut Ui, list: &List, commands: &mut Vec<SourceCommand>) {
     let field = ui.add(field.hint_text("Expression: Enter replays the run and prints it here"));
     field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "expression"));
     if field.lost_focus() && ui.input(|input| input.key_pressed(Key::Enter)) {
-        commands.push(SourceCommand::Evaluate(text.clone()));
+        commands.push(Command::Evaluate(text.clone()));
     }
     ui.data_mut(|data| data.insert_temp(id, (list.listed.clone(), text)));
 }
@@ -119,7 +119,7 @@ fn table(
     loaded: &Loaded,
     list: &List,
     executions: &Executions,
-    commands: &mut Vec<SourceCommand>,
+    commands: &mut Vec<Command>,
 ) {
     let Some(last) = executions.all.last() else { return };
     let columns = columns(executions, last);
@@ -152,7 +152,7 @@ fn table(
         let color = if is_selected { palette.text_strong() } else { palette.text() };
         paint(ui, area, &columns, color, |column| (column.text)(execution));
         if response.clicked() {
-            commands.push(SourceCommand::SelectExecution(index));
+            commands.push(Command::SelectExecution(index));
         }
         if !is_selected && !fits(execution, &columns, area.width()) {
             response.on_hover_ui(|ui| drop(ui.label(in_full(execution, "\n"))));

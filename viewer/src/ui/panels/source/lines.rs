@@ -18,7 +18,6 @@ use peerscope_trace::model::EventId;
 use super::counts;
 use crate::analysis::statements::leading_to;
 use crate::control::command::Command;
-use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::input::ask::counts::Counts;
@@ -143,7 +142,7 @@ impl<'a> Lines<'a> {
         }
     }
 
-    pub(super) fn show(mut self, ui: &mut Ui, commands: &mut Vec<Command>, source_commands: &mut Vec<SourceCommand>) {
+    pub(super) fn show(mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
         ui.spacing_mut().item_spacing = vec2(4.0, 0.0);
         ui.spacing_mut().interact_size.y = ROW - 2.0;
         ui.spacing_mut().button_padding = vec2(4.0, 0.0);
@@ -159,7 +158,7 @@ impl<'a> Lines<'a> {
                 let size = vec2(ui.available_width(), ROW);
                 ui.push_id(row, |ui| {
                     ui.allocate_ui_with_layout(size, Layout::left_to_right(Align::Center), |ui| {
-                        self.row(ui, row, commands, source_commands);
+                        self.row(ui, row, commands);
                     });
                 });
             }
@@ -169,13 +168,7 @@ impl<'a> Lines<'a> {
         ui.data_mut(|data| data.insert_temp(id(), self.shown));
     }
 
-    fn row(
-        &self,
-        ui: &mut Ui,
-        (number, is_below): (usize, bool),
-        commands: &mut Vec<Command>,
-        source_commands: &mut Vec<SourceCommand>,
-    ) {
+    fn row(&self, ui: &mut Ui, (number, is_below): (usize, bool), commands: &mut Vec<Command>) {
         let palette = Palette::of(ui.visuals());
         let band = Rect::from_x_y_ranges(ui.clip_rect().x_range(), ui.max_rect().y_range());
         // It is added first, so that the row's buttons are on top.
@@ -201,16 +194,16 @@ impl<'a> Lines<'a> {
             is_clicked |= self.code(ui, number, numbers).clicked();
         }
         if is_clicked {
-            source_commands.push(SourceCommand::SelectLine(number));
+            commands.push(Command::SelectLine(number));
             if self.has_executions {
-                source_commands.push(SourceCommand::ListExecutions);
+                commands.push(Command::ListExecutions);
             }
         }
         let statement =
             self.shown.statements.get(&number).filter(|_| is_below || !self.shown.wrapped.contains(&number));
         if let Some((id, step)) = statement {
             ui.add_space(GAP);
-            values(ui, *id, step, self.shown.selection.3 == Some(*id), source_commands);
+            values(ui, *id, step, self.shown.selection.3 == Some(*id), commands);
         }
     }
 
@@ -275,7 +268,7 @@ fn describe(value: &Value, limit: usize) -> String {
 }
 
 /// A condition's outcome, and a button for each value that the statement read or wrote.
-fn values(ui: &mut Ui, id: StepId, step: &Step, is_selected: bool, commands: &mut Vec<SourceCommand>) {
+fn values(ui: &mut Ui, id: StepId, step: &Step, is_selected: bool, commands: &mut Vec<Command>) {
     let palette = Palette::of(ui.visuals());
     let small = |text: String| RichText::new(text).font(FontId::monospace(11.0));
     if let Some(outcome) = step.outcome {
@@ -284,9 +277,9 @@ fn values(ui: &mut Ui, id: StepId, step: &Step, is_selected: bool, commands: &mu
     }
     for (index, value) in step.values.iter().enumerate().take(MAX_VALUES) {
         let (color, action, command) = match value.is_write {
-            true if is_selected => (palette.text_strong(), "where it came from", SourceCommand::GoToWriter(id, index)),
-            true => (palette.text_strong(), "this statement", SourceCommand::Select(id)),
-            false => (palette.accent(), "the statement that wrote it", SourceCommand::GoToWriter(id, index)),
+            true if is_selected => (palette.text_strong(), "where it came from", Command::GoToWriter(id, index)),
+            true => (palette.text_strong(), "this statement", Command::SelectStatement(id)),
+            false => (palette.accent(), "the statement that wrote it", Command::GoToWriter(id, index)),
         };
         let color = Palette::legible(color, palette.raised());
         let button = ui.add(Button::new(small(describe(value, MAX_VALUE)).color(color))).on_hover_ui(|ui| {

@@ -34,14 +34,9 @@ impl Pane {
                 crate::render::colors::install(ui.ctx());
                 return ui.ctx().request_repaint();
             }
-            let mut source_commands = Vec::new();
-            show(ui, state, loaded, commands, &mut source_commands);
+            show(ui, state, loaded, commands);
             for command in commands.drain(..) {
                 state.apply(&command, Some(loaded));
-                ui.ctx().request_repaint();
-            }
-            for command in source_commands {
-                state.apply_source(&command, Some(loaded));
                 ui.ctx().request_repaint();
             }
         };
