@@ -399,8 +399,7 @@ fn every_module_has_a_doc_comment() {
     // A file for `include!` cannot have a module doc, so it starts with an "Included" comment instead.
     let says = |text: &str| text.starts_with("//!") || text.starts_with("// Included ");
     let silent = |(name, text): (String, String)| (!says(text.trim_start())).then_some(name);
-    let twin = "samples/tests/twin/";
-    let silent: Vec<_> = sources().into_iter().filter_map(silent).filter(|name| !name.starts_with(twin)).collect();
+    let silent: Vec<_> = sources().into_iter().filter_map(silent).collect();
     assert_eq!(silent, NOWHERE);
 }
 
