@@ -93,11 +93,6 @@ pub(super) struct Args {
     /// Select the output format
     #[arg(long, value_enum, default_value_t)]
     pub(super) format: ReportFormat,
-    // `confirm` always simulates and searches. It accepts these so that a command of `test` needs only its name changed.
-    #[arg(long, hide = true)]
-    simulate: bool,
-    #[arg(long, hide = true)]
-    provoke: bool,
     #[command(flatten)]
     search: args::launch::Faults,
     #[command(flatten)]

@@ -21,7 +21,6 @@ mod own_events;
 mod perfetto;
 mod reading;
 mod reference;
-mod releases;
 mod settings;
 mod state;
 mod stored;

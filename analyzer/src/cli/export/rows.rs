@@ -10,7 +10,6 @@ use peerscope_report::report::write_json;
 pub(super) enum Format {
     #[default]
     Csv,
-    #[value(alias = "json")]
     Jsonl,
 }
 
