@@ -65,8 +65,8 @@ table! {
     MESSAGES = "messages", |input, trace| for message in messages(input.facts), head trace.event(message.first);
     /// The message's id. If it is null, the message used a channel, or was paired by its content
     msg: Text = message.id,
-    /// The message type, or the recorded name of the channel
-    method: Text = message.method,
+    /// The message type, or what reports call the channel
+    method: Text = message.label.map(Id::Text).or(message.method),
     /// The peer that sent it
     sender: Text = message.sender,
     /// The peer that it was sent to
@@ -87,8 +87,6 @@ table! {
     drop_event: Event = message.drop,
     /// Whether the message has no id and no certain pair. Its `outcome`, `latency_ns`, `deliveries` and `recv_event` may then be wrong
     guessed: Bool = message.is_guess,
-    /// What reports call the channel: its name in the source or its place, or else `method`
-    label: Text = message.label.map(Id::Text).or(message.method),
 }
 
 table! {

@@ -10,8 +10,8 @@ use super::declare::{cut_by, elapsed, lasted, table};
 table! {
     /// One row per successful lock acquisition. `event` is the `lock.acquire`.
     HOLDS = "holds", |input, trace| for hold in input.facts.holds().all(), head trace.event(hold.acquire);
-    /// The lock's recorded name, or its id if it has none
-    lock: Text = trace.locks().label(hold.lock),
+    /// The lock's name in reports, or its id if it has none
+    lock: Text = trace.label_of(hold.lock).map_or(trace.locks().label(hold.lock), Id::Text),
     /// The lock's id, unique within `process`
     lock_id: Text = trace.locks().id(hold.lock),
     /// `exclusive`, `shared` or `upgradable`, as acquired
@@ -26,8 +26,6 @@ table! {
     duration_ns: Nanos = if hold.lost.is_some() { None } else { lasted(trace, hold.acquire, hold.release) },
     /// The release
     end_event: Event = hold.release,
-    /// What reports call the lock: its name in the source or its place, or else `lock`
-    label: Text = trace.label_of(hold.lock).map_or(trace.locks().label(hold.lock), Id::Text),
     /// Set if it ended with its process while the run went on: `exit` at a known time, or `last-seen` if it may have lasted longer
     cut_by: Text = cut_by(trace, hold.acquire, hold.lost.or(hold.release)),
 }
@@ -38,14 +36,12 @@ table! {
         head Head::with(trace.event(wait.begin), |scope| scope.task = Some(wait.task));
     /// `lock`, `join`, `rpc`, `sleep`, `condition`, `send`, `receive`, `group`, `semaphore` or `timer`
     kind: Text = target(input.facts, wait.on).0,
-    /// The recorded name of the lock, task, channel or other object; for an RPC, the method
-    object: Text = target(input.facts, wait.on).1,
+    /// What reports call the lock, task, channel or other object; for an RPC, the method
+    object: Text = label(trace, wait.on).map(Id::Text).or(target(input.facts, wait.on).1),
     /// How long the task waited; null if it waits until the end of the trace, or events were lost meanwhile
     duration_ns: Nanos = if wait.lost.is_some() { None } else { lasted(trace, wait.begin, wait.end) },
     /// The event that ended the wait
     end_event: Event = wait.end,
-    /// What reports call the object: its name in the source or its place, or else `object`
-    label: Text = label(trace, wait.on).map(Id::Text).or(target(input.facts, wait.on).1),
     /// Set if it ended with its process while the run went on: `exit` at a known time, or `last-seen` if it may have lasted longer
     cut_by: Text = cut_by(trace, wait.begin, wait.lost.or(wait.end)),
 }

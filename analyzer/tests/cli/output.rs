@@ -91,7 +91,7 @@ fn stuck_prints_the_wait_for_graph() {
     assert_eq!(run.status, 1);
     assert!(run.out.contains("waits for lock `raft`") && run.out.contains("raft.rs:77"), "{}", run.out);
     let report = json(&peerscope(&["stuck", "--format", "json", &trace]).out);
-    assert_eq!(report["waiting"][0]["root"], "circle");
+    assert_eq!(report["waiting"][0]["root"], "cycle");
     assert_eq!(report["waiting"][0]["holds"][0]["src"], "raft.rs:40");
     assert_eq!(peerscope(&["stuck", &trace, "--at", "event:0"]).status, 0);
     assert_eq!(peerscope(&["stuck", &trace, "--at", "time:10ns"]).status, 0);

@@ -162,11 +162,11 @@ fn filters_match_the_recorded_name_and_the_label() {
 }
 
 #[test]
-fn two_locks_of_one_type_are_two_rows_that_keep_their_recorded_name() {
+fn two_locks_of_one_type_are_two_rows_with_their_names_in_the_source() {
     let (_root, trace) = run(TWO, "", &OF_TWO);
     let summary = Summary::new(&Facts::new(&trace, &[]), &Query::default(), Clock::Real);
     let json = serde_json::to_value(summary).expect("it is JSON");
     let rows = json["lock_holds"].as_array().expect("rows");
-    let rows = Vec::from_iter(rows.iter().map(|row| json!([row["name"], row["label"], row["count"]])));
-    assert_eq!(rows, [json!(["Mutex<u64>", "audit", 2]), json!(["Mutex<u64>", "STATS", 1])]);
+    let rows = Vec::from_iter(rows.iter().map(|row| json!([row["name"], row["count"]])));
+    assert_eq!(rows, [json!(["audit", 2]), json!(["STATS", 1])]);
 }

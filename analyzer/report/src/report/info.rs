@@ -56,9 +56,6 @@ struct PeerInfo {
 struct LockInfo {
     id: String,
     name: String,
-    /// What reports call the lock, if that is not its recorded name.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    label: Option<String>,
     /// The peer that owns the lock, which is the one that acquired it most often.
     peer: Option<String>,
     holds: usize,
@@ -147,8 +144,7 @@ impl Info {
         if !self.locks.is_empty() {
             pen.line(Ink::Strong, "locks")?;
         }
-        for LockInfo { id, name, label, peer, holds, waits, longest_hold_ns } in &self.locks {
-            let name = label.as_ref().unwrap_or(name);
+        for LockInfo { id, name, peer, holds, waits, longest_hold_ns } in &self.locks {
             let id = if id == name { String::new() } else { format!(" ({id})") };
             let of = peer.as_ref().map_or_else(String::new, |peer| format!(" of peer {peer}"));
             let (holds, waits) = (count(*holds, "hold"), count(*waits, "wait"));
@@ -355,8 +351,7 @@ fn locks(trace: &Trace, facts: &Facts<'_>) -> Vec<LockInfo> {
             let longest_hold_ns = facts.holds().of_lock(lock).map(lasted).max().unwrap_or(0);
             LockInfo {
                 id: trace.locks().id(lock).to_string(),
-                name: trace.locks().name(lock).into_owned(),
-                label: trace.label_of(lock).map(str::to_owned),
+                name: trace.label_of(lock).map_or_else(|| trace.locks().name(lock).into_owned(), str::to_owned),
                 peer: facts.holds().owner(lock).map(|peer| peers.id(peer).to_string()),
                 holds: holds.len(),
                 waits: waits[lock.index()],

@@ -20,7 +20,7 @@ struct Check<'r> {
     gaps: Vec<GapDto<'r>>,
     clean: &'r [&'static str],
     idle: Vec<&'static str>,
-    told_elsewhere: &'r [&'static str],
+    reported_elsewhere: &'r [&'static str],
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     skipped: &'r [&'static str],
     suppressed: u64,
@@ -117,7 +117,7 @@ pub(super) fn check(report: &Report, out: &mut dyn Write, detail: Detail) -> io:
             gaps: report.gaps.iter().map(GapDto::from).collect(),
             clean: &report.clean,
             idle: report.idle.iter().map(|(name, _)| *name).collect(),
-            told_elsewhere: &report.told_elsewhere,
+            reported_elsewhere: &report.told_elsewhere,
             skipped: &report.skipped,
             suppressed: report.suppressed,
         },

@@ -44,10 +44,8 @@ pub struct Summary {
 
 #[derive(Clone, Debug, Serialize)]
 struct Distribution {
+    /// The method, or what reports call the lock or channel.
     name: Option<String>,
-    /// What reports call the lock or channel, if that is not its recorded name.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    label: Option<String>,
     count: usize,
     unfinished: usize,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -103,8 +101,7 @@ fn distributions<'a>(samples: impl Iterator<Item = Sample<'a>>) -> Vec<Distribut
         let nearest_rank =
             |percent: usize| Some(durations[(durations.len() * percent).div_ceil(100).checked_sub(1)?].0);
         Distribution {
-            name: name.map(|name| name.to_string()),
-            label: label.map(str::to_owned),
+            name: label.map(str::to_owned).or_else(|| name.map(|name| name.to_string())),
             count,
             unfinished: count - durations.len(),
             outcomes: owned(outcomes),
@@ -195,10 +192,6 @@ impl Summary {
 }
 
 impl Distribution {
-    fn shown_name(&self) -> Option<&str> {
-        self.label.as_deref().or(self.name.as_deref())
-    }
-
     fn add_holders(&mut self, counter: &Counter<'_, '_>) {
         let Some(wait) = self.max_event else { return };
         let trace = counter.facts.trace();
@@ -212,7 +205,7 @@ impl Distribution {
     }
 
     fn cells(&self, has_outcomes: bool) -> Vec<String> {
-        let mut cells = vec![names::name(self.shown_name().unwrap_or("(unnamed)")), self.count.to_string()];
+        let mut cells = vec![names::name(self.name.as_deref().unwrap_or("(unnamed)")), self.count.to_string()];
         let failed = self.outcomes.iter().filter(|(outcome, _)| !matches!(outcome.as_str(), "ok" | "delivered"));
         cells.extend(has_outcomes.then(|| failed.map(|(_, count)| count).sum::<usize>().to_string()));
         cells.push(self.unfinished.to_string());
@@ -226,7 +219,7 @@ impl Distribution {
 /// Writes a line for the slowest wait of each row of the table above.
 fn write_holders(out: &mut dyn Write, rows: &[Distribution]) -> io::Result<()> {
     for row in rows.iter().take(MAX_ROWS).filter(|row| !row.max_holders.is_empty()) {
-        if let (Some(name), Some(event)) = (row.shown_name(), row.max_event) {
+        if let (Some(name), Some(event)) = (row.name.as_deref(), row.max_event) {
             writeln!(out, "  {} #{event}: held by {}", names::name(name), row.held_by)?;
         }
     }

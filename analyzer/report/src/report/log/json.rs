@@ -30,9 +30,9 @@ struct LineDto<'r> {
     task: Option<String>,
     kind: &'r str,
     text: String,
-    /// What reports call the event's lock or channel, if that is not its recorded name.
+    /// What reports call the event's lock or channel.
     #[serde(skip_serializing_if = "Option::is_none")]
-    label: Option<&'r str>,
+    name: Option<&'r str>,
     /// The send that this receive without an id probably belongs to.
     #[serde(skip_serializing_if = "Option::is_none")]
     guessed: Option<u32>,
@@ -81,7 +81,7 @@ impl Filtered<'_> {
                 task: event.task().map(|task| trace.tasks().id(task).to_string()),
                 kind: event.kind_name(),
                 text: describe(event),
-                label: primitive_of(event).and_then(|primitive| primitive.label),
+                name: primitive_of(event).and_then(|primitive| primitive.label.or(primitive.recorded)),
                 guessed: guesses.send_of(event.id()).map(|send| send.0),
                 src: event.src(),
                 test: event.test().map(|test| trace.tests().name(test)),

@@ -168,7 +168,7 @@ fn failed_run(Kept { verdict, folder, may_be_misread, .. }: &Kept) -> Value {
         "folder": folder.to_string_lossy(),
         "schedule": schedule_in(folder),
         "passing_schedule": schedule_in(&folder.join(PASSING)),
-        "story": verdict.provocation.outline,
+        "outline": verdict.provocation.outline,
         "unexamined": verdict.is_unexamined(),
         "cause": verdict.deciding,
         "experiment": verdict.support,
