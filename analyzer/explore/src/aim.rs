@@ -19,7 +19,6 @@ use peerscope_detect::detect::registry;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::change::Change;
-use super::fairness::Doubt;
 use super::order::{self, at_every_point};
 use super::plan::{Effect, Injection, Rule};
 use super::schedule::{Failure, Schedule};
@@ -208,40 +207,6 @@ impl Aim {
         kept.into_iter().find(|line| is_unreached && self.touched.contains(*line)).map(String::as_str)
     }
 
-    /// Whether a run's `doubt` can be dismissed, because its delays did no more than outlast a wait that the change has
-    /// added to the program. `delay_ns` is the longest of them, and `seen` is of that run alone.
-    ///
-    /// `confirm` does not ask this: it compares the delays with the added waits, and with the timers of the test.
-    pub fn dismisses(&self, doubt: &Doubt, delay_ns: u64, seen: &Seen) -> bool {
-        let waits = self.added_waits(seen);
-        let is_added = |line: &String| self.is_added_wait(line, seen);
-        match doubt {
-            // A wait that is longer than before is the fix for a test that needed a pause.
-            _ if self.entries.iter().any(|it| it.injection.is_pause()) => false,
-            Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line) if is_added(line) => true,
-            // Of several comparisons in a changed function, the doubt names only the first.
-            Doubt::Deadline(line) if self.touched.contains(line) && self.adds_clock(seen) => true,
-            _ if waits.iter().all(|(_, ns)| delay_ns > ns.saturating_mul(DELAY_PER_SLEEP)) => false,
-            // An older limit is no excuse if it is longer than our delay. A sleep must be far longer, because the
-            // program has work to do in it.
-            Doubt::Slept(line) => seen.sleeps.get(line).is_some_and(|ns| ns / 10 >= delay_ns),
-            Doubt::Timeout(line) => seen.timers.get(line).is_some_and(|ns| ns / 2 >= delay_ns),
-            other => matches!(other, Doubt::TestDelayed | Doubt::Paused),
-        }
-    }
-
-    /// Whether a wait that ends at `line` is one that the change has added.
-    fn is_added_wait(&self, line: &String, seen: &Seen) -> bool {
-        // A timer can expire at another line of its function than the one that has set it.
-        let only_receives = self.touched.contains(line) && seen.waits().all(|(at, _)| at != line);
-        self.added.contains(line) || self.added_waits(seen).iter().any(|(at, _)| *at == line || only_receives)
-    }
-
-    /// Whether the change has made the program compare times. No event shows the limit of that.
-    fn adds_clock(&self, seen: &Seen) -> bool {
-        self.added.iter().any(|line| seen.clocks.contains(line))
-    }
-
     /// The lines at which the change has made the program wait, or wait much longer, each with the length in ns.
     fn added_waits<'s>(&self, seen: &'s Seen) -> Vec<(&'s String, &'s u64)> {
         let is_added = |line: &String, ns: u64| {
@@ -423,14 +388,7 @@ mod tests {
         for ns in [5000, 15_000, 77] {
             assert!(at_lock().any(|it| it.effect == Effect::Delay && it.rule.duration_ns == ns), "{ns}");
         }
-        let (own, other) = (Doubt::Slept("a.go:2".into()), Doubt::Slept("a_test.go:9".into()));
-        assert!(aim.dismisses(&own, u64::MAX, &seen) && !aim.dismisses(&Doubt::TestDelayed, 15_001, &seen));
-        assert!(aim.dismisses(&Doubt::Timeout("a.go:3".into()), u64::MAX, &seen), "the timer is received there");
-        assert!(!aim.dismisses(&other, 1, &seen) && !aim.dismisses(&Doubt::Timeout("a.go:9".into()), 1, &seen));
-        assert!(
-            !aim.dismisses(&Doubt::TestDelayed, 1, &Seen::default()),
-            "a sleep that did not run has hidden nothing"
-        );
+        assert!(aim.added_waits(&Seen::default()).is_empty(), "a sleep that did not run has hidden nothing");
     }
 
     #[test]
@@ -481,8 +439,7 @@ mod tests {
         let wait = Injection::from(Rule { at: Some("a.go:2".into()), duration_ns: 100, ..Rule::default() });
         let sources = |_: &str| Some(OLD.to_owned());
         let aim = aim_at(OLD).after_waits(&Schedule::of(0, true, &[wait], &sources), true, &sources);
-        let expired = Doubt::Timeout("a.go:2".into());
-        assert!(aim.dismisses(&expired, u64::MAX, &timer(1000)) && !aim.dismisses(&expired, u64::MAX, &timer(150)));
+        assert_eq!([1000, 150].map(|ns| aim.added_waits(&timer(ns)).len()), [1, 0]);
     }
 
     #[test]

@@ -8,11 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::source::{self, Line};
 use super::test_code::{TestCode, is_test_code};
 
-/// Calls that make a task wait for time, in lower case. They order no task after another.
-const SLEEPS: [&str; 2] = ["sleep(", "<-time.after("];
-/// Calls that only offer the processor to other tasks.
-const YIELDS: [&str; 2] = ["gosched()", "yield_now()"];
-
 /// The files that differ between two versions.
 #[derive(Clone, Debug, Default)]
 pub struct Change {
@@ -155,35 +150,20 @@ impl Change {
 
     /// Whether only tests, their data, comments or documentation differ.
     pub fn has_same_program(&self) -> bool {
-        !self.has_other_program_files && !self.differs(|is_test, _| !is_test)
+        !self.has_other_program_files && !self.differs(false)
     }
 
     /// Whether the code of tests differs.
     pub fn edits_tests(&self) -> bool {
-        self.differs(|is_test, _| is_test)
+        self.differs(true)
     }
 
-    /// Whether code differs, but only in its sleeps and yields. `confirm` does not ask this: it measures margins.
-    pub fn is_only_waiting(&self) -> bool {
-        // The lines above the first function are left out, because a new sleep often needs a new import.
-        let is_waiting = |line: &Line<'_>| calls(line.text, &SLEEPS) || calls(line.text, &YIELDS);
-        let is_import = |line: &Line<'_>| line.function.is_empty() && is_import(line.text);
-        self.differs(|_, line| is_waiting(line)) && !self.differs(|_, line| !is_waiting(line) && !is_import(line))
-    }
-
-    /// Whether code differs, but only that of tests.
-    pub fn is_only_tests(&self) -> bool {
-        self.edits_tests() && !self.differs(|is_test, _| !is_test)
-    }
-
-    /// Whether the lines that `is_compared` selects differ. It gets whether a line is test code, and the line.
-    fn differs(&self, is_compared: impl Fn(bool, &Line<'_>) -> bool) -> bool {
+    /// Whether the code of tests differs, or else that of the program.
+    fn differs(&self, in_tests: bool) -> bool {
         self.files.iter().any(|(name, texts)| {
             let [before, after] = texts.each_ref().map(|text| {
                 let tests = tests_in(name, text);
-                Vec::from_iter(
-                    code(text).filter(|line| is_compared(tests.contains(line.number), line)).map(|line| line.text),
-                )
+                Vec::from_iter(code(text).filter(|line| tests.contains(line.number) == in_tests).map(|line| line.text))
             });
             before != after
         })
@@ -259,17 +239,6 @@ fn bodies(text: &str) -> BTreeMap<String, Vec<&str>> {
     bodies
 }
 
-fn calls(text: &str, functions: &[&str]) -> bool {
-    let text = text.to_lowercase();
-    // `case <-time.After(d):` is a timeout, and `for !ready() { sleep(d) }` waits for a condition.
-    !text.ends_with([':', '{', '}']) && functions.iter().any(|function| text.contains(function))
-}
-
-/// Whether a line is an import, or a part of a list of imports.
-fn is_import(text: &str) -> bool {
-    text == ")" || ["import ", "use ", "\""].iter().any(|start| text.starts_with(start))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -298,18 +267,6 @@ mod tests {
         let change = edit("a.go", PROGRAM, &[("\tcheck()\n\tmu.Lock()", "\tmu.Lock()\n\tcheck()")]);
         assert_eq!(Vec::from_iter(change.touched_lines()), ["a.go:5", "a.go:6", "a.go:7", "a.go:8"]);
         assert!(edit("a.go", PROGRAM, &[("func Sell", "// Sells.\nfunc Sell")]).touched_lines().is_empty());
-    }
-
-    #[test]
-    fn a_sleep_with_its_import_is_only_waiting() {
-        let sleep = [("\"sync\"", "(\n\"sync\"\n\"time\"\n)"), ("\tcheck()", "\ttime.Sleep(d)\n\tcheck()")];
-        let change = edit("a.go", PROGRAM, &sleep);
-        assert!(change.is_only_waiting() && change.added_lines().last().unwrap().0 == "a.go:9");
-        let retry = edit("a.go", PROGRAM, &[("\tcheck()", "\tcheck()\n\truntime.Gosched()\n\tcheck()")]);
-        assert!(!retry.is_only_waiting());
-        for other in ["\tfor !ready() {\n\t\ttime.Sleep(d)\n\t}", "\tcheck() // A comment.", "\t<-ready"] {
-            assert!(!edit("a.go", PROGRAM, &[("\tcheck()", other)]).is_only_waiting(), "{other}");
-        }
     }
 
     #[test]
@@ -342,8 +299,9 @@ mod tests {
 
     #[test]
     fn tests_are_told_from_the_program() {
-        assert!(edit("lib.rs", RUST, &[("use super::*", "use super::pay")]).is_only_tests());
-        assert!(!edit("lib.rs", RUST, &[("pay() {}", "pay() { lock() }"), (">= 0", "> 0")]).is_only_tests());
+        let of_tests = edit("lib.rs", RUST, &[("use super::*", "use super::pay")]);
+        assert!(of_tests.edits_tests() && of_tests.has_same_program());
+        assert!(!edit("lib.rs", RUST, &[("pay() {}", "pay() { lock() }"), (">= 0", "> 0")]).has_same_program());
         let fixed = RUST.replace("pay() {}", "pay() { lock() }");
         assert_eq!(with_new_tests("lib.rs", "fn pay() {}\n\n", &fixed), RUST);
         assert_eq!(with_new_tests("a_test.go", "", TEST), TEST);

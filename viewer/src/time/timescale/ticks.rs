@@ -61,11 +61,8 @@ impl TimeScale {
 impl TimeScale {
     /// Returns evenly spaced ticks for an axis that is not to scale. `says` maps a position to the nearest one at or
     /// after it where a tick can be, and to the clock time there, in ns.
-    pub fn ticks_that_say(&self, says: impl Fn(i64) -> (i64, i64)) -> Vec<Tick> {
-        self.adjusted_ticks(None, says)
-    }
-
-    /// Like [`Self::ticks_that_say`], with times of day for a log that has one `at_start`.
+    ///
+    /// The ticks have times of day for a log that has one `at_start`.
     pub(crate) fn adjusted_ticks(&self, at_start: Option<u64>, says: impl Fn(i64) -> (i64, i64)) -> Vec<Tick> {
         let points_per_ns = 1.0 / self.ns_per_point();
         let Some(step) = steps().find(|step| step.ns as f64 * points_per_ns >= WIDE) else { return Vec::new() };
