@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::BuildHasher;
 
 use peerscope_detect::course;
-use peerscope_detect::detect::finding::{Class, TEST_FAILED};
+use peerscope_detect::finding::{Class, TEST_FAILED};
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::report::Report;
 use peerscope_trace::model::{Event, Trace, granted};

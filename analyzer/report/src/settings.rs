@@ -119,7 +119,6 @@ impl Settings {
     }
 
     /// The `[rust]` table: pairs of a part of the Raft state and the path of its field.
-    #[doc(hidden, alias = "internal")]
     pub fn rust_mapping(&self) -> &[(String, String)] {
         &self.rust_mapping
     }

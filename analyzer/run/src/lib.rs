@@ -2,7 +2,7 @@
 //!
 //! It parses no command line and prints nothing. What a user should see meanwhile goes to an [`Observer`].
 //!
-//! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
+//! This crate is internal, and any release may change it. Use `peerscope-analyzer`.
 
 #![allow(missing_docs, reason = "an item is public only for the crates above this one")]
 

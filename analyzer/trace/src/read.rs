@@ -103,7 +103,6 @@ pub fn open(paths: &[PathBuf]) -> Result<Reading, Error> {
 ///
 /// # Errors
 /// As [`open`], and if the read was canceled ([`Progress::is_stopped`]).
-#[doc(hidden)]
 pub fn open_watched(paths: &[PathBuf], progress: &Progress) -> Result<Reading, Error> {
     open_with(paths, &[], progress, None)
 }
@@ -113,7 +112,6 @@ pub fn open_watched(paths: &[PathBuf], progress: &Progress) -> Result<Reading, E
 ///
 /// # Errors
 /// As [`open_watched`].
-#[doc(hidden)]
 pub fn open_outlined(
     paths: &[PathBuf],
     progress: &Progress,
@@ -126,7 +124,6 @@ pub fn open_outlined(
 ///
 /// # Errors
 /// As [`open_watched`].
-#[doc(hidden)]
 pub fn open_with(
     paths: &[PathBuf],
     rules: &[Rule],
@@ -218,7 +215,6 @@ pub fn open_with(
 ///
 /// # Errors
 /// If a folder cannot be listed, or has no trace file.
-#[doc(hidden)]
 pub fn files(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<String>), Error> {
     let (inputs, notes) = inputs(paths, files::EXTENSIONS)?;
     Ok((inputs.into_iter().map(|input| input.path).collect(), notes))
@@ -228,7 +224,6 @@ pub fn files(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<String>), Error> {
 ///
 /// # Errors
 /// If the file cannot be read or is not a trace.
-#[doc(hidden)]
 pub fn image(path: &Path) -> Result<(Image, Vec<wire::Problem>), Error> {
     image_with(path, &[]).map(|(image, problems, _)| (image, problems))
 }
@@ -237,14 +232,12 @@ pub fn image(path: &Path) -> Result<(Image, Vec<wire::Problem>), Error> {
 ///
 /// # Errors
 /// As [`image`].
-#[doc(hidden)]
 pub fn image_with(path: &Path, rules: &[Rule]) -> Result<(Image, Vec<wire::Problem>, Vec<String>), Error> {
     import::import(path, &Siblings::default(), rules, &Progress::new())
         .map(|file| (file.image, file.problems, file.notes))
 }
 
 /// Builds a trace from files that are already in memory. Each image comes with its file name.
-#[doc(hidden)]
 pub fn from_images(images: impl IntoIterator<Item = (String, Image)>) -> (Trace, Vec<Problem>) {
     let images: Vec<(String, Image)> = images.into_iter().collect();
     let starts: Vec<_> = images.iter().map(|(_, image)| clocks::moment(&image.header)).collect();

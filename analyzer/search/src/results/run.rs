@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::slice;
 
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::Facts;
+use peerscope_detect::finding::Severity;
 use peerscope_report::report::digest::Digest;
 use peerscope_report::report::instrumentation::INSTRUMENTATION;
 use peerscope_report::report::provenance::Provenance;

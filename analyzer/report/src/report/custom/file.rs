@@ -8,7 +8,7 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use peerscope_detect::detect::finding::{Severity, Witness};
+use peerscope_detect::finding::{Severity, Witness};
 use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::read::as_utf8;
 use serde::{Deserialize, Serialize};
