@@ -25,7 +25,6 @@ use self::linker::{Linked, Raised};
 use self::registry::DETECTORS;
 use self::suppress::Allowed;
 use crate::facts::Facts;
-pub use crate::finding;
 use crate::finding::Gap;
 
 /// The combined result of all detectors on one trace.
@@ -41,7 +40,7 @@ pub struct Verdict {
     /// nor as having a gap.
     pub idle: Vec<(&'static str, &'static str)>,
     /// The detectors that saw a problem which another detector reports. They do not count as clean.
-    pub told_elsewhere: Vec<&'static str>,
+    pub reported_elsewhere: Vec<&'static str>,
     /// The number of findings that the traced program suppressed.
     pub suppressed: usize,
 }
@@ -82,7 +81,7 @@ pub fn run_unless(
         guessed::apply(facts, name, &mut outcome);
         if outcome.findings.is_empty() && outcome.gaps.is_empty() {
             match registry::find(name).and_then(|detector| (detector.idle)(facts)) {
-                _ if outcome.told_elsewhere => verdict.told_elsewhere.push(name),
+                _ if outcome.reported_elsewhere => verdict.reported_elsewhere.push(name),
                 Some(missing) => verdict.idle.push((name, missing)),
                 None => verdict.clean.push(name),
             }

@@ -33,7 +33,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::extent::Extents;
 use crate::facts::Facts;
-pub use crate::finding;
 use crate::finding::{Finding, Object, Severity, TASK_PANICKED, TEST_FAILED};
 
 /// Returns the family of a detector, such as `raft/election`.

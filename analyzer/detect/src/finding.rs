@@ -287,13 +287,13 @@ pub struct Outcome {
     /// The parts of the trace that it could not check.
     pub gaps: Vec<Gap>,
     /// Whether it saw a bug that another detector reports. It is then not clean, even without findings of its own.
-    pub told_elsewhere: bool,
+    pub reported_elsewhere: bool,
 }
 
 impl Outcome {
     /// Creates an outcome from findings and gaps.
     pub fn new(findings: Vec<Finding>, gaps: Vec<Gap>) -> Self {
-        Outcome { findings, gaps, told_elsewhere: false }
+        Outcome { findings, gaps, reported_elsewhere: false }
     }
 }
 

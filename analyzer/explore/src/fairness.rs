@@ -10,9 +10,9 @@ use std::fmt;
 
 use peerscope_detect::course::{self, Symptom};
 use peerscope_detect::detect::custom::Timing;
-use peerscope_detect::detect::finding::TEST_FAILED;
 use peerscope_detect::detect::registry;
 use peerscope_detect::facts::trace::failures::is_failed_assertion;
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_detect::kinds::Check;
 use peerscope_detect::recorded;
 use peerscope_format::filter::PANIC_TOPIC;
@@ -46,7 +46,6 @@ const CATCH_UP_NS: u64 = 2_000_000_000;
 
 /// Why a delay may explain a failure of a correct program. Most carry a source line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Doubt {
     /// A task waited while a delay was in progress.
     Unfinished,
@@ -119,7 +118,7 @@ impl Baseline {
 
 /// Whether the async tasks of `trace` have run in an order that a test on one thread may assume never happens.
 pub fn has_reordered_test(trace: &Trace) -> bool {
-    trace.events_saying(&[Kind::Fault], "with_test").any(|event| event.field("one_thread") == Some(true))
+    trace.events_with_field(&[Kind::Fault], "with_test").any(|event| event.field("one_thread") == Some(true))
 }
 
 /// Whether a lab's tester has failed on an entry that it received from a peer that it had killed. No solution can
@@ -364,7 +363,7 @@ fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sourc
 fn rust_clock_reading(failure: Event<'_>, first_delay: Event<'_>, sources: Sources<'_>) -> Option<Doubt> {
     let trace = failure.trace();
     if trace.source(failure.source()).header.meta("simulated").is_some() {
-        let readings = trace.events_saying(&[Kind::Log], "read").filter(|event| event.topic() == Some("clock"));
+        let readings = trace.events_with_field(&[Kind::Log], "read").filter(|event| event.topic() == Some("clock"));
         let reading = readings.filter(|event| (first_delay.id()..failure.id()).contains(&event.id())).last()?;
         return Some(Doubt::Deadline(reading.src()?.into()));
     }

@@ -92,7 +92,7 @@ pub struct Report {
     /// A short summary of what the trace lacks for the inapplicable detectors.
     pub unseen: Vec<&'static str>,
     /// The detectors whose findings another detector reported. They are not clean.
-    pub told_elsewhere: Vec<&'static str>,
+    pub reported_elsewhere: Vec<&'static str>,
     /// The detectors that the options disabled.
     pub skipped: Vec<&'static str>,
     /// The number of findings that the program suppressed with `allow!`.
@@ -451,8 +451,8 @@ impl Report {
             self.unseen.retain(|thing| other.unseen.contains(thing));
             self.join_lists(&other.clean, &other.idle);
         }
-        self.told_elsewhere.retain(|name| !other.told_elsewhere.contains(name));
-        self.told_elsewhere.append(&mut other.told_elsewhere);
+        self.reported_elsewhere.retain(|name| !other.reported_elsewhere.contains(name));
+        self.reported_elsewhere.append(&mut other.reported_elsewhere);
         self.findings.append(&mut other.findings);
         self.traces.append(&mut other.traces);
         self.gaps.append(&mut other.gaps);

@@ -7,7 +7,6 @@ pub mod filter;
 pub mod names;
 mod objects;
 pub mod operations;
-pub mod query;
 pub mod story;
 
 pub use self::event::{event_text, fault, with_own_fields};

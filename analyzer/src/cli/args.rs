@@ -9,7 +9,7 @@ pub(super) mod times;
 
 use std::num::NonZeroUsize;
 
-use peerscope_report::words::query::Query;
+use peerscope_report::words::filter::Query;
 use peerscope_search::results;
 
 use super::{Failure, output};

@@ -198,11 +198,6 @@ impl Trace {
         EventsOf::of_kinds(self, kinds)
     }
 
-    /// The released name of [`Trace::events_with_field`].
-    pub fn events_saying(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {
-        self.events_with_field(kinds, field)
-    }
-
     /// The events of these kinds whose layout has `field`. For example, only lock acquisitions that can fail have an
     /// `outcome`. Almost all other events are skipped without being read.
     pub fn events_with_field(&self, kinds: &[Kind], field: &str) -> EventsOf<'_> {

@@ -110,7 +110,7 @@ fn render(trace: &Trace, detected: &Verdict, names: &[&str], with_advice: bool) 
     for (idle, why) in detected.idle.iter().filter(|(idle, _)| names.contains(idle)) {
         let _ = writeln!(text, "idle {idle}: {why}");
     }
-    for reported in detected.told_elsewhere.iter().filter(|reported| names.contains(reported)) {
+    for reported in detected.reported_elsewhere.iter().filter(|reported| names.contains(reported)) {
         let _ = writeln!(text, "told elsewhere {reported}");
     }
     text

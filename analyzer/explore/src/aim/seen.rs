@@ -23,8 +23,6 @@ pub struct Seen {
     pub(super) timers: BTreeMap<String, u64>,
     /// The lines whose sleep or timer has run to its end in a test that passed. A timeout ends sooner if all goes well.
     pub(super) waited_out: BTreeSet<String>,
-    /// The lines that compare times, or in Rust read the clock.
-    pub(super) clocks: BTreeSet<String>,
     /// For each rule that has lacked its events or their fields in every run, the gap that says so.
     unchecked_rules: Option<BTreeMap<&'static str, String>>,
     /// The first gap with which a run has left a whole part of its test unchecked, such as a kind of fault.
@@ -59,18 +57,16 @@ impl Seen {
         for (src, count) in counts {
             self.lines.entry(src.to_owned()).and_modify(|most| *most = count.max(*most)).or_insert(count);
         }
-        let (mut sleeps, mut timers, mut clocks) = (FxHashMap::default(), FxHashMap::default(), FxHashSet::default());
+        let (mut sleeps, mut timers) = (FxHashMap::default(), FxHashMap::default());
         let is_relevant = |event: &Event<'_>| event.kind() != Some(Kind::Log) || event.topic() == Some("clock");
         for event in trace.events_of(&[Kind::Sleep, Kind::TimerSet, Kind::Log]).filter(is_relevant) {
             match (event.src(), event.field::<u64>("for"), event.field::<u64>("after")) {
                 (Some(src), Some(ns), _) => _ = sleeps.insert(src, ns),
                 (Some(src), _, Some(ns)) => _ = timers.insert(src, ns),
-                (Some(src), ..) if event.kind() == Some(Kind::Log) => _ = clocks.insert(src),
                 _ => {}
             }
         }
         timers.extend(trace.events_of(&WAITS_WITH_TIMEOUT).filter_map(|wait| wait.src().zip(wait.field("for"))));
-        self.clocks.extend(clocks.into_iter().map(str::to_owned));
         self.waited_out.extend(lines_waited_out(trace).into_iter().map(str::to_owned));
         for (all, waits) in [(&mut self.sleeps, sleeps), (&mut self.timers, timers)] {
             for (src, ns) in waits {

@@ -161,7 +161,7 @@ pub(super) fn coverage(out: &mut Markup, report: &Report) {
         let lists = [
             ("skipped", &report.skipped),
             ("clean", &report.clean),
-            ("covered by other findings", &report.told_elsewhere),
+            ("covered by other findings", &report.reported_elsewhere),
         ];
         for (what, names) in lists.iter().filter(|(_, names)| !names.is_empty()) {
             out.details(format_args!("{} {what}", count(names.len(), "detector")), false, |out| {

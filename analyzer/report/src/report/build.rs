@@ -27,7 +27,7 @@ pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) 
     let mut skipped = Vec::from_iter(options.thresholds.custom().iter().map(|detector| detector.name()));
     skipped.retain(|name| options.skip.iter().any(|other| other == name));
     skipped.extend(DETECTORS.iter().filter(|detector| options.skips(detector)).map(|detector| detector.name));
-    let Verdict { findings, gaps, clean, idle, told_elsewhere, suppressed } =
+    let Verdict { findings, gaps, clean, idle, reported_elsewhere, suppressed } =
         detect::run_unless(facts, &thresholds, selected, &|| progress.is_stopped())?;
     let gaps: Vec<GapNote> = gaps
         .into_iter()
@@ -40,7 +40,7 @@ pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) 
         clean,
         unseen: unseen::unseen(facts.coverage(), &idle).into_iter().chain(unseen::checkable_events(trace)).collect(),
         idle,
-        told_elsewhere,
+        reported_elsewhere,
         skipped,
         suppressed: suppressed as u64,
         simulated: options.simulated,

@@ -117,7 +117,7 @@ pub(super) fn check(report: &Report, out: &mut dyn Write, detail: Detail) -> io:
             gaps: report.gaps.iter().map(GapDto::from).collect(),
             clean: &report.clean,
             idle: report.idle.iter().map(|(name, _)| *name).collect(),
-            reported_elsewhere: &report.told_elsewhere,
+            reported_elsewhere: &report.reported_elsewhere,
             skipped: &report.skipped,
             suppressed: report.suppressed,
         },

@@ -17,8 +17,8 @@ use std::io::{self, Write};
 use std::ops::RangeInclusive;
 
 use peerscope_detect::describe::constants;
-use peerscope_detect::detect::finding::Severity;
 use peerscope_detect::facts::Guesses;
+use peerscope_detect::finding::Severity;
 use peerscope_format::filter::Level;
 use peerscope_format::print::{self, Columns, Line};
 use peerscope_format::shape::Slot;
@@ -28,7 +28,7 @@ use peerscope_trace::model::{Accuracy, Dense, Event, EventId, PeerId, Table, Tas
 use peerscope_trace::text::duration::timestamp;
 use peerscope_trace::text::time_of_day::{self, TIME_OF_DAY};
 
-pub use self::json::{follow_json, write_json};
+pub use self::json::write_json;
 
 use self::line::{label_of, line_of, name_test};
 use super::escape::{clip, escape, without_colors};
@@ -154,7 +154,6 @@ fn time_width(trace: &Trace) -> usize {
 
 /// The term under which `event` is listed. A line's own value `term` wins over the term of its peer, which a declared
 /// state updates only after a step. Detectors and rules keep the latter, because the value may be that of a message.
-#[doc(hidden, alias = "internal")]
 pub fn filed_term(event: Event<'_>) -> Option<u64> {
     let own = || {
         let source = event.trace().source(event.source());
@@ -251,7 +250,6 @@ pub fn describe(event: Event<'_>) -> String {
 }
 
 /// As [`describe`], followed by the name of the lock or channel that the event has only the id of.
-#[doc(hidden, alias = "internal")]
 pub fn describe_with_name(event: Event<'_>) -> String {
     let text = describe(event);
     match primitive::primitive_of(event).and_then(|primitive| primitive.label.or(primitive.recorded)) {

@@ -57,7 +57,7 @@ pub struct StuckReport {
     waiting: Vec<TaskNote>,
     running: Vec<TaskNote>,
     /// The deadlock cycles, each as the names of its tasks.
-    circles: Vec<Vec<String>>,
+    cycles: Vec<Vec<String>>,
     /// The sections of the text, in order.
     blocks: Vec<Block>,
     dumps: Vec<Dump>,
@@ -92,7 +92,7 @@ struct TaskNote {
     waits: Option<String>,
     root: Option<&'static str>,
     /// For a wait that any task can end: the task that last performed the operation that ends such a wait.
-    last_deed: Option<String>,
+    last_operation: Option<String>,
     /// Why it hangs, where its wait chain does not show that.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
@@ -243,7 +243,7 @@ impl StuckReport {
             note.is_fatal = note.outlook == Outlook::Hung && fatal.contains(&task);
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
-            note.last_deed = wait.and_then(|wait| wakers.as_ref()?.in_words(&facts, wait.on, wait.begin));
+            note.last_operation = wait.and_then(|wait| wakers.as_ref()?.in_words(&facts, wait.on, wait.begin));
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
@@ -251,8 +251,8 @@ impl StuckReport {
         // List lock holders first, then the tasks that have been silent longest.
         running.sort_by_key(|note| (note.holds.is_empty(), note.since_ts, note.event));
         let blocks = blocks(&facts, graph, &waiting, from_slots);
-        let circles = graph.cycles().iter();
-        let circles = circles.map(|cycle| cycle.steps.iter().map(|step| words.waiter(&step.wait)).collect()).collect();
+        let cycles = graph.cycles().iter();
+        let cycles = cycles.map(|cycle| cycle.steps.iter().map(|step| words.waiter(&step.wait)).collect()).collect();
         let filtered = filtered::gaps(&facts, WAITING_KINDS).into_iter().map(|gap| ("filtered", gap.why));
         let problems = super::unexpected_problems(trace, problems)
             .into_iter()
@@ -264,7 +264,7 @@ impl StuckReport {
         let ts = clock.unwrap_or_else(|| at.map_or(0, |at| trace.event(at).ts()));
         let waiting = waiting.into_iter().map(|(_, note)| note).collect();
         let panics = at.map_or_else(Vec::new, |at| panics::panics(&facts, at));
-        StuckReport { at, ts, waiting, running, circles, blocks, dumps, ended, panics, problems, live }
+        StuckReport { at, ts, waiting, running, cycles, blocks, dumps, ended, panics, problems, live }
     }
 
     /// Whether a task is hung, or waits and is not a daemon.
@@ -275,11 +275,6 @@ impl StuckReport {
     /// The goroutines of dumps that do, or do not, wait.
     fn goroutines(&self, waiting: bool) -> impl Iterator<Item = &TaskNote> {
         self.dumps.iter().flat_map(|dump| &dump.notes).filter(move |note| note.waits.is_some() == waiting)
-    }
-
-    /// The deadlock cycles, each as the display names of its tasks.
-    pub fn circles(&self) -> &[Vec<String>] {
-        &self.circles
     }
 
     /// The tasks that have waited for at least `ns`, each with the start of its wait. Two reports give the same list if
@@ -379,7 +374,7 @@ impl StuckReport {
                 pen.hanging(Ink::Plain, 2, width, &hop)?;
                 pen.hanging(Ink::Faint, 6, width, &since)?;
             }
-            if let Some(remark) = note.reason.as_ref().or(note.last_deed.as_ref()) {
+            if let Some(remark) = note.reason.as_ref().or(note.last_operation.as_ref()) {
                 pen.hanging(Ink::Faint, 6, width, remark)?;
             }
             for hold in note.holds.iter().take(MAX_HOLDS) {
@@ -424,7 +419,7 @@ impl StuckReport {
             ts: u64,
             waiting: Vec<&'r TaskNote>,
             running: Vec<&'r TaskNote>,
-            circles: &'r [Vec<String>],
+            cycles: &'r [Vec<String>],
             #[serde(skip_serializing_if = "<[_]>::is_empty")]
             ended: &'r [Ended],
             panics: &'r [PanicNote],
@@ -433,10 +428,10 @@ impl StuckReport {
         let problems = self.problems.iter().map(|(what, detail)| ProblemDto { what, detail }).collect();
         let waiting = self.waiting.iter().chain(self.goroutines(true)).collect();
         let running = self.running.iter().chain(self.goroutines(false)).collect();
-        let circles = &self.circles[..];
+        let cycles = &self.cycles[..];
         let (at, ts, panics) = (self.at.map(|at| at.0), self.ts, &self.panics[..]);
         let ended = &self.ended[..];
-        super::json::write(out, &StuckDto { version: 1, at, ts, waiting, running, circles, ended, panics, problems })
+        super::json::write(out, &StuckDto { version: 1, at, ts, waiting, running, cycles, ended, panics, problems })
     }
 }
 
@@ -508,7 +503,7 @@ fn note(
         src: event.src().map(str::to_owned),
         waits: stuck.map(|_| chains::chain(facts, graph, task)),
         root: stuck.map(|stuck| root(stuck.root)),
-        last_deed: None,
+        last_operation: None,
         reason: None,
         holds: facts.holds().held_by_task_at(task, until.last).map(hold).collect(),
         daemon: trace.lifetime(task).daemon,
@@ -526,9 +521,9 @@ fn note(
 
 fn root(root: Root) -> &'static str {
     match root {
-        Root::Cycle(_) => "circle",
+        Root::Cycle(_) => "cycle",
         Root::HolderEnded { .. } => "holder-ended",
-        Root::Forsaken(_) => "forsaken",
+        Root::Forsaken(_) => "no-waker",
         Root::Standstill => "standstill",
         Root::Running(_) => "running",
         Root::Sleeping(_) => "sleeping",

@@ -51,15 +51,6 @@ pub fn write_json(trace: &Trace, options: &Options, out: &mut dyn Write) -> io::
     Filtered::new(trace, options, &|_| true).write_json(out, true)
 }
 
-/// As [`write_json`], for the newest part of a growing trace. Event numbers are omitted, because they are not yet
-/// known.
-///
-/// # Errors
-/// If writing to `out` fails.
-pub fn follow_json(trace: &Trace, options: &Options, out: &mut dyn Write) -> io::Result<()> {
-    Filtered::new(trace, options, &|_| true).write_json(out, false)
-}
-
 impl Filtered<'_> {
     /// Writes one JSON object per event. Events are numbered only if the trace `is_whole`, not the latest part of a
     /// running program's.

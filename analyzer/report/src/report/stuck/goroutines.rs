@@ -83,7 +83,7 @@ impl Dump {
             src: event.src().map(str::to_owned),
             waits: is_blocked.then(|| format!("waits in {state} {object}").trim_end().to_owned()),
             root: is_blocked.then_some("unknown"),
-            last_deed: None,
+            last_operation: None,
             reason: None,
             holds: Vec::new(),
             daemon: priority.is_none(),

@@ -32,7 +32,7 @@ pub(super) fn write(pen: &mut Pen<'_>, report: &Report, verbose: bool) -> io::Re
         lines.extend(inapplicable(report, verbose));
     }
     if verbose {
-        for (what, names) in [("covered by other findings", &report.told_elsewhere), ("clean", &report.clean)] {
+        for (what, names) in [("covered by other findings", &report.reported_elsewhere), ("clean", &report.clean)] {
             lines.extend((!names.is_empty()).then(|| format!("{what}: {}", names.join(", "))));
         }
         return lines.iter().try_for_each(|line| pen.hanging(Ink::Plain, 0, WIDTH, line));

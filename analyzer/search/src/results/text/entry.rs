@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use peerscope_detect::detect::registry;
-use peerscope_detect::diagnose::finding::{TASK_PANICKED, TEST_FAILED};
+use peerscope_detect::finding::{TASK_PANICKED, TEST_FAILED};
 use peerscope_report::report::Style;
 use peerscope_report::report::digest::{Digest, LeftOut};
 use peerscope_report::report::escape::{Escaped, clip, quoted};

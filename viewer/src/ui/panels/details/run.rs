@@ -96,9 +96,9 @@ fn coverage(ui: &mut Ui, report: &Report, bugs: usize, lists_detectors: bool) {
             report.idle.iter().for_each(|(name, why)| weak(ui, &format!("{name}: {why}")));
         });
     }
-    if !report.told_elsewhere.is_empty() {
+    if !report.reported_elsewhere.is_empty() {
         heading(ui, "No additional findings");
-        weak(ui, &report.told_elsewhere.join(", "));
+        weak(ui, &report.reported_elsewhere.join(", "));
     }
 }
 

@@ -64,7 +64,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let knots = causes.knots.iter().filter(|knot| knot.len() > 1 && knot.iter().all(is_plain));
     let (lost, knots): (Vec<_>, Vec<_>) = knots.partition(|knot| late_waits::explain(facts, knot));
     outcome.findings.extend(knots.into_iter().map(|knot| over_channels(facts, knot)));
-    outcome.told_elsewhere = !lost.is_empty() || facts.wait_graph().cycles().iter().any(chains::blocks_polls);
+    outcome.reported_elsewhere = !lost.is_empty() || facts.wait_graph().cycles().iter().any(chains::blocks_polls);
     outcome
 }
 

@@ -87,7 +87,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let waits = graph.cycles().iter().flat_map(|cycle| &cycle.steps).map(|step| step.wait);
     let hung = waits.filter(|wait| facts.outlook(graph, wait.task) == Outlook::Hung);
     let reported: FxHashSet<&str> = hung.filter_map(|wait| facts.trace().event(wait.begin).src()).collect();
-    let told_elsewhere = !reported.is_empty();
+    let reported_elsewhere = !reported.is_empty();
     let reorder = Reorder::new(facts);
     let mut search = Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported };
     // Short cycles first, since their fix often covers the long ones; then those whose requests came closest to meeting.
@@ -109,7 +109,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             "the search limit was reached before all lock orders were checked{further}"
         )));
     }
-    Outcome { told_elsewhere, ..Outcome::new(search.findings(), gaps) }
+    Outcome { reported_elsewhere, ..Outcome::new(search.findings(), gaps) }
 }
 
 /// Which interleavings are searched for a deadlock.

@@ -53,7 +53,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 outcome.findings.push(report(facts, broken, hold, release, write));
             }
             Place::Released { .. } => {}
-            Place::Quiet { .. } | Place::Amid(_) => outcome.told_elsewhere = true,
+            Place::Quiet { .. } | Place::Amid(_) => outcome.reported_elsewhere = true,
         }
     }
     outcome

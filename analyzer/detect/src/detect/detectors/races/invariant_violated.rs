@@ -43,7 +43,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     for broken in facts.broken_invariants() {
         match broken.place {
-            Place::Released { .. } => outcome.told_elsewhere = true,
+            Place::Released { .. } => outcome.reported_elsewhere = true,
             Place::Quiet { .. } | Place::Amid(_) => outcome.findings.push(report(facts, broken)),
         }
     }

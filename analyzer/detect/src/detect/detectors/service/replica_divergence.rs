@@ -47,7 +47,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         .partition(|divergence| entries(divergence).iter().any(|entry| service.omission_before(entry).is_some()));
     let cases = own.into_iter().map(|divergence| (divergence.write.event, divergence));
     let outcome = shared::first_of_each_test(facts, cases, |divergence| report(facts, divergence));
-    Outcome { told_elsewhere: !explained.is_empty(), ..outcome }
+    Outcome { reported_elsewhere: !explained.is_empty(), ..outcome }
 }
 
 fn report(facts: &Facts<'_>, divergence: &Divergence<'_>) -> Finding {

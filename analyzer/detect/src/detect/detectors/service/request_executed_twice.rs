@@ -84,9 +84,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let all = cases.len();
     cases.retain(|case| case.executions.get(1).is_none_or(|second| service.omission_before(second.0).is_none()));
-    let told_elsewhere = cases.len() < all;
+    let reported_elsewhere = cases.len() < all;
     let cases = cases.into_iter().map(|case| (case.key_event(), case));
-    Outcome { told_elsewhere, ..shared::first_of_each_test(facts, cases, |case| report(facts, &case)) }
+    Outcome { reported_elsewhere, ..shared::first_of_each_test(facts, cases, |case| report(facts, &case)) }
 }
 
 /// A read that contains the value of an append twice, although clients wrote it once.

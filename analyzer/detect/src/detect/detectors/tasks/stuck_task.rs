@@ -54,7 +54,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     outcome.gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
     let (mut cut_short, mut asleep) = (Vec::new(), Vec::new());
-    outcome.told_elsewhere = !graph.cycles().is_empty();
+    outcome.reported_elsewhere = !graph.cycles().is_empty();
     // For each cycle: why it may dissolve, and the event that closed it.
     let cycle_ends = graph.cycles().iter().map(|cycle| (chains::doubt(facts, cycle), chains::closed_at(cycle)));
     let cycle_ends: Vec<_> = cycle_ends.collect();
@@ -68,7 +68,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             Root::HolderEnded { task, acquire } => {
                 outcome.findings.push(blocked_by_ended_holder(facts, stuck, task, acquire));
             }
-            Root::Forsaken(task) if task == stuck.wait.task => outcome.told_elsewhere = true,
+            Root::Forsaken(task) if task == stuck.wait.task => outcome.reported_elsewhere = true,
             Root::Forsaken(task) => outcome.findings.push(blocked_by_lost_waker(facts, stuck, task)),
             Root::Standstill if stuck.via.is_none() => asleep.push(stuck),
             Root::Standstill => outcome.findings.push(blocked_by_sleepers(facts, stuck)),

@@ -72,7 +72,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         !trace.source(panic.source()).is_go() || panic.task().is_some_and(|task| tests.contains(&task))
     };
     findings.retain(|finding| !(failed.contains(&finding.key_event) && is_own(trace.event(finding.key_event))));
-    Outcome { told_elsewhere: findings.len() < panics.len(), ..Outcome::new(findings, missing_parts(facts)) }
+    Outcome { reported_elsewhere: findings.len() < panics.len(), ..Outcome::new(findings, missing_parts(facts)) }
 }
 
 fn report_all(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {

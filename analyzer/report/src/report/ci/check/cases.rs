@@ -103,7 +103,7 @@ pub(super) fn of<'r>(report: &'r Report, invocation: &'r Invocation) -> io::Resu
     let of_detectors = report.gaps.iter().filter(|gap| invocation.options.knows(gap.detector));
     of_detectors.for_each(|gap| skip(gap.detector, &format!("not checked: {}", gap.why)));
     report.idle.iter().for_each(|(name, why)| skip(name, &format!("not applicable: {why}")));
-    report.told_elsewhere.iter().for_each(|name| skip(name, "covered by other findings"));
+    report.reported_elsewhere.iter().for_each(|name| skip(name, "covered by other findings"));
     report.skipped.iter().for_each(|name| skip(name, "disabled"));
     let incomplete = if invocation.strict { Outcome::Failure } else { Outcome::Skipped };
     for gap in gaps(report) {
