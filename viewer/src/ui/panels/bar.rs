@@ -427,7 +427,7 @@ mod tests {
         let torn = ProblemNote { what: "truncated", detail: String::new() };
         report.traces.push(TraceNote { problems: vec![torn], ..TraceNote::default() });
         assert_eq!(verdict(&report), "no findings, but the trace is incomplete");
-        let gap = GapNote { detector: "test", why: String::new(), advice: "", peers: Vec::new(), traces: Vec::new() };
+        let gap = GapNote::new("test", peerscope_detect::finding::Gap::everywhere(""));
         report.gaps = ["a", "b", "b"].map(|why| GapNote { why: why.into(), ..gap.clone() }).into();
         assert_eq!(verdict(&report), "no findings, 2 coverage gaps");
     }

@@ -188,7 +188,7 @@ mod tests {
     #[test]
     fn the_advice_names_what_the_experiment_has_synced() {
         let fix = |losses: &[&str]| {
-            explained(&[&[VOTE], losses, &[OTHER_VOTE]].concat(), "double-vote").findings[0].fix.clone()
+            explained(&[&[VOTE], losses, &[OTHER_VOTE]].concat(), "double-vote").findings[0].fix.to_string()
         };
         assert_eq!(fix(&[&loss("write")]), "sync the file after the write at a.go:5");
         assert_eq!(

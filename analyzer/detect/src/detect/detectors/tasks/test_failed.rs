@@ -270,13 +270,13 @@ mod tests {
 
     #[test]
     fn a_run_that_hit_its_time_limit_failed() {
-        check(&format!(
-            r#"{{"peerscope":1,"unit":"ns","meta":{{"stopped_at":9,"stopped_why":"time-limit"}}}}
-            {{"ts":1,"task":1,"kind":"log","msg":"working"}}
+        check(
+            r#"{"peerscope":1,"unit":"ns","meta":{"stopped_at":9,"stopped_why":"time-limit"}}
+            {"ts":1,"task":1,"kind":"log","msg":"working"}
             error test-failed: the run failed: it was stopped at its time limit
               log the test fails
-            gap test-failed: the run was stopped; later events are unknown"#
-        ));
+            gap test-failed: the run was stopped; later events are unknown"#,
+        );
     }
 
     #[test]
