@@ -6,7 +6,6 @@ use std::{fs, io};
 
 use peerscope_explore::schedule::Date;
 use peerscope_report::report::escape::quoted;
-use peerscope_run::cache;
 use peerscope_run::captured::Tail;
 use peerscope_run::os::{self, Signals};
 use peerscope_run::place::Place;
@@ -15,6 +14,7 @@ use peerscope_run::rust::cargo::suite::Suite;
 use peerscope_run::simulation::{self, refusal};
 use peerscope_run::supervisor::End;
 use peerscope_run::target::{Follower, followed};
+use peerscope_run::{cache, latest};
 use peerscope_search::results::Exit;
 
 use super::children::{FETCHED, Family};
@@ -48,6 +48,7 @@ pub(super) fn run(
     }
     let place = Place::new(output, Path::new(&args.command[0])).map_err(Failure::Input)?;
     move_old_trace(place.path())?;
+    latest::set(None, place.path(), Some(place.path()));
     let (seed, signals, begin) = (args.simulation.choose_seed(), Signals::block(FETCHED), Instant::now());
     let mut status = 0;
     for (index, unit) in suite.units.iter().enumerate() {
