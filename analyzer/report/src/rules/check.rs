@@ -26,13 +26,14 @@ const MAX_VALUE: usize = 60;
 /// Why some events are not checked. Its words complete "for events that ...".
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Skip<'a> {
-    Because(&'static str),
     /// An event has no field of this name.
     NoField(&'a str),
     /// Its value is not recorded whole.
     NotWhole(&'a str),
     /// Any other trouble with a field.
     Field(&'static str, &'a str),
+    /// Any other reason. It may follow from those above, so its gap comes last.
+    Because(&'static str),
 }
 
 const OTHER_TYPE: &str = "have a number where the rule has a word, or the reverse, in the field";
