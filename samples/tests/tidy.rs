@@ -286,7 +286,7 @@ fn a_detector_is_named_by_its_constant() {
     for (name, text) in sources() {
         // The samples list their expected findings, as tests do.
         let is_test =
-            ["samples/", "/test_support/", "/tests/", "/tests.rs", "/benches/"].iter().any(|it| name.contains(it));
+            ["samples/", "/test_support/", "/tests/", "tests.rs", "/benches/"].iter().any(|it| name.contains(it));
         if is_test {
             continue;
         }
