@@ -285,8 +285,9 @@ fn a_detector_is_named_by_its_constant() {
     let mut literals = Vec::new();
     for (name, text) in sources() {
         // The samples list their expected findings, as tests do.
-        let is_test =
-            ["samples/", "/test_support/", "/tests/", "tests.rs", "/benches/"].iter().any(|it| name.contains(it));
+        let is_test = ["samples/", "/test_support/", "/tests/", "tests.rs", "/benches/", "/fuzz/"]
+            .iter()
+            .any(|it| name.contains(it));
         if is_test {
             continue;
         }
@@ -296,7 +297,7 @@ fn a_detector_is_named_by_its_constant() {
             let constant = format!("const {}: &str = {literal};", module.to_uppercase());
             let is_declaration = |line: &str| {
                 name.ends_with(&format!("/{module}.rs"))
-                    || name.starts_with("analyzer/detect/src/diagnose/") && line.ends_with(&constant)
+                    || name == "analyzer/detect/src/finding.rs" && line.ends_with(&constant)
             };
             let lines = code(product).filter(|(_, line)| line.contains(&literal) && !is_declaration(line));
             literals.extend(lines.map(|(number, line)| format!("{name}:{number}: {line}")));

@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use peerscope_detect::finding::Severity;
+use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_report::report::escape::quoted;
 use peerscope_report::report::stuck::{Evidence, StuckReport, WIDTH};
 use peerscope_report::report::{FindingNote, Style};
@@ -18,7 +18,7 @@ use super::run::{CheckedRun, Run};
 pub(super) fn of_end(run: &Run, checked_run: &CheckedRun, has_failed: bool, unkept: Option<io::Error>) -> String {
     let name = &run.name;
     let explains = |finding: &FindingNote| match finding.detector {
-        "test-failed" => !finding.caused_by.is_empty(),
+        TEST_FAILED => !finding.caused_by.is_empty(),
         _ => finding.severity == Severity::Error,
     };
     let matters = !has_failed || checked_run.report.findings.iter().any(explains);
