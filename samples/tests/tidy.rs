@@ -243,6 +243,7 @@ fn only_the_reader_touches_trace_files() {
         "report/src/report/ci/paths.rs",
         "report/src/report/custom/file.rs",
         "report/src/report/excerpt.rs",
+        "report/src/report/provenance/diagram.rs",
         "report/src/report/search.rs",
         "report/src/report/twin/",
         "replay/src/values/files.rs",

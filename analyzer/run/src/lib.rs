@@ -24,7 +24,6 @@ mod processes;
 pub mod program;
 pub mod recording;
 mod run;
-mod runner;
 #[path = "../rust/mod.rs"]
 pub mod rust;
 pub mod scratch;

@@ -1,5 +1,7 @@
 //! Checks a finished run: its findings, the result of each test, and the tests that were not recorded.
 
+mod runner;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,6 +22,7 @@ use peerscope_report::settings::Settings;
 use peerscope_trace::model::{TestId, Trace};
 use peerscope_trace::{parallel, read};
 
+use self::runner::Runner;
 use super::captured::Tail;
 use super::go::packages::Packages;
 use super::go::races;
@@ -28,7 +31,6 @@ use super::private;
 use super::processes::{self, Group, Process, Role};
 use super::recording::{self, Missing, Recorded, Unrecorded};
 use super::run::Run;
-use super::runner::Runner;
 use super::simulation::refusal;
 use super::supervisor::End;
 use super::transcript::Transcript;

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 const CRATES: [&str; 4] = ["analyzer/", "samples/", "trace-macros/", "viewer/"];
 /// The folders whose types may be written as JSON.
-const SERIALIZING: [&str; 7] = [
+const SERIALIZING: [&str; 8] = [
+    "analyzer/replay/src",
     "analyzer/src",
     "analyzer/trace/src",
     "analyzer/detect/src",
@@ -153,6 +154,11 @@ fn json_keys_are_documented() {
     // These write private files, in the cache or beside a run's trace.
     let private = [
         "run/src/latest.rs",
+        // Schedules are TOML, and have their own page.
+        "explore/src/schedule.rs",
+        "explore/src/source.rs",
+        "schedule/saved_run.rs",
+        "schedule/write.rs",
         "search/src/bugs.rs",
         "search/src/saved.rs",
         "compare/progress.rs",

@@ -35,7 +35,7 @@ pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
         let known_until = raised.iter().any(is_early).then_some(start).or(admin).map(|it| it.id());
         raised.retain(|it| !needs_members(it) || known_until.is_none_or(|end| it.finding.key_event < end));
         // One bug usually spoils the history of several keys.
-        let wrong_read = |it: &Raised| (is_own(it) && it.detector == NOT_LINEARIZABLE).then(|| it.finding.key_event);
+        let wrong_read = |it: &Raised| (is_own(it) && it.detector == NOT_LINEARIZABLE).then_some(it.finding.key_event);
         let first_read = raised.iter().filter_map(wrong_read).min();
         raised.retain(|it| wrong_read(it) <= first_read);
         let is_error = |it: &Raised| it.finding.severity() == Severity::Error && it.detector != TEST_FAILED;

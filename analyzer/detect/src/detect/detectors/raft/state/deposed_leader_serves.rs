@@ -91,7 +91,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                         // The response to a retry may be the result of an earlier attempt that was executed in time.
                         let is_again = open.get(&client).is_some_and(|before| is_same_call(trace, *before, call));
                         finding.class = if is_again { Class::Suspected } else { finding.class };
-                        findings.push(finding);
+                        findings.push(*finding);
                     }
                 }
             }
@@ -132,7 +132,7 @@ enum Served {
     Well,
     /// Another peer led a later term, but it is unknown whether that was before the call.
     Unknown,
-    Late(Finding),
+    Late(Box<Finding>),
 }
 
 impl<'f> Terms<'f> {
@@ -168,7 +168,7 @@ impl<'f> Terms<'f> {
         let (from, to) = (trace.event(newer.event), trace.event(call));
         let has_one_clock = from.source() == to.source();
         if has_one_clock && newer.event < call && from.ts() < to.ts() || facts.precedes(newer.event, call) {
-            return Served::Late(report(facts, server, (role, term), newer, [call, answer]));
+            return Served::Late(Box::new(report(facts, server, (role, term), newer, [call, answer])));
         }
         if has_one_clock || facts.precedes(call, newer.event) { Served::Well } else { Served::Unknown }
     }
