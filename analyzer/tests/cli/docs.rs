@@ -154,6 +154,8 @@ fn json_keys_are_documented() {
     // These write private files, in the cache or beside a run's trace.
     let private = [
         "run/src/latest.rs",
+        // The page on the format of traces describes the findings of other tools.
+        "report/custom/file.rs",
         // Schedules are TOML, and have their own page.
         "explore/src/schedule.rs",
         "explore/src/source.rs",

@@ -85,7 +85,8 @@ fn text_from_the_trace_stays_text() {
 #[test]
 fn paths_are_relative_to_the_repository() {
     let folder = Folder::new();
-    for file in [".git/HEAD", "src/raft/raft.go", "src/raft/util.go", "src/kv/util.go", "target/raft.go"] {
+    for file in [".git/HEAD", "Cargo.toml", "src/raft/raft.go", "src/raft/util.go", "src/kv/util.go", "target/raft.go"]
+    {
         fs::create_dir_all(folder.0.path().join(file).parent().unwrap()).unwrap();
         folder.file(file, "");
     }

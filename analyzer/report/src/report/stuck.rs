@@ -138,9 +138,6 @@ fn outlook_name<S: Serializer>(outlook: &Outlook, out: S) -> Result<S::Ok, S::Er
 #[derive(Clone, Debug, Serialize)]
 struct HoldNote {
     lock: String,
-    /// What reports call the lock, if that is not its recorded name.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    label: Option<String>,
     lock_id: String,
     /// The peer to which the lock belongs.
     lock_of: Option<String>,
@@ -473,8 +470,7 @@ fn note(
     let event = trace.event(here);
     let peer_id = |peer: PeerId| trace.peers().id(peer).to_string();
     let hold = |hold: Hold| HoldNote {
-        lock: trace.locks().name(hold.lock).into_owned(),
-        label: trace.label_of(hold.lock).map(str::to_owned),
+        lock: trace.label_of(hold.lock).map_or_else(|| trace.locks().name(hold.lock).into_owned(), str::to_owned),
         lock_id: trace.locks().id(hold.lock).to_string(),
         lock_of: facts.holds().owner(hold.lock).map(peer_id),
         since_ts: trace.event(hold.acquire).ts(),
