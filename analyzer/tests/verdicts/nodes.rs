@@ -27,8 +27,7 @@ fn a_stall_shows_the_lines_that_have_changed_and_commands_that_work() {
 // repeated\n.* peer \d: runs again and again
 if number > expected.3 .\n.*was true; number = \d+, expected = \d+
 // unreached\n.* peer \d: is not reached again after this, although line 34 still runs";
-    // With a seed, the numbers of a report are not those of the list of bugs.
-    let next = r"^ +peerscope print '.*a run/\d+' chain.go:34 --peer \d --time \.\.\d+ms --last 10$";
+    let next = r"^ +peerscope print 1 chain.go:34 --peer \d --time \.\.\d+ms --last 10$";
     let report = project.expect(&format!("{SEARCH} -n 4 -o 'a run' -- $TESTS"), 1, &format!("{lines}\n{next}"));
     let details = project.expect("peerscope bugs 1", 0, "^ +peerscope lines 1 chain.go:Serve --peer . --time");
     for text in [report, details] {
