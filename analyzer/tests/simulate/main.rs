@@ -429,7 +429,7 @@ fn an_async_hang_shows_each_await() {
 fn a_program_that_records_itself_gets_one_trace() {
     let tests = "--features recorded --test recorded";
     let cause = format!("double-vote at {}", marked("tests/recorded.rs", "one_vote"));
-    search("-n 2000", &format!("{tests} one_vote")).expect(1, &[&cause, "flaky, order: ", "verified"]);
+    search("-n 2000", &format!("{tests} one_vote")).expect(1, &[&cause, "  order: ", "verified"]);
     simulate("", &format!("{tests} untracked_lock")).expect(1, &["root cause: deadlock-cycle", "verified"]);
     let quiet = choices(&format!("{tests} choices"), 1, &[]);
     assert_eq!(quiet, choices(&format!("{tests} choices"), 1, &[("FLAKY_VERBOSE", "1")]), "`dprintf!` changed the run");

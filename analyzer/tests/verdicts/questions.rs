@@ -211,7 +211,7 @@ fn without_a_run_a_command_takes_the_latest_one() {
     project.expect("peerscope check", 1, "reading the latest run\nticket 6 follows");
     project.expect("peerscope why", 0, "Number: last \\+ 2");
     project.expect("peerscope follow 6", 0, "reading the latest run");
-    project.expect("echo 'a line of a log' >1 && peerscope log 1", 0, "a line of a log");
+    project.expect("echo '2026/01/02 03:04:05 a line of a log' >1 && peerscope log 1", 0, "a line of a log");
 }
 
 /// Each node runs its own copy of the initializer.
