@@ -123,10 +123,9 @@ pub(super) fn before<'t>(facts: &Facts<'t>, end: Event<'t>) -> Vec<Operation<'t>
 
 fn marks<'t>(facts: &Facts<'t>, end: EventId) -> Vec<(EventId, Mark<'t>)> {
     let (trace, mut marks) = (facts.trace(), Vec::new());
-    let servers = FxHashSet::from_iter(facts.rpcs().all().filter_map(|rpc| rpc.callee));
-    let is_of_client = |event: Event<'_>| {
-        event.peer().is_none_or(|peer| !servers.contains(&peer) && facts.roles().of_peer(peer).next().is_none())
-    };
+    let mut servers = FxHashSet::from_iter(facts.rpcs().all().filter_map(|rpc| rpc.callee));
+    servers.extend(facts.roles().all().iter().map(|role| role.peer));
+    let is_of_client = |event: Event<'_>| event.peer().is_none_or(|peer| !servers.contains(&peer));
     let attempts = facts.rpcs().all().filter(|rpc| !rpc.ambiguous).filter_map(|rpc| Attempt::of(&rpc, end));
     marks.extend(attempts.filter(|it| is_of_client(trace.event(it.send))).map(|it| (it.send, Mark::Send(it))));
     for event in trace.events_of(&[Kind::OpCall, Kind::OpReturn, Kind::Log]).filter(|event| is_of_client(*event)) {
