@@ -143,7 +143,7 @@ impl Witness {
 /// How a test has failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TestFailure {
-    /// The test's own message, on one line. It may be empty.
+    /// The test's own message, on one line. It may be empty. That of one of our checks can end with its diagnosis.
     pub message: String,
     /// The check that has failed, if the test is one of our scenarios.
     pub check: Option<Check>,

@@ -79,6 +79,7 @@ fn a_follower_that_lags_has_not_lost_the_write() {
     let (lag, clause) = finding(&[START, PUT, APPEND, COMMIT, ACKNOWLEDGE, CHECK]);
     assert_eq!(clause, "peer 2 stays behind: the write is entry 2, and it has committed only up to 1");
     assert_eq!(lag.fix, Fix::cause_unknown(""));
+    assert!(lag.failure.unwrap().message.ends_with(&clause), "a search shows the message alone");
 }
 
 #[test]

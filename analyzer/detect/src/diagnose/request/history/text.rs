@@ -26,7 +26,12 @@ impl History {
         finding.peers.extend([writer, reader]);
 
         if let Some(fate) = self.fate {
-            finding.title += &format!("; {}", self.clause(facts, fate, &value));
+            let clause = format!("; {}", self.clause(facts, fate, &value));
+            finding.title += &clause;
+            // The headline of a search shows a failed check by its message alone.
+            if let Some(failure) = &mut finding.failure {
+                failure.message += &clause;
+            }
         }
         match self.fate {
             Some(Fate::AcknowledgedEarly) => finding.fix = Fix::of(FixKind::AcknowledgeAfterCommit),
